@@ -66,7 +66,7 @@ pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
         return print::json(&report);
     }
     if args.confirm.is_some() {
-        // They may have changed since the preview.
+        // The warnings may have changed since the preview.
         report.warnings.iter().for_each(|warning| outln!("Warning: {}.", explain(warning)));
     }
     if let Some(update) = &report.update {

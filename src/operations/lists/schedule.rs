@@ -88,7 +88,8 @@ impl Calendar<'_> {
         known.appointment.or_else(|| known.timing.expires_at_ms.map(|ms| self.local(ms)))
     }
 
-    /// Without a stored appointment, there is only the deadline. One from `--expires`, as any at midnight may be, fits many appointments.
+    /// Whether a message without a stored appointment may be about another one. A deadline from `--expires` fits many appointments, and any
+    /// deadline at midnight may come from `sending-day`.
     pub(super) fn may_be_about_another(&self, known: &Known, appointment: Appointment) -> bool {
         let is_shared = known.timing.expires_at_ms.is_some_and(|deadline_ms| {
             self.batch.expires_at_ms == Some(deadline_ms) || self.batch.deadlines_ms.contains(&deadline_ms)

@@ -105,7 +105,7 @@ impl Plan<'_> {
             self.doubt(&row);
             self.update().changed.push(row);
         } else if row.timing.has_expired(self.now_ms) && self.calendar.is_over(known) {
-            self.count_known(&row, known); // the appointment is over, so there is nothing to call about
+            self.count_known(&row, known); // too late for a correction
         } else if is_outdated && has_arrived && !is_misleading && self.is_paired_by_guess(&row, known) {
             self.count_changed(row.row, super::plan::maybe_reminded());
         } else if is_outdated && has_arrived && !is_misleading {

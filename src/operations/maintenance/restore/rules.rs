@@ -88,20 +88,14 @@ const fn table(name: &'static str, rule: Rule) -> Table {
 
 /// Two arguments of `json_set`: the path of an array, and its items in both definitions of a batch. Release 0.3.0 has stored only the
 /// `$current` item of a `definition`.
+#[rustfmt::skip]
 macro_rules! items_of_both {
     ($table:literal, $path:literal, $current:literal) => {
         concat!(
-            $path,
-            ", json((WITH side (definition) AS (SELECT ",
-            $table,
-            ".value UNION ALL SELECT excluded.value)
+            $path, ", json((WITH side (definition) AS (SELECT ", $table, ".value UNION ALL SELECT excluded.value)
                             SELECT json_group_array(json(item))
-                              FROM (SELECT former.value AS item FROM side, json_each(definition, ",
-            $path,
-            ") AS former
-                                    UNION SELECT ",
-            $current,
-            " FROM side WHERE definition ->> '$.written.before' IS NOT NULL)
+                              FROM (SELECT former.value AS item FROM side, json_each(definition, ", $path, ") AS former
+                                    UNION SELECT ", $current, " FROM side WHERE definition ->> '$.written.before' IS NOT NULL)
                              WHERE item IS NOT NULL))"
         )
     };
