@@ -22,9 +22,11 @@ fn an_update_that_changes_no_message_saves_its_options() {
             let update = ["send", &file, "--batch", "week", "--text", "#{Name}: #{Visit}", "--update"];
             world.command(&[&update[..], flags].concat())
         };
+        assert_eq!(upload(&[JON], &[]).code, 0);
         assert_eq!(json(&upload(&[JON], &["--json"]))["has_new_options"], false);
         says(&upload(&[JON], flags), 0, "To remember the new options, add --yes");
         assert_eq!(json(&upload(&[JON], &[flags, &["--yes", "--json"]].concat()))["has_new_options"], true);
+        assert_eq!(upload(&[JON], flags).code, 0);
         assert_eq!(json(&upload(&[JON], &[flags, &["--json"]].concat()))["has_new_options"], false);
         upload(&[JON, ("Bea", 2, time)], &["--yes"]);
         assert_eq!(messages(&world), [expected, "Jon 18:00 SENT"]);
