@@ -344,7 +344,7 @@ fn the_time_from_which_a_reminder_moved_in_doubt_is_not_reminded_after_an_erasur
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     let report = send(&world, &[OTHER, moved, first], &["--update"]);
     assert_eq!(report["new"], 0);
-    assert_eq!(codes(&report["left_out"]), ["4 ALREADY_REMINDED"]);
+    assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED", "4 ALREADY_REMINDED"]);
 }
 
 #[test]

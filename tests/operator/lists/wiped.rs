@@ -225,3 +225,29 @@ fn the_same_text_without_a_time_does_not_prove_that_a_later_booking_was_reminded
     assert_eq!(codes(&send(&world, &[OTHER, jon], &text)["left_out"]), [""; 0]);
     assert_eq!(codes(&send(&world, &[("Carl", 1, "7 11:00")], &text)["left_out"]), ["2 ALREADY_REMINDED"]);
 }
+
+#[test]
+fn a_booking_at_the_time_of_a_reminder_without_its_text_is_listed_until_it_is_over() {
+    for (lead, is_erased) in [("7d", true), ("7d", false), ("1d", true)] {
+        let (world, before) = (clinic("[retention]\nbodies = '1d'"), ["--before", lead]);
+        let _agent = world.start();
+        send(&world, &[("Jon", 1, "7 18:00")], &before);
+        let state = if lead == "7d" { "SENT" } else { "PENDING" };
+        assert_eq!(messages(&world), [format!("Jon 18:00 {state}")]);
+        if is_erased {
+            erase(&world);
+        }
+        for _ in 0..3 {
+            world.skip(Duration::from_secs(86_400));
+            world.exits(0, &["purge"]);
+        }
+        assert_eq!(world.rows("inbox", "SELECT length(payload) FROM inbox"), "0");
+        for flags in [&[][..], &["--update"]] {
+            let report = send(&world, &[("Carl", 1, "4 18:00")], &[&before, flags].concat());
+            assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED"], "{lead} {is_erased}: {report}");
+            assert_eq!([&report["new"], &report["known"]["sent"]], [0, 0]);
+        }
+        world.skip(Duration::from_secs(5 * 86_400));
+        assert_eq!(codes(&send(&world, &[("Carl", 1, "-1 18:00")], &before)["left_out"]), [""; 0]);
+    }
+}

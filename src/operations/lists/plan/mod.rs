@@ -173,7 +173,7 @@ impl<'a> Plan<'a> {
         self.report.leave_out(row, remark);
     }
 
-    /// Whether only a deadline that fits other appointments too connects an upcoming row with its message.
+    /// Whether an upcoming row may have another booking's message: that has lost its text, or has a deadline that fits other appointments.
     pub(super) fn is_paired_by_guess(&self, row: &Checked, known: &Known) -> bool {
         let day = |timing: Timing| self.calendar.day(timing.not_before_ms);
         let is_same_message = known.content == Some(row.content)
@@ -181,7 +181,7 @@ impl<'a> Plan<'a> {
         !is_same_message
             && row.appointment.is_some_and(|appointment| {
                 !self.calendar.has_passed(Some(appointment.at), row.timing.expires_at_ms)
-                    && self.calendar.may_be_about_another(known, appointment)
+                    && (known.content.is_none() || self.calendar.may_be_about_another(known, appointment))
             })
     }
 
