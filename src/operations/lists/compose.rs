@@ -8,7 +8,8 @@ use ring::hmac;
 
 use super::key::RowKey;
 use super::members::Person;
-use super::schedule::{Appointment, Common, RowTimes, Timing};
+use super::row_times::RowTimes;
+use super::schedule::{Appointment, Common, Timing};
 use super::{ListError, ListOptions, RowRemark};
 use crate::base::text::normalize;
 use crate::base::text::pattern::captures;

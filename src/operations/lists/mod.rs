@@ -18,6 +18,7 @@ mod progress;
 mod reading;
 mod repeated;
 mod report;
+mod row_times;
 mod schedule;
 mod send;
 mod sheet_rows;

@@ -1,17 +1,15 @@
 //! The send times and deadlines of an upload's rows. `tomorrow 09:00` means another time each day, so it is resolved once per batch.
 
+use jiff::Span;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
-use jiff::{Span, ToSpan, ZonedDateTime};
 
 use super::identity::Batch;
 use super::members::Known;
 use super::{ListOptions, members};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
-use crate::base::text::time::{self, DateOrder, Towards};
-use crate::ingest::list::mailing::{self, Mailing};
-use crate::ingest::table::Row;
+use crate::base::text::time::{self, Towards};
 use crate::store::outbox::batches::{Definition, Lead};
 
 /// A send time may pass while somebody reads the preview.
@@ -22,8 +20,6 @@ pub(crate) const SENDING_DAY: &str = "sending-day";
 /// A value of `--expires` that takes back the batch's.
 pub(super) const NO_DEADLINE: &str = "none";
 const DAY_MS: i64 = 86_400_000;
-/// The columns of appointments are proposed from this many rows.
-const SAMPLE_ROWS: usize = 50;
 
 /// The times that all rows share.
 #[derive(Clone, Copy, Default)]
@@ -61,9 +57,9 @@ impl Timing {
 pub(super) struct Appointment {
     /// As the sheet has it. Midnight, if it has no time.
     pub(super) at: DateTime,
-    starts_ms: i64,
+    pub(super) starts_ms: i64,
     /// The latest deadline that its reminder can have.
-    ends_ms: i64,
+    pub(super) ends_ms: i64,
 }
 
 /// Relates the times of earlier messages to appointments.
@@ -158,7 +154,11 @@ impl Calendar<'_> {
     }
 }
 
-fn send_time(written: DateTime, before: Span, time_of_day: Option<Time>) -> Result<DateTime, jiff::Error> {
+pub(super) fn send_time(
+    written: DateTime,
+    before: Span,
+    time_of_day: Option<Time>,
+) -> Result<DateTime, jiff::Error> {
     let earlier = written.checked_sub(before)?;
     Ok(time_of_day.map_or(earlier, |time| earlier.date().to_datetime(time)))
 }
@@ -232,173 +232,6 @@ pub(super) fn parse(text: &str, zone: &TimeZone) -> Result<i64, Remark> {
             "시각 {text:?}을(를) 읽을 수 없습니다. ‘내일 09:00’처럼 적어 주세요"
         )),
     }
-}
-
-/// `--at-column`: a time for each row.
-pub(super) struct RowTimes {
-    /// The date, and the time of day if it is apart.
-    pub(super) columns: Vec<u32>,
-    /// With it the cell is an appointment, and without it the send time.
-    before: Option<Span>,
-    time_of_day: Option<Time>,
-    ends_with_day: bool,
-    order: Option<DateOrder>,
-    now: ZonedDateTime,
-}
-
-impl RowTimes {
-    pub(super) fn new(
-        options: &ListOptions,
-        mailing: &Mailing<'_>,
-        zone: &TimeZone,
-    ) -> Result<Option<Self>, Remark> {
-        let columns = Self::columns(options, mailing)?;
-        if columns.is_empty() && options.before.is_none() {
-            return Ok(None);
-        }
-        if !(1..=2).contains(&columns.len()) {
-            return Err(remark!(
-                "INVALID_TIME",
-                "a time for each row needs one time column, or a date column and a time column",
-                "예약 날짜가 있는 열을 골라 주세요. 시각이 따로 있으면 시각 열도 고릅니다"
-            ));
-        }
-        let before = options.before.as_deref().map(|text| {
-            time::lead_time(text).ok_or_else(|| {
-                remark!(
-                    "INVALID_TIME",
-                    "{text:?} is not a time before the appointment, such as 1d or 2h",
-                    "{text:?}을(를) 읽을 수 없습니다. ‘1일 전’이나 ‘2시간 전’처럼 적어 주세요"
-                )
-            })
-        });
-        let time_of_day = options.at.as_deref().map(|text| {
-            time::time_of_day(text).ok_or_else(|| {
-                remark!(
-                    "INVALID_TIME",
-                    "with a time column, the send time is a time of day such as 10:00, and {text:?} is none",
-                    "예약 일시 열을 쓸 때는 발송 시각을 ‘10:00’처럼 시각만 적어 주세요: {text:?}"
-                )
-            })
-        });
-        let (before, time_of_day) = (before.transpose()?, time_of_day.transpose()?);
-        if time_of_day.is_some() && before.is_some_and(has_hours) {
-            return Err(remark!(
-                "INVALID_TIME",
-                "a time of day goes only with whole days before the appointment, such as 1d",
-                "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
-            ));
-        }
-        let (order, ends_with_day) =
-            (date_order(mailing.rows(), columns[0]), options.expires.as_deref() == Some(SENDING_DAY));
-        Ok(Some(Self {
-            columns,
-            before,
-            time_of_day,
-            ends_with_day,
-            order,
-            now: clock::local(clock::wall_ms(), zone),
-        }))
-    }
-
-    pub(super) fn columns(options: &ListOptions, mailing: &Mailing<'_>) -> Result<Vec<u32>, Remark> {
-        match &options.at_columns[..] {
-            [both] if mailing.column(both).is_err() => {
-                both.split([',', '+']).map(|name| mailing.column(name.trim())).collect()
-            }
-            names => names.iter().map(|name| mailing.column(name)).collect(),
-        }
-    }
-
-    /// The first column that has mostly dates, some of them ahead. If they have no time of day, also the nearest column that has one.
-    pub(super) fn propose(mailing: &Mailing<'_>, zone: &TimeZone) -> Vec<u32> {
-        let (rows, now) =
-            (Vec::from_iter(mailing.rows().take(SAMPLE_ROWS)), clock::local(clock::wall_ms(), zone));
-        let read = |columns: Vec<u32>| {
-            let (order, before) =
-                (date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]), Some(Span::new()));
-            let times =
-                Self { columns, before, time_of_day: None, ends_with_day: false, order, now: now.clone() };
-            let found = Vec::from_iter(rows.iter().filter_map(|row| Some(times.of(row).ok()?.1?.at)));
-            Some(found).filter(|found| 2 * found.len() > rows.len())
-        };
-        let has_hours = |found: &[DateTime]| found.iter().any(|at| at.time() != Time::MIN);
-        let upcoming = |column| {
-            Some((column, read(vec![column]).filter(|found| found.iter().any(|at| *at > now.datetime()))?))
-        };
-        let Some((day, found)) = mailing.columns().find_map(upcoming) else { return Vec::new() };
-        let is_time = |column: &u32| {
-            let is_count =
-                |row: &Row<'_>| row.text_in(*column).is_some_and(|text| text.parse::<u32>().is_ok());
-            *column != day
-                && !rows.iter().any(is_count)
-                && read(vec![day, *column]).is_some_and(|found| has_hours(&found))
-        };
-        let time = mailing
-            .columns()
-            .filter(|_| !has_hours(&found))
-            .filter(is_time)
-            .min_by_key(|column| (*column < day, column.abs_diff(day)));
-        [day].into_iter().chain(time).collect()
-    }
-
-    /// The row's times, or the column that is wrong.
-    pub(super) fn of(&self, row: &Row<'_>) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
-        let cell = |column: &u32| {
-            let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
-            Ok(row.cell_in(*column).and_then(|cell| cell.time).unwrap_or(mailing::without_text_mark(text)))
-        };
-        let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
-        let invalid = |column: u32, error: &dyn std::fmt::Display| {
-            let remark = remark!(
-                "INVALID_TIME",
-                "the cell {error}",
-                "날짜나 시각을 읽을 수 없습니다. ‘2027-01-05 14:30’처럼 적고, 요일이 맞는지 확인해 주세요"
-            );
-            (column, remark)
-        };
-        time::in_cell(texts[0], None, self.order, &self.now)
-            .map_err(|error| invalid(self.columns[0], &error))?;
-        let last = self.columns[texts.len() - 1];
-        let (day, time) = time::in_cell(texts[0], texts.get(1).copied(), self.order, &self.now)
-            .map_err(|error| invalid(last, &error))?;
-        self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
-            .map_err(|_| invalid(last, &"is out of range"))
-    }
-
-    fn timing(
-        &self,
-        written: DateTime,
-        has_time: bool,
-    ) -> Result<(Timing, Option<Appointment>), jiff::Error> {
-        let zone = self.now.time_zone();
-        let ms = |time: DateTime| {
-            Ok::<_, jiff::Error>(time.to_zoned_datetime(zone.clone())?.timestamp().as_millisecond())
-        };
-        let send_time = send_time(written, self.before.unwrap_or_default(), self.time_of_day)?;
-        // An appointment without a time may begin at any hour, so only a reminder that is meant for its day may go on that day.
-        let is_open_all_day = !has_time && send_time.date() == written.date();
-        let deadline = if is_open_all_day { written.checked_add(1.day())? } else { written };
-        let (not_before_ms, starts_ms, ends_ms) = (ms(send_time)?, ms(written)?, ms(deadline)?);
-        let appointment = self.before.map(|_| Appointment { at: written, starts_ms, ends_ms });
-        let deadlines = appointment
-            .map(|_| ends_ms)
-            .into_iter()
-            .chain(self.ends_with_day.then(|| end_of_day(not_before_ms, zone)));
-        Ok((Timing { not_before_ms, expires_at_ms: deadlines.min() }, appointment))
-    }
-
-    /// Whether a send time in the past still means "as soon as possible". Without an appointment, nothing says until when.
-    pub(super) fn catches_up(&self) -> bool {
-        self.before.is_some()
-    }
-}
-
-/// A workbook's dates have their own formats, and say nothing about a date that is typed as text.
-fn date_order<'a>(rows: impl Iterator<Item = Row<'a>>, column: u32) -> Option<DateOrder> {
-    let typed =
-        rows.filter_map(|row| row.cell_in(column).filter(|cell| cell.time.is_none()).map(|cell| cell.text));
-    DateOrder::of_column(typed.map(mailing::without_text_mark))
 }
 
 pub(super) fn has_passed(time_ms: i64, now_ms: i64) -> bool {

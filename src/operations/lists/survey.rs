@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::ListOptions;
 use super::report::ValueCount;
-use super::schedule::RowTimes;
+use super::row_times::RowTimes;
 use super::send::{UPLOAD, read_sheets};
 use crate::base::text::remark::Remark;
 use crate::ingest::list::mailing::Mailing;
