@@ -47,6 +47,7 @@ struct Stored {
     status: Status,
     reason: Option<String>,
     delivery: Option<String>,
+    destination: Option<String>,
     vendor_ref: Option<String>,
     updated_at_ms: i64,
     is_wiped: bool,
@@ -65,7 +66,7 @@ impl Stored {
     fn select(schema: &str, condition: &str) -> String {
         format!(
             "SELECT id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, fingerprint IS NOT NULL AS is_wiped,
-                    ordering_key IS NOT NULL AS has_ordering_key, revision, role, parent, vendor_ref,
+                    ordering_key IS NOT NULL AS has_ordering_key, revision, role, parent, destination, vendor_ref,
                     concat_ws(' ', status = 'CANCELLED', iif(not_before_ms > created_at_ms, not_before_ms, 0), class, payload) AS substance,
                     concat_ws(' ', destination, not_before_ms, due_ms, attempts, vendor_ref, limit_state) AS rest,
                     (SELECT cause FROM {schema}.doubt WHERE message = inbox.id) AS doubt
@@ -76,7 +77,7 @@ impl Stored {
     fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
         from_row!(row => Stored {
             id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, is_wiped, has_ordering_key, rest, doubt,
-            revision: row.get("revision")?, substance, role, parent, vendor_ref
+            revision: row.get("revision")?, substance, role, parent, destination, vendor_ref
         })
     }
 
@@ -351,7 +352,11 @@ impl Merger<'_> {
             self.copy(theirs, ours.id, &ours.message_id, &place)?;
         }
         // A copy that was recovered from an outbox, or settled by hand, lacks the id by which its report is requested.
-        if loser.status == Status::Sent && winner.status == Status::Sent && winner.vendor_ref.is_none() {
+        if loser.status == Status::Sent
+            && winner.status == Status::Sent
+            && winner.vendor_ref.is_none()
+            && winner.destination == loser.destination
+        {
             self.turn
                 .prepare_cached("UPDATE main.inbox SET vendor_ref = ?2 WHERE id = ?1 AND ?2 IS NOT NULL")?
                 .execute(params![ours.id, loser.vendor_ref])?;

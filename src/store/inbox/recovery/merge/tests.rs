@@ -171,4 +171,8 @@ fn a_sent_message_keeps_the_vendors_id_that_only_its_older_copy_has() {
     for merged in [files.merge(&older, &newer), files.merge(&newer, &older)] {
         assert_eq!(all(&merged.connection)[0].vendor_ref.as_deref(), Some("V1"));
     }
+    newer.connection.execute("UPDATE inbox SET destination = 'other'", []).expect("changed");
+    for merged in [files.merge(&older, &newer), files.merge(&newer, &older)] {
+        assert_eq!(all(&merged.connection)[0].vendor_ref, None, "another vendor may use that id too");
+    }
 }
