@@ -85,8 +85,14 @@ pub(crate) struct ListReport {
     pub(crate) skips_invalid: bool,
     /// Why rows are invalid. Without `skip_invalid`, one problem stops the whole file.
     pub(crate) problems: Vec<RowRemark>,
-    /// The first 200 rows that are neither sent nor invalid, nor already in the batch.
+    /// Rows that are neither sent nor invalid, nor already in the batch: the first 200 for each reason.
     pub(crate) left_out: Vec<RowRemark>,
+    /// Counted apart, so that a sheet's past or excluded rows cannot hide one that needs attention.
+    #[serde(skip)]
+    pub(super) left_out_by_reason: BTreeMap<String, usize>,
+    /// Changed rows for which `left_out` had no room.
+    #[serde(skip)]
+    pub(super) unlisted: u32,
     pub(crate) warnings: Vec<Remark>,
     /// The first new message and the longest one.
     pub(crate) samples: Vec<Sample>,
@@ -246,8 +252,25 @@ impl ListReport {
     }
 
     pub(super) fn leave_out(&mut self, row: u32, remark: Remark) {
-        self.left_out.push(RowRemark::new(row, remark));
-        self.left_out.truncate(LISTED_MAX);
+        if self.takes_another(&remark.code) {
+            self.left_out.push(RowRemark::new(row, remark));
+        }
+    }
+
+    /// Here the text is the reason: it has no variables, and several share one code.
+    pub(super) fn leave_out_changed(&mut self, row: u32, remark: Remark) {
+        self.changed += 1;
+        if self.takes_another(&remark.text) {
+            self.left_out.push(RowRemark::new(row, remark));
+        } else {
+            self.unlisted += 1;
+        }
+    }
+
+    fn takes_another(&mut self, reason: &str) -> bool {
+        let count = self.left_out_by_reason.entry(reason.to_owned()).or_default();
+        *count += 1;
+        *count <= LISTED_MAX
     }
 }
 

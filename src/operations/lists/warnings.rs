@@ -22,7 +22,7 @@ const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {
     pub(super) fn warnings(&self, inbox: &Connection, excess: &Excess) -> rusqlite::Result<Vec<Remark>> {
-        let mut all = vec![self.hidden_rows(), self.earlier_year()];
+        let mut all = vec![self.hidden_rows(), self.earlier_year(), self.unlisted_rows()];
         if self.update.is_none() {
             all.extend([self.missing_rows(), self.other_time()]);
         }
@@ -65,6 +65,15 @@ impl Plan<'_> {
             "CONDITION_MISSING",
             "the last upload had a condition on the column {name}, and this one has none. Rows that were left out will now be sent",
             "지난번에는 {name} 열에 조건이 있었지만 이번에는 없습니다. 제외했던 행에도 발송됩니다"
+        ))
+    }
+
+    fn unlisted_rows(&self) -> Option<Remark> {
+        let count = Some(self.report.unlisted).filter(|count| *count > 0)?;
+        Some(remark!(
+            "NOT_LISTED",
+            "further changed rows are left out, and are not listed: {count}. To see them, preview the sheet with the listed rows moved to its end",
+            "바뀌었지만 보내지 않는 행이 {count}개 더 있습니다. 표시된 행을 명단 끝으로 옮기고 미리 보기를 하면 확인할 수 있습니다"
         ))
     }
 

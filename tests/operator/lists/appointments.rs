@@ -17,7 +17,7 @@ pub(super) type Visit<'a> = (&'a str, u32, &'a str);
 pub(super) fn sheet(world: &World, visits: &[Visit<'_>]) -> String {
     let line = |(index, (name, number, time)): (usize, &Visit<'_>)| {
         let (days, hour) = time.split_once(' ').expect("a day and a time");
-        let phone = if *number == 0 { "none".to_owned() } else { format!("010-2000-000{number}") };
+        let phone = if *number == 0 { "none".to_owned() } else { format!("010-2000-{number:04}") };
         format!("{},{name},{phone},{} {hour}\n", index + 1, day(world, days.parse().expect("a number")))
     };
     format!("No,Name,Phone,Visit\n{}", visits.iter().enumerate().map(line).collect::<String>())
@@ -839,4 +839,14 @@ fn erasure_reaches_a_row_that_was_left_to_another_batch() {
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     assert_eq!(names(), "Da,Na,Na");
     assert_eq!(send(&world, &visits, &["--batch", "copy"])["new"], 0);
+}
+
+#[test]
+fn a_preview_says_how_many_changed_rows_it_does_not_list() {
+    let world = clinic("");
+    let visits = |time| Vec::from_iter((1..=203).map(|number| ("Ga", number, time)));
+    send(&world, &visits("7 10:00"), &[]);
+    let report = send(&world, &visits("7 11:00"), &[]);
+    assert_eq!(codes(&report["left_out"]).len(), 200);
+    assert!(report["warnings"].to_string().contains("are not listed: 3."), "{report}");
 }

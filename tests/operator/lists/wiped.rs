@@ -232,7 +232,8 @@ fn a_booking_at_the_time_of_a_reminder_without_its_text_is_listed_until_it_is_ov
         let (world, before) = (clinic("[retention]\nbodies = '1d'"), ["--before", lead]);
         let _agent = world.start();
         send(&world, &[("Jon", 1, "7 18:00")], &before);
-        let state = if lead == "7d" { "SENT" } else { "PENDING" };
+        let (state, listed) =
+            if lead == "7d" { ("SENT", "2 ALREADY_REMINDED") } else { ("PENDING", "2 CHANGED") };
         assert_eq!(messages(&world), [format!("Jon 18:00 {state}")]);
         if is_erased {
             erase(&world);
@@ -244,10 +245,22 @@ fn a_booking_at_the_time_of_a_reminder_without_its_text_is_listed_until_it_is_ov
         assert_eq!(world.rows("inbox", "SELECT length(payload) FROM inbox"), "0");
         for flags in [&[][..], &["--update"]] {
             let report = send(&world, &[("Carl", 1, "4 18:00")], &[&before, flags].concat());
-            assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED"], "{lead} {is_erased}: {report}");
+            assert_eq!(codes(&report["left_out"]), [listed], "{lead} {is_erased}: {report}");
             assert_eq!([&report["new"], &report["known"]["sent"]], [0, 0]);
         }
         world.skip(Duration::from_secs(5 * 86_400));
         assert_eq!(codes(&send(&world, &[("Carl", 1, "-1 18:00")], &before)["left_out"]), [""; 0]);
     }
+}
+
+#[test]
+fn a_sheets_past_rows_do_not_hide_a_booking_that_is_left_out() {
+    let world = clinic("");
+    send(&world, &[("Jon", 1, "7 18:00")], &[]);
+    erase(&world);
+    let mut visits = Vec::from_iter((2..252).map(|number| ("Ga", number, "-3 10:00")));
+    visits.push(("Carl", 1, "7 18:00"));
+    let report = send(&world, &visits, &[]);
+    assert_eq!(codes(&report["left_out"])[199..], ["201 TOO_LATE", "252 CHANGED"]);
+    assert!(!report["warnings"].to_string().contains("NOT_LISTED"), "{report}");
 }

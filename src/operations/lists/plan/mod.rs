@@ -188,15 +188,15 @@ impl<'a> Plan<'a> {
     /// Counts a row under its message's state, or lists it if that would be a guess.
     pub(super) fn count_known(&mut self, row: &Checked, known: &Known) {
         if self.is_paired_by_guess(row, known) {
-            self.count_changed(row.row, maybe_reminded());
+            let is_unsent = !known.was_requested && !known.may_still_go();
+            self.count_changed(row.row, if is_unsent { maybe_stopped() } else { maybe_reminded() });
         } else {
             self.report.known.add(known);
         }
     }
 
     pub(super) fn count_changed(&mut self, row: u32, remark: Remark) {
-        self.report.changed += 1;
-        self.report.leave_out(row, remark);
+        self.report.leave_out_changed(row, remark);
     }
 
     fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), ListError> {
@@ -257,13 +257,12 @@ impl<'a> Plan<'a> {
         );
         let is_rekeyed = |row: &mut Checked| missing.range(row.key.siblings()).next().is_some();
         for rekeyed in self.additions.extract_if(.., is_rekeyed) {
-            self.report.changed += 1;
             let remark = remark!(
                 "KEY_CHANGED",
                 "this number was uploaded before with another key. To send a further message, keep the earlier row in the file",
                 "전에 다른 구분 값으로 올린 번호입니다. 한 건 더 보내려면 이전 행도 파일에 남겨 주세요"
             );
-            self.report.leave_out(rekeyed.row, remark);
+            self.report.leave_out_changed(rekeyed.row, remark);
         }
     }
 
@@ -311,6 +310,15 @@ fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Rema
             "{expected}행이 있어야 하는데 {found}행입니다. 파일이 잘렸을 수 있어 아무것도 바꾸지 않았습니다"
         )),
     }
+}
+
+/// It must not ask for a call: the customer may have opted out.
+fn maybe_stopped() -> Remark {
+    remark!(
+        "CHANGED",
+        "an earlier reminder to this number was cancelled, blocked or too late. It may have been this row's, so the row is not sent",
+        "이 번호의 이전 알림이 취소, 수신 거부 또는 기한 만료로 발송되지 않았습니다. 이 예약의 알림일 수 있어 다시 보내지 않습니다"
+    )
 }
 
 pub(super) fn maybe_reminded() -> Remark {
