@@ -13,24 +13,28 @@ use crate::{INBOX_VERSION, OUTBOX_VERSION};
 /// 2100-02-01 02:00 UTC, an hour after the fixtures were written.
 const NOW_MS: i64 = 4_105_130_400_000;
 const BATCH_WITNESS: &str = "state-witness/batch-6df37daaa46ce714fa410768b63f415d";
-const GATEWAY: &str = "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\nrejected = { status = [400] }";
+pub const GATEWAY: &str = "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\nrejected = { status = [400] }";
 
 fn world() -> World {
+    world_of("0.3.0")
+}
+
+pub fn world_of(release: &str) -> World {
     let world = World::with(GATEWAY);
     std::fs::remove_dir_all(world.path("state")).expect("removed");
-    fixture::install_from(&world, "0.3.0", NOW_MS);
+    fixture::install_from(&world, release, NOW_MS);
     // The batch's witness has a digest of the machine's id, which was all zeros.
     let secret =
         query(&world.database("inbox"), "SELECT value ->> 'secret' FROM meta WHERE key GLOB 'batch*'");
     let origin =
         |machine: &str| hex::encode(digest(&SHA256, format!("{} {secret}", machine.trim()).as_bytes()));
     let here = origin(&std::fs::read_to_string("/etc/machine-id").unwrap_or_default());
-    let witness = std::fs::read_to_string(folder("0.3.0").join(BATCH_WITNESS)).expect("readable");
+    let witness = std::fs::read_to_string(folder(release).join(BATCH_WITNESS)).expect("readable");
     world.write(BATCH_WITNESS, &witness.replace(&origin(&"0".repeat(32)), &here));
     world
 }
 
-fn keys(world: &World, condition: &str) -> String {
+pub fn keys(world: &World, condition: &str) -> String {
     let sql = format!(
         "SELECT iif(dedup_key GLOB 'batch:*', recipient, substr(dedup_key, 1, 17)) FROM inbox WHERE {condition} ORDER BY 1"
     );

@@ -17,6 +17,7 @@ mod application_file;
 mod downgrade;
 mod from_0_2_0;
 mod from_0_3_0;
+mod from_0_4_0;
 mod interrupted;
 mod messages;
 mod own_files;

@@ -44,4 +44,5 @@ impl<T: ?Sized> Same<T> for &T {}
 include!("release_0_1_0.rs");
 include!("release_0_2_0.rs");
 include!("release_0_3_0.rs");
+include!("release_0_4_0.rs");
 include!("unreleased.rs");
