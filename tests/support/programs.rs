@@ -13,7 +13,7 @@ pub fn onceward() -> PathBuf {
         return path.into();
     }
     let path = std::env::current_exe().expect("the test's path").with_file_name("../onceward");
-    assert!(path.exists(), "run `cargo build --profile test` first");
+    assert!(path.exists(), "run `cargo build` first");
     path
 }
 

@@ -7,7 +7,7 @@
 //!
 //! The bridges are killed again and again, and their connections cut. Each vendor must get each message once.
 //!
-//! `cargo test` does not build the bridge's binary: run `cargo build --profile test` first.
+//! `cargo test` does not build the bridge's binary: run `cargo build --package onceward-bridge` first.
 
 mod durability;
 mod parked;
@@ -161,7 +161,7 @@ impl Bridge {
             .env("DATABASE", database)
             .stderr(log)
             .spawn();
-        let bridge = Self(bridge.expect("run `cargo build --profile test` first"));
+        let bridge = Self(bridge.expect("run `cargo build --package onceward-bridge` first"));
         if arguments.contains(&"--listen") {
             wait("the bridge listens", || TcpStream::connect(("127.0.0.1", rabbitmq.free_port)).is_ok());
         }

@@ -70,7 +70,7 @@ fn a_fallback_to_a_plain_connection_is_logged() {
         .env("DATABASE", format!("postgres://postgres@127.0.0.1:{}/postgres", server.port))
         .stderr(std::fs::File::create(world.path("log")).expect("a log"))
         .spawn();
-    let _bridge = Bridge(bridge.expect("run `cargo build` first"));
+    let _bridge = Bridge(bridge.expect("run `cargo build --package onceward-bridge` first"));
     let log = || std::fs::read_to_string(world.path("log")).expect("a log");
     wait("it has tried the database, and then the broker", || log().contains("stay in the queue"));
     assert!(log().contains("without TLS"), "{}", log());

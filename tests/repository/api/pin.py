@@ -363,7 +363,12 @@ def not_in(files, pins):
 
 
 def write(file, comment, pins):
-    others = [other for other in HERE.glob("release_*.rs") if other != file]
+    # Plain `cargo test` does not build the bridge, so its lines have a file of their own.
+    bridge = HERE / "bridge.rs"
+    of_bridge = not_in([bridge], [line for line in pins if "onceward_bridge" in line])
+    bridge.write_text(bridge.read_text() + "".join(f"{line}\n" for line in of_bridge))
+
+    others = [bridge, *(other for other in HERE.glob("release_*.rs") if other != file)]
     file.write_text("\n".join([f"// {comment}", *not_in(others, pins), ""]))
 
 
