@@ -1,11 +1,13 @@
-//! Drops root privileges to the owner of the state directory, so that root never creates a file that the service cannot use.
+//! Root touches the state directory only as its owner. That user can put links there, and must be able to use every file in it.
 
+use std::cell::RefCell;
+use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 use std::sync::OnceLock;
 
-use rustix::process::{Gid, Uid, geteuid, getuid};
+use rustix::process::{Gid, Uid, getegid, geteuid, getgroups, getuid};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 const SERVICE_USER: &str = "onceward";
@@ -13,26 +15,96 @@ const SERVICE_USER: &str = "onceward";
 /// The original user, once the process has switched to another one.
 static CALLER: OnceLock<Uid> = OnceLock::new();
 
+thread_local! {
+    /// Root's own ids, while this thread can return to them.
+    static ROOT: RefCell<Option<Ids>> = const { RefCell::new(None) };
+}
+
 /// The process could not switch users.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot switch from root to the owner of the state directory: {0}")]
+#[error(
+    "cannot switch from root to the owner of the state directory: {0}. In a unit, allow CAP_SETUID and CAP_SETGID"
+)]
 pub struct NotPossible(#[from] rustix::io::Errno);
+
+#[derive(Clone)]
+struct Ids {
+    user: Uid,
+    group: Gid,
+    groups: Vec<Gid>,
+}
+
+impl Ids {
+    fn current() -> Result<Self, NotPossible> {
+        Ok(Self { user: geteuid(), group: getegid(), groups: getgroups()? })
+    }
+
+    /// `None` if there is nobody to switch to.
+    fn of_owner(folder: &Path) -> Option<Self> {
+        if !is_root() {
+            return None;
+        }
+        let (user, group) = owner_of(folder)?;
+
+        // An application's database may be accessible only through a supplementary group.
+        let groups = run_id("-G", &user.to_string()).into_iter().map(Gid::from_raw).collect();
+        Some(Self { user: Uid::from_raw(user), group: Gid::from_raw(group), groups })
+    }
+
+    /// Gives this thread the ids. It can switch again only if `saved_user` is root.
+    fn apply(&self, saved_user: Uid) -> Result<(), NotPossible> {
+        set_thread_res_uid(Uid::ROOT, Uid::ROOT, Uid::ROOT)?;
+        set_thread_groups(&self.groups)?;
+        set_thread_res_gid(self.group, self.group, self.group)?;
+        set_thread_res_uid(self.user, self.user, saved_user)?;
+        Ok(())
+    }
+}
+
+/// The user and group of a folder that is not root's. Another user's link to a folder of root counts as that user's folder.
+pub(crate) fn owner_of(folder: &Path) -> Option<(u32, u32)> {
+    let without_final_slash = folder.components().as_path();
+    let candidates = [fs::metadata(folder), fs::symlink_metadata(without_final_slash)];
+    let found = candidates.into_iter().flatten().find(|found| found.uid() != 0)?;
+    Some((found.uid(), found.gid()))
+}
 
 /// If run as root, switches to the folder's owner and that user's groups. Call it before starting threads or opening a database, and after
 /// opening any file that needs root.
 pub fn become_owner_of(folder: &Path) -> Result<(), NotPossible> {
-    let Ok(folder) = std::fs::metadata(folder) else { return Ok(()) };
-    if !is_root() || folder.uid() == 0 {
-        return Ok(());
-    }
-    // An application's database may be accessible only through a supplementary group.
-    let groups = run_id("-G", &folder.uid().to_string()).into_iter().map(Gid::from_raw).collect::<Vec<_>>();
-    let (uid, gid) = (Uid::from_raw(folder.uid()), Gid::from_raw(folder.gid()));
+    let Some(owner) = Ids::of_owner(folder) else { return Ok(()) };
     CALLER.get_or_init(getuid);
-    set_thread_groups(&groups)?;
-    set_thread_res_gid(gid, gid, gid)?;
-    set_thread_res_uid(uid, uid, uid)?;
-    Ok(())
+    owner.apply(owner.user)
+}
+
+/// Like [`become_owner_of`], but only for `work`. Closing a database touches its folder too, so `work` must not return a connection.
+pub(crate) fn as_owner_of<T, E: From<NotPossible>>(
+    folder: &Path,
+    work: impl FnOnce() -> Result<T, E>,
+) -> Result<T, E> {
+    let Some(owner) = Ids::of_owner(folder) else { return work() };
+    CALLER.get_or_init(getuid);
+
+    let outer = ROOT.replace(Some(Ids::current()?));
+    let result = with_ids(&owner, work);
+    ROOT.set(outer);
+    result
+}
+
+/// Within [`as_owner_of`], returns to root for files outside the state, such as a backup.
+pub(crate) fn as_caller<T, E: From<NotPossible>>(work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    match ROOT.with_borrow(Option::clone) {
+        Some(root) => with_ids(&root, work),
+        None => work(),
+    }
+}
+
+fn with_ids<T, E: From<NotPossible>>(ids: &Ids, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    let before = Ids::current()?;
+    ids.apply(Uid::ROOT)?;
+    let result = work();
+    before.apply(Uid::ROOT)?;
+    result
 }
 
 /// The user who started this process, even after [`become_owner_of`].
@@ -47,7 +119,7 @@ pub fn is_root() -> bool {
 
 /// The user's name in `/etc/passwd`.
 pub(crate) fn name(uid: u32) -> Option<String> {
-    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    let users = fs::read_to_string("/etc/passwd").unwrap_or_default();
     users.lines().find_map(|line| {
         let mut fields = line.split(':');
         let name = fields.next()?;
@@ -68,7 +140,7 @@ pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
     let Some((uid, _)) = service() else { return false };
     let groups = run_id("-G", SERVICE_USER);
     let permits = |folder: &Path, access: u32| {
-        let mode = match std::fs::metadata(folder) {
+        let mode = match fs::metadata(folder) {
             Ok(found) if found.uid() == uid || folder == state_dir => found.mode() >> 6,
             Ok(found) if groups.contains(&found.gid()) => found.mode() >> 3,
             Ok(found) => found.mode(),

@@ -10,6 +10,7 @@ use super::flow::source_row;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::{input, offsite};
+use crate::base::user;
 use crate::config::Settings;
 use crate::operations::maintenance::{backup, moving, restore, rotation};
 use crate::operations::sources::follow::Followed;
@@ -220,6 +221,7 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
         }
         None => offsite::restore(settings, args.offsite.as_ref().and_then(Option::as_deref), args.yes)?,
     };
+    user::become_owner_of(&settings.agent.state_dir)?;
     if let Err(error) = Recorder::record_restore(&settings) {
         log::warn!("the SQL views are incomplete until the next start: {error}");
     }

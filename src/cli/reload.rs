@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::print::outln;
 use super::reach::ask_agent;
+use crate::base::user;
 use crate::config::{Settings, SettingsError};
 use crate::operations::{Refusal, Reload};
 
@@ -15,6 +16,7 @@ pub(super) fn run(path: &Path) -> Result<(), Refusal> {
         Err(error) => return Err(error.into()),
     };
     let settings = Settings::salvage(path);
+    user::become_owner_of(&settings.agent.state_dir)?;
     let socket = &settings.listen.socket;
     match (ask_agent(socket, &Reload { file: settings.file.clone() })?, mistakes) {
         (Some(reloaded), _) => reloaded.lines.iter().for_each(|line| outln!("{line}")),

@@ -12,6 +12,7 @@ use jiff::tz::TimeZone;
 use super::print::{self, errln};
 use super::reach::Context;
 use crate::base::clock;
+use crate::base::user;
 use crate::operations::{Kind, Refusal};
 use crate::store::inbox;
 use crate::store::outbox::sqlite;
@@ -35,9 +36,11 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         == Err(rustix::io::Errno::ACCESS)
     {
         let folder = state_dir.join("inbox");
+        let uid = user::owner_of(state_dir).map_or(0, |(uid, _)| uid);
+        let owner = user::name(uid).unwrap_or_else(|| format!("'#{uid}'"));
         let text = format!(
             "this user may not read inbox.db. Use sudo, or let the group read it, including full phone numbers and texts: \
-             sudo chmod -R g+rX {} && sudo onceward status",
+             sudo -u {owner} chmod -R g+rX {} && sudo onceward status",
             folder.display()
         );
         return Err(Refusal::new(Kind::NotPermitted, text));

@@ -28,7 +28,6 @@ pub(crate) fn record(state_dir: &Path) {
 /// Replaces a file with one that every user can read.
 pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
     let new = path.with_added_extension(random::<4>());
-    // Root writes into the service's directory here, so it must not follow a link.
     let mut file = File::create_new(&new)?;
     file.set_permissions(Permissions::from_mode(0o644))
         .and_then(|()| writeln!(file, "{text}"))

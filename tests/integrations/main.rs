@@ -13,5 +13,6 @@ mod frameworks;
 mod namespace;
 mod producers;
 mod root;
+mod root_and_links;
 mod shared_files;
 mod systemd;

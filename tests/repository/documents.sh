@@ -31,7 +31,7 @@ END
 
 apt() { systemctl stop; } # on a new machine no agent runs yet
 usermod() { :; }
-sudo() { "$@"; }
+sudo() { if [ "$1" = -u ]; then shift 2; fi; "$@"; }
 agent=
 systemctl() {
   if [ "$1" = reload ]; then onceward reload; return; fi

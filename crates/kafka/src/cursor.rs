@@ -56,7 +56,9 @@ impl CursorFile {
 
     fn write(&self, cursor: &str) -> io::Result<()> {
         let temporary = self.path.with_extension("new");
-        let mut file = File::create(&temporary)?;
+        // Root may run this in the service's directory, so it must not write through a link.
+        let _ = fs::remove_file(&temporary);
+        let mut file = File::create_new(&temporary)?;
         writeln!(file, "{cursor}")?;
         file.sync_all()?;
         fs::rename(&temporary, &self.path)?;

@@ -5,11 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
-use rusqlite::backup::{Backup, StepResult};
-use rusqlite::{Connection, ErrorCode, ffi};
+use rusqlite::Connection;
 
 use super::init::{cannot, make_folder};
-use crate::base::clock;
+use super::original::Original;
+use crate::base::{clock, user};
 use crate::operations::{Kind, Refusal};
 use crate::service::last_backup;
 use crate::store::db::migrate::{INBOX, OUTBOX, Store};
@@ -23,30 +23,43 @@ use crate::store::outbox::sqlite;
 /// Copies both databases and the mirrors into a new folder, at any time.
 pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
     copy_both(state_dir, zone, folder)?;
-    last_backup::record(state_dir);
-    Ok(())
+    record_time(state_dir)
+}
+
+pub(super) fn record_time(state_dir: &Path) -> Result<(), Refusal> {
+    user::as_owner_of(state_dir, || {
+        last_backup::record(state_dir);
+        Ok(())
+    })
 }
 
 pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
-    copy_all(state_dir, zone, folder, copy_database)
+    copy_all(state_dir, zone, folder, Original::copy_rows)
 }
 
 pub(super) fn copy_all(
     state_dir: &Path,
     zone: &TimeZone,
     folder: &Path,
-    copy_database: fn(&Path, &Path) -> Result<(), Refusal>,
+    copy_database: fn(&Original, &Path) -> Result<(), Refusal>,
 ) -> Result<(), Refusal> {
-    for Database { path, store, .. } in databases(state_dir) {
-        store.open(&path, Use::Reading)?;
-    }
-    make_empty_folder(folder)?;
     let began_ms = clock::wall_ms();
-    let mirrors = mirrors(state_dir, &files::folder(state_dir))?;
+    let (mirrors, own) = user::as_owner_of(state_dir, || -> Result<_, Refusal> {
+        let own = databases(state_dir);
+        for Database { path, store, .. } in &own {
+            store.open(path, Use::Reading)?;
+        }
+        Ok((mirrors(state_dir, &files::folder(state_dir))?, own))
+    })?;
+    make_empty_folder(folder)?;
+
     // Outboxes first: any message ingested by then is in the inbox, which is copied later.
-    for Database { path, name, .. } in mirrors.iter().chain(&databases(state_dir)) {
+    for Database { path, name, .. } in mirrors.iter().chain(&own) {
         let copy = folder.join(name);
-        copy_database(path, &copy)?;
+        user::as_owner_of(state_dir, || {
+            let original = Original::open(path)?;
+            user::as_caller(|| copy_database(&original, &copy))
+        })?;
         std::fs::set_permissions(&copy, Permissions::from_mode(0o600))
             .map_err(|error| cannot(&copy, &error))?;
     }
@@ -108,43 +121,6 @@ pub(super) fn mirrors(state_dir: &Path, folder: &Path) -> Result<Vec<Database>, 
         store: OUTBOX,
     };
     Ok(sources.iter().map(database).collect())
-}
-
-/// Makes a consistent snapshot. Fails on a damaged file.
-pub(super) fn copy_database(from: &Path, to: &Path) -> Result<(), Refusal> {
-    copy_with(from, to, |reader| reader.execute("VACUUM INTO ?1", [to.to_string_lossy()]).map(drop))
-}
-
-/// Like [`copy_database`], but each page keeps its place, so that two copies have most of their bytes in common. It copies damage too.
-pub(super) fn copy_pages(from: &Path, to: &Path) -> Result<(), Refusal> {
-    copy_with(from, to, |reader| {
-        // In one step, because a commit would restart the next.
-        match Backup::new(reader, &mut Connection::open(to)?)?.step(-1)? {
-            StepResult::Done => Ok(()),
-            _ => Err(rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_BUSY), None)),
-        }
-    })
-}
-
-fn copy_with(
-    from: &Path,
-    to: &Path,
-    copy: impl FnOnce(&Connection) -> rusqlite::Result<()>,
-) -> Result<(), Refusal> {
-    let reader = db::open(from, Use::Reading)?;
-    // A file without a WAL can be read from any medium.
-    let copied = copy(&reader)
-        .and_then(|()| Connection::open(to)?.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(())));
-    copied.map_err(|error| match error.sqlite_error_code() {
-        Some(ErrorCode::DiskFull) => {
-            let folder = to.parent().unwrap_or(to).display();
-            Refusal::new(
-                Kind::Io,
-                format!("the disk of {folder} has no room for a copy of {}", from.display()),
-            )
-        }
-        _ => DbError::new(from, error).into(),
-    })
 }
 
 /// Makes two copies wait for `adopt`, and removes what applied only to the files that they were copied from.

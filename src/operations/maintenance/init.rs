@@ -1,12 +1,12 @@
 //! `init`: creates both databases, with their folders and permissions. Existing files are kept.
 
 use std::fs::{DirBuilder, File, Permissions};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown, fchown, lchown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
 use rusqlite::Connection;
-use rustix::fs::{Mode, OFlags, openat};
+use rustix::fs::{Mode, OFlags, open, openat};
 
 use crate::base::{clock, user};
 use crate::config::{DEFAULT_PATH, Reference, Settings};
@@ -62,21 +62,20 @@ pub(crate) fn init_with(new_owner: Owner, settings: &Settings) -> Result<(Made, 
 /// owner but are outside it, or have a second name that may be.
 fn give_secrets(settings: &Settings) -> Result<Vec<PathBuf>, Refusal> {
     let state_dir = &settings.agent.state_dir;
-    let owner = std::fs::metadata(state_dir).map_err(|error| cannot(state_dir, &error))?;
-    if !user::is_root() || owner.uid() == 0 {
+    let Some((uid, gid)) = user::owner_of(state_dir).filter(|_| user::is_root()) else {
         return Ok(Vec::new());
-    }
+    };
     let folder = settings.file.parent().unwrap_or(Path::new("/"));
     let folder = folder.canonicalize().map_err(|error| cannot(folder, &error))?;
     let mut left = Vec::new();
     for reference in settings.references() {
         let Reference::SecretFile(path) = reference else { continue };
-        if !std::fs::metadata(&path).is_ok_and(|file| file.uid() != owner.uid()) {
+        if !std::fs::metadata(&path).is_ok_and(|file| file.uid() != uid) {
             continue;
         }
         let failed = |error| cannot(&path, &error);
         match open_beneath(&folder, &path).map_err(failed)? {
-            Some(file) => fchown(file, Some(owner.uid()), Some(owner.gid())).map_err(failed)?,
+            Some(file) => fchown(file, Some(uid), Some(gid)).map_err(failed)?,
             None => left.push(path),
         }
     }
@@ -99,7 +98,7 @@ fn open_beneath(folder: &Path, path: &Path) -> std::io::Result<Option<File>> {
 
 fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     user::become_owner_of(state_dir)?;
-    FOLDERS.iter().try_for_each(|(name, mode)| make_folder(&state_dir.join(name), *mode))?;
+    make_inner_folders(state_dir)?;
     let _lock = Lock::take(state_dir)?;
 
     let [inbox_pages, outbox_pages] = page_bytes(state_dir);
@@ -130,42 +129,61 @@ fn page_bytes(state_dir: &Path) -> [u32; 2] {
     }
 }
 
-/// Creates the folders that may need root.
+/// Creates the folders that may need root. Root looks into them only while they are its own.
 fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<(), Refusal> {
-    let is_new = !state_dir.join("inbox").exists();
     make_folder(state_dir, 0o755)?;
     let witness_dir = inbox::witness_dir(state_dir);
     make_folder(&witness_dir, 0o700)?;
     if !user::is_root() {
         return Ok(());
     }
-    let owner = std::fs::metadata(state_dir).map(|folder| (folder.uid(), folder.gid()));
-    let owner = owner.map_err(|error| cannot(state_dir, &error))?;
-    let is_for_service = new_owner == Owner::Service && is_new && owner.0 == 0;
-    let (uid, gid) = if is_for_service { user::service().unwrap_or(owner) } else { owner };
-    let witness = witness_dir.join("witness");
-    [state_dir, &witness_dir, &witness]
-        .into_iter()
-        .chain(secrets.iter().map(PathBuf::as_path))
-        .filter(|path| path.exists())
-        .try_for_each(|path| chown(path, Some(uid), Some(gid)).map_err(|error| cannot(path, &error)))
+
+    let mut owner = user::owner_of(state_dir);
+    if owner.is_none() && new_owner == Owner::Service && !state_dir.join("inbox").exists() {
+        owner = user::service();
+    }
+    let Some(owner) = owner else { return Ok(()) };
+
+    give(state_dir, owner)?;
+    if user::owner_of(&witness_dir).is_none() {
+        give(&witness_dir.join("witness"), owner)?;
+    }
+    give(&witness_dir, owner)?;
+    secrets.iter().try_for_each(|secret| give(secret, owner))
+}
+
+/// Changes the owner of a file or folder, if it exists. It follows only a link that root has made.
+fn give(path: &Path, (uid, gid): (u32, u32)) -> Result<(), Refusal> {
+    let path = path.components().as_path();
+    let (Ok(entry), Ok(target)) = (path.symlink_metadata(), path.metadata()) else { return Ok(()) };
+    if target.uid() == uid {
+        return Ok(());
+    }
+
+    let mut flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    if !entry.is_symlink() {
+        flags |= OFlags::NOFOLLOW;
+    } else if entry.uid() != 0 {
+        let text = format!(
+            "{} is a link that root has not made. Remove it, or make it again as root",
+            path.display()
+        );
+        return Err(Refusal::new(Kind::NotPermitted, text));
+    }
+
+    let file = open(path, flags, Mode::empty()).map_err(|error| cannot(path, &error.into()))?;
+    fchown(file, Some(uid), Some(gid)).map_err(|error| cannot(path, &error))
+}
+
+fn make_inner_folders(state_dir: &Path) -> Result<(), Refusal> {
+    FOLDERS.iter().try_for_each(|(name, mode)| make_folder(&state_dir.join(name), *mode))
 }
 
 /// Creates the folders without databases, so that a restore does not take empty ones for the replaced state.
 pub(super) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     make_top_folders(Owner::of(settings), state_dir, &[])?;
-    let owner = std::fs::metadata(state_dir).map_err(|error| cannot(state_dir, &error))?;
-    for (folder, mode) in FOLDERS.map(|(name, mode)| (state_dir.join(name), mode)) {
-        if !folder.exists() {
-            make_folder(&folder, mode)?;
-            if user::is_root() {
-                lchown(&folder, Some(owner.uid()), Some(owner.gid()))
-                    .map_err(|error| cannot(&folder, &error))?;
-            }
-        }
-    }
-    Ok(())
+    user::as_owner_of(state_dir, || make_inner_folders(state_dir))
 }
 
 /// Creates a folder with exactly this mode, unless it exists.
@@ -217,11 +235,10 @@ pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
         }
     }
     let folder = path.parent().unwrap_or(Path::new("."));
-    // A file that root creates must still belong to the folder's owner.
-    let owner = std::fs::metadata(folder).map_err(|error| cannot(folder, &error))?;
-    let given = if user::is_root() { chown(new, Some(owner.uid()), Some(owner.gid())) } else { Ok(()) };
-    given
-        .and_then(|()| std::fs::set_permissions(new, Permissions::from_mode(mode)))
+    // Readers may rely on the folder's group. This fails if the user is not in it.
+    let group = std::fs::metadata(folder).map_err(|error| cannot(folder, &error))?.gid();
+    let _ = lchown(new, None, Some(group));
+    std::fs::set_permissions(new, Permissions::from_mode(mode))
         .and_then(|()| std::fs::rename(new, path))
         .and_then(|()| File::open(folder)?.sync_all())
         .map_err(|error| cannot(path, &error))

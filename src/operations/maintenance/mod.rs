@@ -6,6 +6,7 @@ pub(crate) mod init;
 pub(crate) mod migrate;
 pub(crate) mod moving;
 pub(crate) mod offsite;
+mod original;
 pub(crate) mod purge;
 pub(crate) mod reload;
 pub(crate) mod restore;

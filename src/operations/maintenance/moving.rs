@@ -5,7 +5,7 @@ use std::path::Path;
 use jiff::tz::TimeZone;
 
 use super::backup;
-use crate::base::{clock, kill};
+use crate::base::{clock, kill, user};
 use crate::operations::lists::witness;
 use crate::operations::{Kind, Refusal};
 use crate::store::db::migrate::OUTBOX;
@@ -18,6 +18,10 @@ use crate::store::outbox::sqlite::{self, adopt, retirement};
 
 /// Retires the state folder and backs it up. On a folder that is retired already, it only makes another final backup.
 pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    user::as_owner_of(state_dir, || retire_and_copy(state_dir, zone, folder))
+}
+
+fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
     let _lock = Lock::take(state_dir).map_err(|error| match error {
         LockError::InUse { holder, .. } => Refusal::try_again(format!(
             "{} is in use by {holder}. Stop the agent before a final backup",
@@ -31,7 +35,7 @@ pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> 
     OUTBOX.migrate(&mut outbox, &outbox_path)?;
     // The retirement must not follow a commit whose sync has failed.
     inbox.reconnect()?;
-    backup::make_empty_folder(folder)?;
+    user::as_caller(|| backup::make_empty_folder(folder))?;
 
     let last_turn = inbox.last_turn();
     let turn = inbox.begin(clock::wall_ms(), "")?;
@@ -56,7 +60,7 @@ pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> 
 
     let copied = retirement::impose(&mut outbox)
         .map_err(|error| DbError::new(&outbox_path, error).into())
-        .and_then(|()| backup::copy_both(state_dir, zone, folder));
+        .and_then(|()| user::as_caller(|| backup::copy_both(state_dir, zone, folder)));
     if copied.is_err() && earlier.is_none() {
         // No final backup exists, so this server may continue.
         retirement::lift(&outbox).map_err(|error| DbError::new(&outbox_path, error))?;
@@ -66,7 +70,9 @@ pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> 
     copied?;
     let _ = kill::point("move-before-final-mark");
     let copy = folder.join("inbox.db");
-    Ok(mark.store(&db::open(&copy, Use::Application)?).map_err(|error| DbError::new(&copy, error))?)
+    user::as_caller(|| {
+        Ok(mark.store(&db::open(&copy, Use::Application)?).map_err(|error| DbError::new(&copy, error))?)
+    })
 }
 
 /// The outbox files that are not known to belong to another agent.
@@ -81,7 +87,9 @@ fn own_sources(inbox: &rusqlite::Connection, state_dir: &Path, agent: &str) -> r
 /// A final backup is being restored on the server that it retired, so it must not start another one. Returns what to tell the operator.
 pub(super) fn call_off(folder: &Path) -> String {
     let path = folder.join("inbox.db");
-    match db::open(&path, Use::Application).is_ok_and(|inbox| FinalMark::remove(&inbox).is_ok()) {
+    let remove_mark =
+        || -> Result<(), Refusal> { Ok(FinalMark::remove(&db::open(&path, Use::Application)?)?) };
+    match user::as_caller(remove_mark).is_ok() {
         true => format!(
             "The move is called off, and {} is an ordinary backup now. Delete every copy of it.",
             folder.display()

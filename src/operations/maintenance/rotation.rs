@@ -16,10 +16,9 @@ use serde::{Deserialize, Serialize};
 
 use super::backup;
 use super::init::{cannot, make_folder, remove};
-use crate::base::{clock, kill};
+use crate::base::{clock, kill, user};
 use crate::model::fingerprint::hex;
 use crate::operations::Refusal;
-use crate::service::last_backup;
 use crate::store::inbox::{self, Inbox};
 use crate::store::outbox::follow::files;
 
@@ -49,9 +48,9 @@ pub(crate) fn rotate(
     parent: &Path,
     keep: NonZeroUsize,
 ) -> Result<Rotated, Refusal> {
-    let agent = inbox::agent_id(&Inbox::open_reader(&inbox::path(state_dir))?)?;
+    let agent = user::as_owner_of(state_dir, || agent_id(state_dir))?;
     make_folder(parent, 0o700)?;
-    let _lock = lock(state_dir)?;
+    let _lock = user::as_owner_of(state_dir, || lock(state_dir))?;
     // Backups are made and deleted under this name, so that a dated directory is always complete.
     let scratch =
         parent.join(format!(".incomplete-{}", hex(&digest(&SHA256, agent.as_bytes()).as_ref()[..8])));
@@ -71,7 +70,7 @@ pub(crate) fn rotate(
             .map_err(|error| cannot(&created, &error))
     });
     made.inspect_err(|_| drop(discard(&scratch)))?;
-    last_backup::record(state_dir);
+    backup::record_time(state_dir)?;
 
     let deleted: Vec<PathBuf> =
         older.iter().skip(keep.get() - 1).map(|manifest| parent.join(&manifest.name)).collect();
@@ -80,6 +79,10 @@ pub(crate) fn rotate(
         discard(&scratch)?;
     }
     Ok(Rotated { created, deleted, unmanaged: found.len() - older.len() })
+}
+
+fn agent_id(state_dir: &Path) -> Result<String, Refusal> {
+    Ok(inbox::agent_id(&Inbox::open_reader(&inbox::path(state_dir))?)?)
 }
 
 /// Locks the state directory rather than the target, which may be on a network file system. The agent locks only `inbox/`.

@@ -255,6 +255,16 @@ pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
+/// Afterwards, the read-only connection uses no path again until it closes.
+pub(crate) fn keep_files_open(reader: &Connection) -> rusqlite::Result<()> {
+    let journal: String = reader.pragma_query_value(None, "journal_mode", |row| row.get(0))?;
+    if journal != "wal" {
+        // This keeps the shared lock. Otherwise each transaction would look for a journal and a WAL.
+        reader.query_row("PRAGMA main.locking_mode = EXCLUSIVE", [], |_| Ok(()))?;
+    }
+    reader.query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(()))
+}
+
 /// Fails if the file is damaged. Use a read-only connection, which ignores CHECK constraints: PARKED rows may violate them.
 pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
     match connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get::<_, String>(0))?.as_str() {

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use crate::base::text::lines;
+use crate::base::user;
 use crate::operations::{Kind, Refusal};
 
 pub(super) const FILE: &str = "restic.env";
@@ -44,6 +45,9 @@ impl Environment {
             if let Some(path) = variables.get_mut(name) {
                 *path = absolute(path)?;
             }
+        }
+        if let Some(file) = variables.get(REPOSITORY_FILE) {
+            require_own(file.as_ref())?;
         }
         let repository = match (variables.remove(REPOSITORY), variables.get(REPOSITORY_FILE).cloned()) {
             (Some(repository), _) => repository,
@@ -107,6 +111,26 @@ fn folder_of(repository: &str) -> Option<&str> {
     repository.strip_prefix("local:").or(is_path.then_some(repository))
 }
 
+/// Whoever can write such a file can make restic run a program as the caller.
+fn require_own(file: &Path) -> Result<(), Refusal> {
+    let caller = user::caller().as_raw();
+    let name = |uid: u32| user::name(uid).unwrap_or_else(|| uid.to_string());
+
+    for (found, option) in [(file.metadata(), ""), (file.symlink_metadata(), "-h ")] {
+        let Ok(owner) = found.map(|found| found.uid()) else { continue };
+        if owner != caller && owner != 0 {
+            let text = format!(
+                "{0} belongs to {1}, who could make restic run any program. Check its contents, then run `sudo chown {option}{2} {0}`",
+                file.display(),
+                name(owner),
+                name(caller)
+            );
+            return Err(Refusal::new(Kind::Settings, text));
+        }
+    }
+    Ok(())
+}
+
 fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     let invalid = |what: &str| Refusal::new(Kind::Settings, format!("{}{what}", file.display()));
     let unreadable = |error: std::io::Error| match error.kind() {
@@ -115,6 +139,7 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
         }
         _ => Refusal::unreadable(file, &error),
     };
+    require_own(file)?;
     if std::fs::metadata(file).map_err(unreadable)?.mode() & 0o077 != 0 {
         return Err(invalid(&format!(" is open to other users. Run `sudo chmod 600 {}`", file.display())));
     }

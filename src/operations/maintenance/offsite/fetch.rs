@@ -8,12 +8,12 @@ use super::environment::Environment;
 use super::restic::{Cache, Locking, Restic};
 use super::snapshots::{Snapshot, Snapshots};
 use super::{state, store};
-use crate::base::clock;
+use crate::base::{clock, user};
 use crate::config::{Settings, SettingsError};
-use crate::operations::maintenance::init::{self, cannot};
+use crate::operations::maintenance::init;
 use crate::operations::maintenance::restore;
 use crate::operations::{Kind, Refusal};
-use crate::service::offsite::{Record, RunningTime};
+use crate::service::offsite::RunningTime;
 use crate::store::inbox;
 use crate::store::lock::Lock;
 use crate::store::outbox::sqlite;
@@ -58,10 +58,10 @@ impl Repository {
         };
         let mut is_sample = false;
         if let Some(state_dir) = &present {
-            if !has_history(state_dir)? {
-                // Only the samples of `init` give way. Settings without databases were written by a person, or have survived the data disk.
-                is_sample = inbox::path(state_dir).exists();
-            } else if !self.is_own(&snapshot.branch, state_dir) {
+            let usage = usage(state_dir)?;
+            // Only the samples of `init` give way. Settings without databases were written by a person, or have survived the data disk.
+            is_sample = usage == Usage::Initialised;
+            if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
                 confirm(format!(
                     "This server has messages of its own, and did not store the branch {}. A restore merges the two for good.",
                     snapshot.branch
@@ -87,7 +87,7 @@ impl Repository {
         }
         let (settings, _) = Settings::load_despite_mistakes(settings_file)?;
         let state_dir = &settings.agent.state_dir;
-        if present.as_ref() != Some(state_dir) && has_history(state_dir).unwrap_or(true) {
+        if present.as_ref() != Some(state_dir) && matches!(usage(state_dir), Ok(Usage::HasHistory) | Err(_)) {
             let text = format!(
                 "the restored settings name {}, which has databases. For a drill, set another state_dir and socket in {}. Then repeat this command, which otherwise restores over them",
                 state_dir.display(),
@@ -97,22 +97,22 @@ impl Repository {
         }
         init::make_folders_for_restore(&settings)?;
         let restored = restore::run(state_dir, &workspace.databases())?;
-        let mut record = Record::read_or_begin(state_dir);
+        let mut record = super::read_record(state_dir)?;
         let newest = &self.snapshots.of(&snapshot.branch)[0];
         if record.branch.as_ref() != Some(&newest.branch) {
             record.time = RunningTime::from_ms(newest.label.running_ms);
         }
         record.continue_from(&newest.id, &newest.branch, store::location(&self.restic), state_dir);
-        record.write(state_dir).map_err(|error| cannot(state_dir, &error))?;
+        super::write_record(&record, state_dir)?;
         say(restored.in_words(&settings.agent.timezone));
         Ok(settings)
     }
 
     /// Whether this server has stored the branch, or was restored from it.
-    fn is_own(&self, branch: &str, state_dir: &Path) -> bool {
+    fn is_own(&self, branch: &str, state_dir: &Path) -> Result<bool, Refusal> {
         let has_stored = |agent| self.snapshots.of(branch).iter().any(|one| one.label.agent == agent);
-        Record::read_or_begin(state_dir).branch.as_deref() == Some(branch)
-            || state::agent(state_dir).is_ok_and(has_stored)
+        Ok(super::read_record(state_dir)?.branch.as_deref() == Some(branch)
+            || user::as_owner_of(state_dir, || state::agent(state_dir)).is_ok_and(has_stored))
     }
 
     fn choose(&self, name: &str) -> Result<&Snapshot, Refusal> {
@@ -147,13 +147,25 @@ impl Repository {
     }
 }
 
-/// Whether the server has been in use, so that its own settings are at least as new. Fails while its agent runs.
-fn has_history(state_dir: &Path) -> Result<bool, Refusal> {
-    if !inbox::path(state_dir).exists() && !sqlite::own_path(state_dir).exists() {
-        return Ok(false);
-    }
-    let _lock = inbox::path(state_dir).exists().then(|| Lock::take(state_dir)).transpose()?;
-    Ok(!state::is_fresh(state_dir).unwrap_or(false))
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Usage {
+    NoDatabases,
+    Initialised,
+    /// The server has been in use, so its own settings are at least as new as a snapshot's.
+    HasHistory,
+}
+
+/// Fails while the server's agent runs.
+fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
+    user::as_owner_of(state_dir, || {
+        let has_inbox = inbox::path(state_dir).exists();
+        if !has_inbox && !sqlite::own_path(state_dir).exists() {
+            return Ok(Usage::NoDatabases);
+        }
+
+        let _lock = has_inbox.then(|| Lock::take(state_dir)).transpose()?;
+        Ok(if state::is_fresh(state_dir).unwrap_or(false) { Usage::Initialised } else { Usage::HasHistory })
+    })
 }
 
 /// The settings, which have the time zone, are not restored yet.

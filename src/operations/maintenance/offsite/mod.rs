@@ -11,11 +11,24 @@ mod state;
 pub(crate) mod store;
 mod workspace;
 
+use std::path::Path;
+
 use self::restic::{Locking, Restic};
 use self::setup::Setup;
 use self::snapshots::Snapshot;
 use self::workspace::Workspace;
+use super::init::cannot;
+use crate::base::user;
 use crate::operations::{Kind, Refusal};
+use crate::service::offsite::Record;
+
+fn read_record(state_dir: &Path) -> Result<Record, Refusal> {
+    user::as_owner_of(state_dir, || Ok(Record::read_or_begin(state_dir)))
+}
+
+fn write_record(record: &Record, state_dir: &Path) -> Result<(), Refusal> {
+    user::as_owner_of(state_dir, || record.write(state_dir).map_err(|error| cannot(state_dir, &error)))
+}
 
 /// Downloads a snapshot and checks it. A proof and a restore do the same.
 fn read_back(restic: &Restic, snapshot: &Snapshot, locking: Locking) -> Result<(Workspace, Setup), Refusal> {

@@ -1,4 +1,6 @@
 //! Whether a state directory may be stored, and whether it has changed. Only reads, and takes the same time for any history.
+//!
+//! Root must call whatever reads the state directory within [`crate::base::user::as_owner_of`].
 
 use std::path::Path;
 

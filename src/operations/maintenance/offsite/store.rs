@@ -9,10 +9,11 @@ use super::setup::Setup;
 use super::snapshots::{Label, Snapshot, Snapshots};
 use super::state::{self, State};
 use super::workspace::Workspace;
-use crate::base::{clock, kill};
+use crate::base::{clock, kill, user};
 use crate::config::Settings;
 use crate::operations::maintenance::backup;
 use crate::operations::maintenance::init::cannot;
+use crate::operations::maintenance::original::Original;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::service::offsite::{Record, RunningTime, Step, TWO_SERVERS};
@@ -28,9 +29,9 @@ struct Run<'a> {
 /// Records each step's result for the agent, which raises the problems.
 pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
-    let _lock = lock(state_dir, say)?;
+    let _lock = user::as_owner_of(state_dir, || lock(state_dir, say))?;
     Workspace::remove_abandoned();
-    let mut run = Run { settings, state_dir, record: Record::read_or_begin(state_dir), say };
+    let mut run = Run { settings, state_dir, record: super::read_record(state_dir)?, say };
     let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else { return Ok(()) };
     let has_proven =
         snapshots.of(&newest.branch).iter().any(|one| Some(&one.id) == run.record.proven.as_ref());
@@ -78,7 +79,7 @@ impl Run<'_> {
     }
 
     fn save(&self) -> Result<(), Refusal> {
-        self.record.write(self.state_dir).map_err(|error| cannot(self.state_dir, &error))
+        super::write_record(&self.record, self.state_dir)
     }
 
     /// The repository itself is listed daily, and for as long as it has damage.
@@ -91,7 +92,7 @@ impl Run<'_> {
         // Also if the repository is out of reach, because each boot's time counts up to its last reading.
         let running_ms = self.record.time.read();
         let restic = Restic(Environment::load(&self.settings.file)?);
-        let objection = state::objection(self.state_dir)?;
+        let objection = user::as_owner_of(self.state_dir, || state::objection(self.state_dir))?;
         // Also without anything to store, so that a wrong setup shows at once.
         let snapshots = self.open(&restic)?;
         self.record.unreadable.clone_from(&snapshots.unreadable);
@@ -100,7 +101,7 @@ impl Run<'_> {
             return Ok(None);
         }
         let setup = Setup::collect(self.settings)?;
-        let state = State::read(self.state_dir, &setup)?;
+        let state = user::as_owner_of(self.state_dir, || State::read(self.state_dir, &setup))?;
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let continues = self.record.continues(self.state_dir);
         let branch = snapshots.branch_for(&state.agent, continues, &host);
@@ -184,7 +185,7 @@ impl Run<'_> {
             self.state_dir,
             &self.settings.agent.timezone,
             &workspace.databases(),
-            backup::copy_pages,
+            Original::copy_pages,
         )?;
         // A page copy would pass damage on, and the good snapshots would expire.
         let turn = state::verify(&workspace.databases())?;

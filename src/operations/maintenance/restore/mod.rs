@@ -14,10 +14,11 @@ use rusqlite::Connection;
 
 use self::merge::Replaced;
 pub(crate) use self::report::Restored;
-use super::backup::{Database, copy_database, databases, mark_as_backup};
+use super::backup::{self, Database, databases, mark_as_backup};
 use super::init::{put_in_place, remove};
+use super::original::Original;
 use super::{moving, rotation};
-use crate::base::{clock, kill};
+use crate::base::{clock, kill, user};
 use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
@@ -28,17 +29,22 @@ use crate::store::lock::Lock;
 use crate::store::outbox::{sqlite, suppress};
 
 pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> {
+    user::as_owner_of(state_dir, || merge_and_replace(state_dir, folder))
+}
+
+fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> {
     let _lock = Lock::take(state_dir)?;
     let databases @ [outbox, inbox] = &databases(state_dir);
-    let [new_outbox, new_inbox] = &copy_backup(folder, databases)?;
-    let mirrors = mirrors::copy_backup(state_dir, folder)?;
+    let contents = user::as_caller(|| Contents::check(state_dir, folder, databases))?;
+    let [new_outbox, new_inbox] = &copy_backup(folder, databases, &contents)?;
+    let mirrors = mirrors::copy_backup(state_dir, folder, contents.mirrors)?;
     for Database { path, .. } in databases.iter().chain(mirrors.iter().map(|(mirror, _)| mirror)) {
         check_unused(path)?;
     }
 
     let mut report =
         Restored { is_new_server: databases.iter().all(|one| !one.path.exists()), ..Restored::default() };
-    report.lacks_outbox = !folder.join(&outbox.name).exists();
+    report.lacks_outbox = !contents.has_outbox;
     let (old_outbox, old_inbox) =
         (Replaced::read(outbox, new_outbox, &mut report)?, Replaced::read(inbox, new_inbox, &mut report)?);
     let mark = FinalMark::read(&db::open(new_inbox, Use::Reading)?)?;
@@ -82,34 +88,62 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
     Ok(report)
 }
 
-/// Copies the files of a backup beside the databases, in the current format.
-fn copy_backup(folder: &Path, databases: &[Database; 2]) -> Result<[PathBuf; 2], Refusal> {
-    if !folder.join("inbox.db").exists()
-        && let Some(latest) = rotation::with_manifest(folder).unwrap_or_default().into_iter().max()
-    {
-        let text = format!(
-            "{} contains dated backups. Name one of them, such as {}",
-            folder.display(),
-            latest.display()
-        );
-        return Err(Refusal::new(Kind::NotFound, text));
+/// What a backup has besides `inbox.db`.
+struct Contents {
+    has_outbox: bool,
+    mirrors: Vec<Database>,
+}
+
+impl Contents {
+    /// Fails unless this release can open each of the backup's files.
+    fn check(state_dir: &Path, folder: &Path, [outbox, inbox]: &[Database; 2]) -> Result<Self, Refusal> {
+        if !folder.join(&inbox.name).exists()
+            && let Some(latest) = rotation::with_manifest(folder).unwrap_or_default().into_iter().max()
+        {
+            let text = format!(
+                "{} contains dated backups. Name one of them, such as {}",
+                folder.display(),
+                latest.display()
+            );
+            return Err(Refusal::new(Kind::NotFound, text));
+        }
+
+        let open = |one: &Database| one.store.open(&folder.join(&one.name), Use::Reading).map(drop);
+        open(inbox)?;
+        let has_outbox = folder.join(&outbox.name).exists();
+        if has_outbox {
+            open(outbox)?;
+        }
+        let mirrors = backup::mirrors(state_dir, folder)?;
+        mirrors.iter().try_for_each(open)?;
+        Ok(Self { has_outbox, mirrors })
     }
+}
+
+/// Copies one file of a backup to `new`, in the current format.
+fn copy_file(folder: &Path, database: &Database, new: &Path) -> Result<(), Refusal> {
+    remove(new)?;
+    let original = user::as_caller(|| Original::open(&folder.join(&database.name)))?;
+    original.copy_rows(new)?;
+    database.store.migrate(&mut db::open(new, Use::Application)?, new)?;
+    Ok(())
+}
+
+/// Copies the files of a backup beside the databases.
+fn copy_backup(
+    folder: &Path,
+    databases: &[Database; 2],
+    contents: &Contents,
+) -> Result<[PathBuf; 2], Refusal> {
     let [outbox, inbox] = databases;
-    let has_outbox = folder.join(&outbox.name).exists();
     let copies = databases.each_ref().map(|database| db::beside(&database.path, ".new"));
-    let in_backup =
-        Vec::from_iter([(inbox, &copies[1])].into_iter().chain(has_outbox.then_some((outbox, &copies[0]))));
-    for (Database { name, store, .. }, _) in &in_backup {
-        store.open(&folder.join(name), Use::Reading)?;
-    }
-    for (Database { name, store, .. }, new) in in_backup {
-        remove(new)?;
-        copy_database(&folder.join(name), new)?;
-        store.migrate(&mut db::open(new, Use::Application)?, new)?;
-    }
-    if !has_outbox {
+    copy_file(folder, inbox, &copies[1])?;
+    if contents.has_outbox {
+        copy_file(folder, outbox, &copies[0])?;
+    } else {
         make_outbox(&copies[0], &copies[1])?;
     }
+
     // A replica has not been marked by `backup`.
     mark_as_backup(&copies[0], &copies[1], "inbox.db was restored from a backup")?;
     pair(&db::open(&copies[0], Use::Application)?, &db::open(&copies[1], Use::Application)?)

@@ -43,13 +43,16 @@ impl Witness {
             options.read(true).write(true).create(true).truncate(false).mode(0o600).open(dir.join("witness"))
         };
         let named = |error: io::Error| {
-            let what = format!("{}: {error}. Run `onceward init` as root to fix this", dir.display());
+            let what = format!(
+                "{}: {error}. Run `onceward init` as root to fix this. The files in that folder must belong to the agent's user too",
+                dir.display()
+            );
             io::Error::new(error.kind(), what)
         };
         Ok(Self { file: open().map_err(named)? })
     }
 
-    /// Opens the file read-only, for commands that run as root and must not create it.
+    /// Opens the file read-only, for commands that must not create it.
     pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
         Ok(Self { file: File::open(witness_dir(state_dir).join("witness"))? })
     }

@@ -1,0 +1,58 @@
+//! A database that one user opens and another copies, because the state and a backup can have different owners.
+
+use std::path::{Path, PathBuf};
+
+use rusqlite::backup::{Backup, StepResult};
+use rusqlite::{Connection, ErrorCode, ffi};
+
+use crate::operations::{Kind, Refusal};
+use crate::store::db::{self, DbError, Use};
+
+pub(super) struct Original {
+    path: PathBuf,
+    reader: Connection,
+}
+
+impl Original {
+    /// Opens every file that a copy reads.
+    pub(super) fn open(path: &Path) -> Result<Self, Refusal> {
+        let reader = db::open(path, Use::Reading)?;
+        db::keep_files_open(&reader).map_err(|error| DbError::new(path, error))?;
+        Ok(Self { path: path.to_owned(), reader })
+    }
+
+    /// Makes a consistent snapshot. Fails on a damaged file.
+    pub(super) fn copy_rows(&self, to: &Path) -> Result<(), Refusal> {
+        self.copy_with(to, || self.reader.execute("VACUUM INTO ?1", [to.to_string_lossy()]).map(drop))
+    }
+
+    /// Like [`Self::copy_rows`], but each page keeps its place, so that two copies have most of their bytes in common. It copies damage too.
+    pub(super) fn copy_pages(&self, to: &Path) -> Result<(), Refusal> {
+        self.copy_with(to, || {
+            // In one step, because a commit would restart the next.
+            match Backup::new(&self.reader, &mut Connection::open(to)?)?.step(-1)? {
+                StepResult::Done => Ok(()),
+                _ => Err(rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_BUSY), None)),
+            }
+        })
+    }
+
+    fn copy_with(&self, to: &Path, copy: impl FnOnce() -> rusqlite::Result<()>) -> Result<(), Refusal> {
+        // A file without a WAL can be read from any medium.
+        let copied = copy()
+            .and_then(|()| Connection::open(to)?.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(())));
+        copied.map_err(|error| match error.sqlite_error_code() {
+            Some(ErrorCode::DiskFull) => {
+                let folder = to.parent().unwrap_or(to).display();
+                Refusal::new(
+                    Kind::Io,
+                    format!("the disk of {folder} has no room for a copy of {}", self.path.display()),
+                )
+            }
+            Some(ErrorCode::CannotOpen) if !to.parent().is_some_and(db::is_writable) => {
+                DbError::new(to, error).into()
+            }
+            _ => DbError::new(&self.path, error).into(),
+        })
+    }
+}
