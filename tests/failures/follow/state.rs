@@ -71,12 +71,13 @@ fn after_a_dead_disk_the_rows_since_the_backup_are_in_doubt() {
 fn the_first_read_is_in_doubt_however_late_it_comes() {
     let shop = Shop::after_a_dead_disk(true);
     std::fs::rename(shop.path("app"), shop.path("unmounted")).unwrap();
-    shop.exits(0, &["adopt"]);
+    shop.exits(75, &["adopt"]);
     shop.start().stop();
     shop.skip(Duration::from_millis(3 * DAY_MS as u64));
     std::fs::rename(shop.path("unmounted"), shop.path("app")).unwrap();
     shop.order("d");
     let _agent = shop.start();
+    shop.exits(0, &["adopt"]);
     shop.has("a=SENT b=HELD c=HELD d=HELD");
     assert_eq!((shop.in_doubt().as_str(), shop.arrived()), ("b,c,d", 3));
     shop.exits(64, &["release", "--restored"]);

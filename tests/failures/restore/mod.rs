@@ -1,5 +1,6 @@
 //! Restores and moves on the real program, and the events, holds and doubts that must survive them.
 
+mod both_sources;
 mod declared;
 mod doubt;
 mod events;

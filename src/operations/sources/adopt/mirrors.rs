@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
+use super::ROWS_PER_TURN;
 use crate::operations::{Operator, Refusal};
-use crate::store::db::descriptors;
+use crate::store::db::{DbError, descriptors, side_files};
 use crate::store::inbox::admin::sources::followed_file;
 use crate::store::outbox::Source;
 use crate::store::outbox::follow::{self, Mirror, Review, SqliteLog, files};
+use crate::store::outbox::sqlite::adopt::{self, Position};
 
 /// Gives a followed source an empty mirror if the restore has brought none.
 pub(super) fn create_if_lost(source: &Source) -> Result<(), Refusal> {
@@ -16,16 +18,39 @@ pub(super) fn create_if_lost(source: &Source) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Puts the log's unknown rows in doubt. They are copied now if that is possible, so that `adopt` can count them, and otherwise by the relay.
+/// Copies the whole log, and puts its unknown rows in doubt. Fails if a row stays unread, because it may cancel a waiting message.
 pub(super) fn doubt_unknown_rows(operator: &Operator, source: &Source) -> Result<(), Refusal> {
     let mirror = Mirror::open(source)?;
     mirror.hold_next_read(&Review::restored())?;
+
     let reader = operator.read()?;
     let Some(file) = followed_file(&reader, &source.name)? else { return Ok(()) };
-    let (mut log, too_old_before_ms) =
-        (SqliteLog::new(Path::new(&file)), follow::too_old_before_ms(&reader, &operator.settings.retention)?);
-    if !descriptors::is_marked_elsewhere(log.path()) {
-        while mirror.copy_page(&mut log, too_old_before_ms).is_ok_and(|copied| !copied.is_complete) {}
+    let mut log = SqliteLog::new(Path::new(&file));
+    if descriptors::is_marked_elsewhere(log.path()) {
+        return Err(DbError::unusable(log.path(), "is followed by another agent").into());
     }
+    if side_files::has_stray_user(log.path()) {
+        return Err(DbError::unusable(log.path(), side_files::NOT_SHARED).into());
+    }
+
+    let too_old_before_ms = follow::too_old_before_ms(&reader, &operator.settings.retention)?;
+    while !mirror.copy_page(&mut log, too_old_before_ms)?.is_complete {}
     Ok(())
+}
+
+/// Applies a mirror's cancellations and new times, so that no release depends on the relay. The relay later writes the stored answers.
+pub(super) fn replay_requests(
+    operator: &Operator,
+    source: &Source,
+    position: Position,
+) -> Result<(), Refusal> {
+    let mut after = 0;
+    loop {
+        let requests = adopt::requests_to_replay(&source.path, position, after, ROWS_PER_TURN)?;
+        let Some(last) = requests.last() else { return Ok(()) };
+        after = last.row;
+
+        let name = source.name.clone();
+        operator.write(move |turn| turn.apply_requests(&name, &requests))?;
+    }
 }

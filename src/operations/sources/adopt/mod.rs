@@ -24,7 +24,8 @@ use crate::store::inbox::recovery::adopt::{AdoptedRow, Knowledge};
 use crate::store::inbox::recovery::unadopted;
 use crate::store::inbox::{self, By, Did, Witnessed};
 use crate::store::outbox::follow::files;
-use crate::store::outbox::sqlite::{adopt, own_path};
+use crate::store::outbox::sqlite::adopt::{self, Position};
+use crate::store::outbox::sqlite::own_path;
 use crate::store::outbox::{OWN, Source};
 
 const ROWS_PER_TURN: u32 = 256;
@@ -162,10 +163,16 @@ fn take(
 ) -> Result<(), Refusal> {
     // Stop the other agent's claims first, or it could send messages that the scan below has already read.
     adopt::take(source, &format!("{agent}, which has not taken all of it over yet"))?;
+    let name = source.name.clone();
+    operator.write(move |turn| turn.add_unadopted(&name))?;
     hold(operator, Some(&source.name), !knowledge.is_current)?;
-    if files::is_mirror(&source.path) {
+
+    let is_mirror = files::is_mirror(&source.path);
+    if is_mirror {
         mirrors::doubt_unknown_rows(operator, source)?;
+        mirrors::replay_requests(operator, source, Position::BeforeItsMessage)?;
     }
+
     let backup_rows = if source.name == OWN { trace::backup_rows(&*operator.read()?)? } else { 0 };
     let mut after = 0;
     loop {
@@ -180,7 +187,12 @@ fn take(
     if source.name == OWN && inbox::needs_adopt(&*operator.read()?)?.is_none() {
         operator.write(|turn| turn.note_missing_history())?;
     }
+
     replay_cancels(operator, source)?;
+    if is_mirror {
+        mirrors::replay_requests(operator, source, Position::AfterItsMessage)?;
+    }
+
     // A release must not overtake a cancellation that the relay has yet to apply.
     let last_row = inbox::last_row(&*operator.read()?)?;
     operator.running()?.requests.report(&source.name, RequestProgress::CatchingUp { last_row });

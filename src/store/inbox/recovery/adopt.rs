@@ -144,7 +144,12 @@ impl Turn<'_> {
                 self.adopt_erasure(id, &row.message, by)?;
             }
         }
-        let is_final = matches!(row.state, RowState::Ended(status, _) if status != Status::Error);
+        // Any other result can still turn out to be wrong, so its row must follow the message.
+        let is_final = match row.state {
+            RowState::Ended(Status::Sent, _) => true,
+            RowState::Ended(Status::Failed, _) => record.status != Status::Sent,
+            _ => false,
+        };
         let is_found =
             message_id == *row_id || known.is_some_and(|known| known.message.message_id == *row_id);
         if !is_ingested || is_final || is_found {

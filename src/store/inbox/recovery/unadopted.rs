@@ -16,7 +16,11 @@ impl Turn<'_> {
     /// Replaces the list.
     pub(crate) fn mark_unadopted(&self, sources: &[String]) -> Result<()> {
         all(self)?.iter().try_for_each(|source| self.mark_adopted(source))?;
-        sources.iter().try_for_each(|source| set_meta(self, Meta::Unadopted.of(source), ""))
+        sources.iter().try_for_each(|source| self.add_unadopted(source))
+    }
+
+    pub(crate) fn add_unadopted(&self, source: &str) -> Result<()> {
+        set_meta(self, Meta::Unadopted.of(source), "")
     }
 
     pub(crate) fn mark_adopted(&self, source: &str) -> Result<()> {

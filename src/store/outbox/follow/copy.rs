@@ -15,6 +15,7 @@ use crate::model::fingerprint;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::{DbError, Lossy};
 use crate::store::inbox::{self, queries::usage::deleted_until_ms};
+use crate::store::outbox::requests;
 use crate::store::outbox::sqlite::MESSAGE;
 
 /// A rollback-mode writer waits while a page is read, which takes about a millisecond.
@@ -345,15 +346,21 @@ impl<'a> Copier<'a> {
 
     /// Does the work of the trigger `outbox_request_id`. With an id from the row, the inbox recognises a request that is copied again.
     fn insert_request(&mut self, row: &LogRow, identity: &Identity) -> Result<()> {
-        let request_id = format!("{:x}-{:x}-{:016x}", row.id, identity.created_at_ms, identity.digest);
+        let request_id = requests::id_of_log_row(row.id, identity.created_at_ms, identity.digest);
+        // A reason without a result marks the request as one that a lost history may have applied.
+        let reason = match self.treatment(row)? {
+            Treatment::Hold(reason) => Some(reason),
+            Treatment::Send | Treatment::Skip | Treatment::TooOld => None,
+        };
+
         self.has_written = true;
         self.mirror
             .prepare_cached(
-                "INSERT INTO outbox_request (dedup_key, action, not_before_ms, request_id, message_id, last_conflict_id)
-                 VALUES (?1, ?2, ?3, ?4, (SELECT message_id FROM outbox WHERE dedup_key = ?1),
+                "INSERT INTO outbox_request (dedup_key, action, not_before_ms, request_id, reason, message_id, last_conflict_id)
+                 VALUES (?1, ?2, ?3, ?4, ?5, (SELECT message_id FROM outbox WHERE dedup_key = ?1),
                          (SELECT max(id) FROM outbox_conflict WHERE dedup_key = ?1))",
             )?
-            .execute(params![row.dedup_key, row.action, row.not_before_ms, request_id])
+            .execute(params![row.dedup_key, row.action, row.not_before_ms, request_id, reason])
             .map(drop)
     }
 }

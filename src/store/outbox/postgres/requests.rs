@@ -211,6 +211,7 @@ fn read(row: &Row) -> Result<OutboxRequest, Error> {
         action: RequestedAction::parse(row.try_get("action")?, row.try_get("not_before_ms")?),
         awaits_ingestion: row.try_get("awaits_ingestion")?,
         last_conflict_id: None,
+        replay_at_ms: None,
     })
 }
 

@@ -9,10 +9,11 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::store::db::{DbError, Lossy, Use, from_row};
-use crate::store::inbox::actions::requests::AnsweredCancel;
+use crate::store::inbox::actions::requests::{AnsweredCancel, OutboxRequest};
 pub use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
 use crate::store::inbox::recovery::adopt::{AdoptedRow, RowState};
 use crate::store::inbox::{InitialStatus, RESTORE_TOKEN};
+use crate::store::outbox::requests::time_of_log_row;
 use crate::store::outbox::{Place, Row, Source};
 
 /// The agent that owns a file, if any.
@@ -147,6 +148,30 @@ pub(crate) fn answered_cancels(path: &Path, after: i64, limit: u32) -> Result<Ve
             .collect()
     };
     cancels().map_err(|error| DbError::new(path, error))
+}
+
+/// Where a request stands in a followed table.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Position {
+    BeforeItsMessage,
+    AfterItsMessage,
+}
+
+/// Up to `limit` unanswered requests of a mirror, with `id > after`. A lost history may have applied any of them.
+pub(crate) fn requests_to_replay(
+    path: &Path,
+    position: Position,
+    after: i64,
+    limit: u32,
+) -> Result<Vec<OutboxRequest>, DbError> {
+    let mirror = OutboxFile::open(path, Use::Application)?;
+    let mut requests =
+        super::requests::unanswered_after(&mirror, after, position == Position::AfterItsMessage, limit)
+            .map_err(|error| DbError::new(path, error))?;
+    for request in &mut requests {
+        request.replay_at_ms = Some(time_of_log_row(&request.request_id));
+    }
+    Ok(requests)
 }
 
 /// Makes `agent` the file's owner, so that no other agent can claim its rows.

@@ -7,10 +7,10 @@ use super::{OutboxFile, SqliteOutbox, key, meta, notes};
 use crate::base::clock::wall_ms;
 use crate::store::db::{self, DbError, Lossy};
 use crate::store::inbox::actions::requests::{Answer, Content, OutboxRequest, RequestedAction, Revised};
-use crate::store::outbox::requests::{RequestTable, Selection};
+use crate::store::outbox::requests::{RequestTable, Selection, time_of_log_row};
 
 const SELECT: &str = "
-    SELECT id, request_id, dedup_key, action, not_before_ms, last_conflict_id, message_id IS NOT NULL AND (
+    SELECT id, request_id, dedup_key, action, not_before_ms, last_conflict_id, reason, message_id IS NOT NULL AND (
              EXISTS (SELECT 1 FROM outbox WHERE dedup_key = outbox_request.dedup_key AND message_id = outbox_request.message_id
                                             AND status IN ('PENDING', 'PUBLISHING'))
              OR EXISTS (SELECT 1 FROM outbox_conflict WHERE dedup_key = outbox_request.dedup_key AND id <= last_conflict_id)) AS awaits_ingestion
@@ -113,15 +113,30 @@ fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<O
     };
     // `+id` keeps SQLite from scanning the whole table in id order to avoid a sort.
     file.prepare_cached(&format!("{SELECT} AND dedup_key IN ({keys}) ORDER BY +id"))?
-        .query_map([value], read)?
+        .query_map([value], |row| read(file, row))?
         .collect()
 }
 
-fn read(row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
+/// The next unanswered requests. `had_message` selects them by whether their key had a row when they were made.
+pub(super) fn unanswered_after(
+    file: &OutboxFile,
+    after: i64,
+    had_message: bool,
+    limit: u32,
+) -> rusqlite::Result<Vec<OutboxRequest>> {
+    file.prepare(&format!("{SELECT} AND id > ?1 AND (message_id IS NOT NULL) = ?2 ORDER BY id LIMIT ?3"))?
+        .query_map(params![after, had_message, limit], |row| read(file, row))?
+        .collect()
+}
+
+fn read(file: &OutboxFile, row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
     let text = |column: &str| row.lossy::<Option<String>>(column).map(Option::unwrap_or_default);
+    let request_id = text("request_id")?;
+    let is_replay = file.is_mirror() && !text("reason")?.is_empty();
     Ok(OutboxRequest {
         row: row.get("id")?,
-        request_id: text("request_id")?,
+        replay_at_ms: is_replay.then(|| time_of_log_row(&request_id)),
+        request_id,
         dedup_key: key::read(row.get_ref("dedup_key")?).unwrap_or_default(),
         action: RequestedAction::parse(&text("action")?, row.lossy("not_before_ms")?),
         awaits_ingestion: row.get("awaits_ingestion")?,

@@ -34,6 +34,13 @@ impl Cancellation {
     }
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct NewTime {
+    pub(super) not_before_ms: i64,
+    /// As in [`super::OutboxRequest`].
+    pub(super) replay_at_ms: Option<i64>,
+}
+
 impl Turn<'_> {
     /// The messages that a row of `outbox_request` covers. A shared outbox gives each of its own key conflicts a request.
     pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
@@ -81,6 +88,15 @@ impl Turn<'_> {
         not_before_ms: i64,
         by: &By,
     ) -> rusqlite::Result<Option<Decision>> {
+        self.reschedule_to(messages, NewTime { not_before_ms, replay_at_ms: None }, by)
+    }
+
+    pub(super) fn reschedule_to(
+        &self,
+        messages: &[Record],
+        new_time: NewTime,
+        by: &By,
+    ) -> rusqlite::Result<Option<Decision>> {
         let Some((named, derived)) = messages.split_first() else { return Ok(None) };
         let (conflicts, others): (Vec<&Record>, Vec<&Record>) = derived
             .iter()
@@ -89,33 +105,53 @@ impl Turn<'_> {
         let is_replaced = named.status.is_finished() && !others.is_empty();
         let mut decision = Decision::Applied;
         for record in std::iter::once(named).filter(|_| !is_replaced).chain(others) {
-            let own = self.reschedule_one(record, not_before_ms, by)?;
+            let own = self.reschedule_one(record, new_time, by)?;
             if decision == Decision::Applied {
                 decision = own;
             }
         }
         for record in conflicts.into_iter().filter(|_| decision == Decision::Applied) {
-            self.reschedule_one(record, not_before_ms, by)?;
+            self.reschedule_one(record, new_time, by)?;
         }
         Ok(Some(decision))
     }
 
     /// `record` must have been read in this turn. A HELD or PARKED message keeps its status.
-    fn reschedule_one(&self, record: &Record, not_before_ms: i64, by: &By) -> rusqlite::Result<Decision> {
+    fn reschedule_one(&self, record: &Record, new_time: NewTime, by: &By) -> rusqlite::Result<Decision> {
+        let Some(too_late) = why_too_late(record) else {
+            return self.move_to(record, new_time.not_before_ms, self.now_ms, by);
+        };
+        let lacks_history =
+            record.status.is_waiting() && matches!(record.doubt, Some(Cause::Restore | Cause::Unrecorded));
+        let Some(replay_at_ms) = new_time.replay_at_ms.filter(|_| lacks_history) else {
+            return Ok(Decision::TooLate(too_late));
+        };
+
+        // If it was not sent, the lost history has moved it. It keeps its doubt and its holds.
+        let asked_at_ms = replay_at_ms.min(self.now_ms);
+        let decision = self.move_to(record, new_time.not_before_ms, asked_at_ms, by)?;
+        let was_due = record.message.not_before_ms <= asked_at_ms;
+        Ok(if was_due { Decision::TooLate(too_late) } else { decision })
+    }
+
+    fn move_to(
+        &self,
+        record: &Record,
+        not_before_ms: i64,
+        asked_at_ms: i64,
+        by: &By,
+    ) -> rusqlite::Result<Decision> {
         let Record { id, status, ref message, .. } = *record;
-        if let Some(reason) = why_too_late(record) {
-            return Ok(Decision::TooLate(reason));
-        }
         if status.is_finished() {
             let detail = format!("it is {status}. Insert a new message with a new dedup_key");
             return Ok(Decision::Refused(ReasonCode::AlreadyEnded.with(detail)));
         }
-        if message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= not_before_ms.max(self.now_ms)) {
+        if message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= not_before_ms.max(asked_at_ms)) {
             let detail = "it would expire first. Cancel it, and insert a new message with a new dedup_key";
             return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
         }
-        // A past time means "at once", so `max_age` and the quiet hours count from now.
-        let earliest_ms = if clock::now().trusted { self.now_ms } else { i64::MIN };
+        // A past time means "at once", so `max_age` and the quiet hours count from the request.
+        let earliest_ms = if clock::now().trusted { asked_at_ms } else { i64::MIN };
         self.set_requested_time(id, not_before_ms.max(earliest_ms))?;
         // Allocates a change number, so that the new time is written back.
         self.move_on(id, status, status, record.reason.as_deref().filter(|_| status != Status::Pending))?;

@@ -12,6 +12,7 @@ use std::ops::Range;
 use rusqlite::{OptionalExtension, params};
 
 pub(crate) use self::actions::Cancellation;
+use self::actions::NewTime;
 pub(crate) use self::blocked::{BlockedMessage, blocked_scheduled, is_blocked};
 pub(crate) use self::late_cancel::was_cancelled;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
@@ -36,6 +37,8 @@ pub struct OutboxRequest {
     pub(crate) awaits_ingestion: bool,
     /// The id of the newest `outbox_conflict` row that had this key when the request was made.
     pub(crate) last_conflict_id: Option<i64>,
+    /// Set if a followed table has the request from a history that this agent lacks: when it was made, or `i64::MAX` if that is unknown.
+    pub(crate) replay_at_ms: Option<i64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -183,11 +186,9 @@ impl Turn<'_> {
                 self.cancel_all(messages, &by_application(source, Did::Cancel))?
             }
             (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
-                let Some(decision) =
-                    self.reschedule(messages, not_before_ms, &by_application(source, Did::Reschedule))?
-                else {
-                    return Ok(None);
-                };
+                let by = by_application(source, Did::Reschedule);
+                let new_time = NewTime { not_before_ms, replay_at_ms: request.replay_at_ms };
+                let Some(decision) = self.reschedule_to(messages, new_time, &by)? else { return Ok(None) };
                 decision
             }
         };
