@@ -9,6 +9,9 @@ use crate::model::message::Message;
 /// The kind of the message with which `check` proves one destination. It never fails over.
 pub(crate) const CHECK_KIND: &str = "ONCEWARD_CHECK";
 
+/// The kind of a single message that is written on the page.
+pub(crate) const MANUAL_KIND: &str = "MANUAL";
+
 /// The destination of a kind, if a route names one.
 pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
     routes.iter().find(|route| matches(&route.kind, kind)).map(|route| route.destination.as_str())

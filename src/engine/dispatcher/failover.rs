@@ -309,7 +309,11 @@ impl Direction {
         let has_lost_lease =
             plan.leases.iter().any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
         let own = origin(turn, &message.message_id)?.unwrap_or_else(|| message.destination.clone());
-        // The fallback has messages of its own if it was the route's destination when they arrived.
+        // Of the fallback's own messages, only those move that an earlier route has assigned to it.
+        if self.is_return && own != to.name && turn.may_have_named_its_destination(waiting)? {
+            return Ok(None);
+        }
+
         let may_move = route::fallback(settings, &message.kind) == Some(&self.fallback)
             && !has_lost_lease
             && (own == to.name

@@ -100,7 +100,7 @@ impl Link {
                 None => held.push((*id, "its row was deleted")),
                 Some(row) if fingerprint::of(&row.message) != fingerprint::of(message) => {
                     held.push((*id, "the content of its row was changed"));
-                    corrections.push(self.correction(row));
+                    corrections.push((self.correction(row), self.named_destination(&row.message)));
                 }
                 Some(row) if has_same_options(&row.message, message, former) => {}
                 Some(_) => held.push((*id, "the time, class or destination of its row was changed")),
@@ -109,7 +109,13 @@ impl Link {
         let source = self.source.name.clone();
         self.write(move |turn| {
             held.iter().try_for_each(|(id, what_happened)| turn.hold_for_drift(*id, what_happened))?;
-            corrections.iter().try_for_each(|arrival| turn.take_over(&source, arrival).map(drop))
+            for (arrival, name) in &corrections {
+                let id = turn.take_over(&source, arrival)?;
+                if let Some(name) = name {
+                    turn.note_named_destination(&id, name)?;
+                }
+            }
+            Ok(())
         })
     }
 

@@ -157,6 +157,7 @@ impl Link {
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
         let conflict_ids: Vec<_> =
             places.iter().map(|place| matches!(place, Place::Conflict(_)).then(|| place.id())).collect();
+        let named = Vec::from_iter(rows.iter().map(|row| self.named_destination(&row.message)));
         let arrivals: Vec<Judged> = rows
             .into_iter()
             .zip(opt_outs)
@@ -167,7 +168,14 @@ impl Link {
             .context
             .dispatcher
             .write_for(names_version, move |turn| {
-                turn.with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))
+                let ids = turn
+                    .with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))?;
+                for (id, name) in ids.iter().zip(&named) {
+                    if let Some(name) = name {
+                        turn.note_named_destination(id, name)?;
+                    }
+                }
+                Ok(ids)
             })
             .map_err(write_failed)?;
         kill::point("relay-after-handover").map_err(|_| "a test loses the answer")?;

@@ -8,6 +8,7 @@ mod exchange;
 mod follow;
 mod intake;
 mod local;
+mod named_destination;
 mod requests;
 mod shared;
 mod status;

@@ -56,6 +56,7 @@ impl Link {
                     if has_unread_log { RequestProgress::Unreadable } else { began },
                     may_have_requests,
                 )?;
+                self.read_named_destinations_once()?;
             }
             Ok(look)
         });

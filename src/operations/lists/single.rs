@@ -46,7 +46,7 @@ pub(crate) struct SinglePreview {
 }
 
 impl SingleMessage {
-    pub(crate) const KIND: &str = "MANUAL";
+    pub(crate) const KIND: &str = crate::policy::route::MANUAL_KIND;
 
     fn template(&self, operator: &Operator) -> Result<Template, Remark> {
         compose::template(self.template.as_ref(), self.text.as_ref(), None, &operator.settings)

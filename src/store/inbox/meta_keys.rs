@@ -76,6 +76,7 @@ keys! {
     Table = "table " => Union,
     LostKeys = "lost keys " => Union,
     CancelsReplayed = "cancels replayed " => Backup,
+    NamedDestinationsRead = "named destinations read " => Backup,
     SharedReports = "reports of " => Backup,
     SharedPauses = "pauses of " => Newer,
     Batch = "batch:" => Merged,

@@ -345,3 +345,72 @@ fn the_backlog_moves_after_the_destination_and_the_fallback_are_swapped() {
         world.command(&["status"]).text().contains("for first are failing over to second")
     });
 }
+
+fn named(world: &World, key: &str, destination: &str) -> String {
+    world.insert_with(key, &[("payload", &format!("'{SMS}'")), ("destination", &format!("'{destination}'"))])
+}
+
+fn upload(world: &World, batch: &str, options: &[&str]) {
+    world.write("list.csv", "phone\n010-2000-0001\n");
+    let file = world.path("list.csv").display().to_string();
+    world.exits(0, &[&["send", &file, "--batch", batch, "--text", batch, "--yes"], options].concat());
+}
+
+#[test]
+fn a_message_that_names_the_fallback_stays_and_so_do_its_copy_and_a_list() {
+    let (world, second) = two_vendors(HTTP, "0s");
+    second.set_faults(vec!["code=2000".parse().expect("a fault")]);
+    let agent = world.start();
+    world.ends(&named(&world, "rejected", "second"), "FAILED", 0);
+    second.set_faults(Vec::new());
+    world.exits(0, &["pause"]);
+    world.exits(0, &["resend", "rejected"]);
+    named(&world, "named", "second");
+    upload(&world, "list", &["--dest", "second"]);
+    wait("all are ingested", || world.count("PENDING") == 3);
+    agent.stop();
+
+    edit(&world, "'second'", "'renamed'");
+    second.refuse(true).expect("closed");
+    let _agent = world.start();
+    world.exits(0, &["resume"]);
+    wait("the fallback is down", || state(&world, "renamed") == "CLOSED");
+    let routed = text(&world, "routed");
+    world.ends(&routed, "SENT", 1);
+
+    second.refuse(false).expect("open");
+    world.hurry("all are sent", || world.count("SENT") == 4);
+    assert_eq!(world.vendor.ledger().order(), [routed]);
+}
+
+#[test]
+fn after_a_swap_only_what_the_route_assigned_moves() {
+    for is_from_an_earlier_release in [false, true] {
+        let (world, second) = two_vendors(HTTP, "0s");
+        world.exits(0, &["pause"]);
+        let stays = named(&world, "named", "first");
+        text(&world, "routed");
+        upload(&world, "list", &[]);
+        let agent = world.start();
+        wait("all are ingested", || world.count("PENDING") == 3);
+        agent.stop();
+        if is_from_an_earlier_release {
+            let forget = "DELETE FROM fact WHERE kind = 'NAMED_DESTINATION'; DELETE FROM meta WHERE key GLOB 'named destinations *'";
+            world.open("inbox").execute_batch(forget).expect("deleted");
+        }
+
+        edit(
+            &world,
+            "destination = 'first'\nfallback = 'second'",
+            "destination = 'second'\nfallback = 'first'",
+        );
+        world.vendor.refuse(true).expect("closed");
+        let _agent = world.start();
+        world.exits(0, &["resume"]);
+        world.hurry("the backlog has moved", || world.count("SENT") >= 2);
+
+        world.vendor.refuse(false).expect("open");
+        world.hurry("the last one is sent", || world.count("SENT") == 3);
+        assert_eq!((world.vendor.ledger().order(), second.ledger().totals().accepted), (vec![stays], 2));
+    }
+}

@@ -113,9 +113,11 @@ impl Turn<'_> {
         if let Some(number) = self.former_number(parent.id)? {
             self.execute("UPDATE inbox SET phone = ?2 WHERE message_id = ?1", [copy.as_str(), &number])?;
         }
-        // The opt-outs of a former destination apply to the copy too.
-        for destination in Fact::FailedOver.values(self, original.as_str())? {
-            self.establish(Fact::FailedOver, copy.as_str(), &destination)?;
+        // The opt-outs of a former destination apply to the copy too, and so does the producer's choice.
+        for fact in [Fact::FailedOver, Fact::NamedDestination] {
+            for destination in fact.values(self, original.as_str())? {
+                self.establish(fact, copy.as_str(), &destination)?;
+            }
         }
         self.audit(by, original.as_str(), None, Some(copy.as_str()))?;
         self.audit(&by.doing(Did::Copy), copy.as_str(), Some(original.as_str()), None)?;

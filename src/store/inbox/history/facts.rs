@@ -25,6 +25,8 @@ crate::base::named::named_enum! {
         NeedsPerson = "NEEDS_PERSON",
         /// It, or the message that it is a copy of, has failed over from the destination in the value.
         FailedOver = "FAILED_OVER",
+        /// Its producer, and not a route, has chosen the destination in the value.
+        NamedDestination = "NAMED_DESTINATION",
         /// A vendor may know it by the id in the value.
         FormerId = "FORMER_ID",
         /// It had a hold other than a restore's when an update last removed it from its list.

@@ -11,6 +11,7 @@ pub(super) mod holds;
 pub(super) mod intake;
 pub(super) mod keys;
 pub(crate) mod limits;
+pub(crate) mod named_destination;
 pub(super) mod rendered;
 pub(super) mod schedule;
 pub(super) mod signal;

@@ -33,7 +33,7 @@ const RELABEL: &[&str] = &[
     "UPDATE OR IGNORE destination SET name = ?2 WHERE name = ?1",
     COPY_PAUSE,
     "DELETE FROM destination WHERE name = ?1 AND ?1 <> ?2",
-    "UPDATE OR REPLACE fact SET value = ?2 WHERE kind = 'FAILED_OVER' AND value = ?1",
+    "UPDATE OR REPLACE fact SET value = ?2 WHERE kind IN ('FAILED_OVER', 'NAMED_DESTINATION') AND value = ?1",
 ];
 
 const COPY_PAUSE: &str = "

@@ -1,0 +1,78 @@
+//! Finds the rows whose producers have chosen a destination, which limits their failover.
+
+use std::collections::BTreeSet;
+
+use super::{BATCH, Link, inbox_failed};
+use crate::model::message::{DestinationName, Message};
+use crate::policy::route;
+use crate::store::inbox;
+use crate::store::inbox::actions::event_group::Lineage;
+use crate::store::inbox::admin::batches;
+use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::queue::named_destination::has_read_rows;
+use crate::store::outbox::batches::Definition;
+
+impl Link {
+    /// `row` must not have been routed yet.
+    pub(super) fn named_destination(&self, row: &Message) -> Option<DestinationName> {
+        let name = row.destination.as_str();
+        // Lists and the page fill in the route's destination themselves.
+        let is_ours = row.dedup_key.starts_with(batches::PREFIX) || row.kind == route::MANUAL_KIND;
+        let is_filled_in =
+            is_ours && route::destination(&self.context.intake.routes, &row.kind) == Some(name);
+        (!name.is_empty() && !is_filled_in).then(|| row.destination.clone())
+    }
+
+    /// Covers the waiting messages that an earlier release or `adopt` has stored.
+    pub(super) fn read_named_destinations_once(&mut self) -> Result<(), String> {
+        let has_fallback = !self.context.intake.policy.settings().fallbacks.is_empty();
+        if !has_fallback || has_read_rows(&self.inbox, &self.source.name).map_err(inbox_failed)? {
+            return Ok(());
+        }
+
+        // The routes may have changed since these lists were ingested.
+        let lists = Definition::parse_all(&batches::definitions(&self.inbox).map_err(inbox_failed)?);
+        let routed_lists =
+            BTreeSet::from_iter(lists.iter().filter(|list| list.destination.is_none()).map(Definition::key));
+
+        let source = self.source.name.clone();
+        for ids in
+            inbox::admin::drift::queued(&self.inbox, &source).map_err(inbox_failed)?.chunks(BATCH as usize)
+        {
+            self.read_named_destinations(ids, &routed_lists)?;
+        }
+        self.write(move |turn| turn.note_named_destinations_read(&source))
+    }
+
+    fn read_named_destinations(
+        &mut self,
+        ids: &[i64],
+        routed_lists: &BTreeSet<String>,
+    ) -> Result<(), String> {
+        // A copy or a key conflict has only the row of its event.
+        let mut messages = Vec::new();
+        for record in inbox::records(&self.inbox, ids).map_err(inbox_failed)? {
+            let key = Lineage::of(&self.inbox, &record).map_err(inbox_failed)?.event_key().to_owned();
+            if key.rsplit_once(':').is_none_or(|(list, _)| !routed_lists.contains(list)) {
+                messages.push((record.message.message_id, key));
+            }
+        }
+
+        let keys = Vec::from_iter(messages.iter().map(|(_, key)| key.as_str()));
+        let mut rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
+        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+        rows.iter_mut().for_each(|row| names.update(&mut row.message));
+
+        let mut named = Vec::new();
+        for (id, key) in messages {
+            let row = rows.iter().find(|row| row.message.dedup_key == key);
+            if let Some(name) = row.and_then(|row| self.named_destination(&row.message)) {
+                named.push((id, name));
+            }
+        }
+        if named.is_empty() {
+            return Ok(());
+        }
+        self.write(move |turn| named.iter().try_for_each(|(id, name)| turn.note_named_destination(id, name)))
+    }
+}
