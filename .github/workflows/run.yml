@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the linters and the upgrade tests use earlier releases
+          fetch-depth: 0 # the release check builds earlier releases
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
         with:
