@@ -22,7 +22,7 @@ const SETTINGS: &str = "
 [agent]
 state_dir = 'STATE'
 environment = 'production'
-timezone = 'Asia/Seoul'
+timezone = 'ZONE'
 [[destination]]
 name = 'biz'
 type = 'bizppurio'
@@ -51,7 +51,9 @@ impl World {
     fn new() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let dir = folder.path().join("state");
-        let text = SETTINGS.replace("STATE", dir.to_str().expect("plain"));
+        let text = SETTINGS
+            .replace("ZONE", &crate::support::zone_at_noon())
+            .replace("STATE", dir.to_str().expect("plain"));
         let file = folder.path().join("onceward.toml");
         std::fs::write(&file, text).expect("written");
         let settings = Settings::load(&file).expect("sound");

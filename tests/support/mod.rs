@@ -58,6 +58,12 @@ pub fn rows_as_text(connection: &Connection, sql: &str) -> rusqlite::Result<Stri
     Ok(lines.collect::<rusqlite::Result<Vec<_>>>()?.join("\n"))
 }
 
+/// A time zone in which no day ends during a test.
+pub fn zone_at_noon() -> String {
+    let utc_hour = onceward::clock::wall_ms() / 3_600_000 % 24;
+    format!("Etc/GMT{:+}", utc_hour - 12)
+}
+
 pub struct World {
     pub folder: tempfile::TempDir,
     pub vendor: Sandbox,
@@ -249,6 +255,21 @@ impl World {
         self.set_clock_off(self.clock_off() + (hour * HOUR_MS - in_seoul).rem_euclid(24 * HOUR_MS));
     }
 
+    /// Puts it to a fixed time. The program trusts that even if it was built later.
+    pub fn set_now_ms(&self, now_ms: i64) {
+        self.write("built", "1");
+        self.set_clock_off(self.clock_off() + now_ms - self.now_ms());
+    }
+
+    /// For a test of "today" in SQL, which reads the real clock.
+    pub fn move_to_zone_at_noon(&self) {
+        let settings = read(&self.path("onceward.toml"));
+        self.write(
+            "onceward.toml",
+            &settings.replace("[agent]\n", &format!("[agent]\ntimezone = '{}'\n", zone_at_noon())),
+        );
+    }
+
     /// What the program takes for the time of day, UTC milliseconds.
     pub fn now_ms(&self) -> i64 {
         onceward::clock::wall_ms() + self.number("skipped") + self.number("clock")
@@ -264,9 +285,12 @@ impl World {
         command.args(arguments).arg("--config").arg(self.path("onceward.toml")).stdin(Stdio::null());
         // A developer's own repository must never get a test's snapshots.
         command.env_remove("RESTIC_REPOSITORY").env_remove("RESTIC_REPOSITORY_FILE");
-        for (variable, file) in
-            [("CLOCK_FILE", "clock"), ("SKIPPED_FILE", "skipped"), ("CLOCK_STEADY_FILE", "steady")]
-        {
+        for (variable, file) in [
+            ("CLOCK_FILE", "clock"),
+            ("SKIPPED_FILE", "skipped"),
+            ("CLOCK_STEADY_FILE", "steady"),
+            ("BUILT_FILE", "built"),
+        ] {
             command.env(format!("ONCEWARD_{variable}"), self.path(file));
         }
         command

@@ -81,7 +81,7 @@ pub fn install_from(world: &World, release: &str, now_ms: i64) {
     let witness = "state-witness/witness";
     world
         .write(witness, &String::from_utf8_lossy(&read(witness)).replace(&"0".repeat(32), machine_id.trim()));
-    world.set_clock_off(now_ms - onceward::clock::wall_ms());
+    world.set_now_ms(now_ms);
 }
 
 pub fn outboxes(world: &World) -> [PathBuf; 2] {

@@ -167,7 +167,10 @@ impl Watch {
 /// The build time in UTC milliseconds. A clock that shows an earlier time is wrong.
 pub fn built_ms() -> i64 {
     static BUILT: OnceLock<i64> = OnceLock::new();
-    *BUILT.get_or_init(|| env!("ONCEWARD_BUILT_S").parse::<i64>().unwrap_or(0).saturating_mul(1_000))
+    *BUILT.get_or_init(|| match TestFile::Built.value() {
+        0 => env!("ONCEWARD_BUILT_S").parse::<i64>().unwrap_or(0).saturating_mul(1_000),
+        built_ms => built_ms,
+    })
 }
 
 /// Converts UTC milliseconds to local time.

@@ -21,11 +21,13 @@ pub(super) enum TestFile {
     Steady,
     /// Not zero if the machine has been rebooted.
     Rebooted,
+    /// The build time in UTC milliseconds, unless it is zero. It is read once.
+    Built,
 }
 
 /// In the order of [`TestFile`].
-static PATHS: LazyLock<[Option<PathBuf>; 4]> = LazyLock::new(|| {
-    ["CLOCK", "SKIPPED", "CLOCK_STEADY", "REBOOTED"]
+static PATHS: LazyLock<[Option<PathBuf>; 5]> = LazyLock::new(|| {
+    ["CLOCK", "SKIPPED", "CLOCK_STEADY", "REBOOTED", "BUILT"]
         .map(|name| std::env::var_os(format!("ONCEWARD_{name}_FILE")).map(PathBuf::from))
 });
 

@@ -25,9 +25,7 @@ fn days(world: &World, cells: &[&str]) -> String {
 
 #[test]
 fn a_cell_or_its_column_tells_the_day_from_the_month() {
-    let world = clinic("");
-    let now: jiff::Timestamp = "2035-12-26T01:00Z".parse().expect("a time");
-    world.set_clock_off(world.clock_off() + now.as_millisecond() - world.now_ms());
+    let world = super::clinic_on_26_december_2035();
     for (cells, expected) in [
         (&["12/28(금) 오후 2시 반"][..], "2035-12-28"),
         (&["12/28(월) 오후 2시 반"], "2 INVALID_TIME"),

@@ -30,7 +30,7 @@ fn findings(done: &Done) -> String {
 
 #[test]
 fn the_samples_give_their_right_results() {
-    let world = clinic("");
+    let world = super::clinic_on_26_december_2035();
     says(&preview(&world, &sample("phone-empty.csv"), "hello", &[]), 65, "phone column C (phone) is empty");
     says(&preview(&world, &sample("phone-remarks.csv"), "hello", &[]), 65, "--column");
     says(&preview(&world, &sample("consent.csv"), "sale", &[]), 65, "--where");
@@ -83,7 +83,7 @@ fn the_samples_give_their_right_results() {
 
 #[test]
 fn a_phone_column_is_chosen_only_if_heading_and_content_agree_and_no_other_competes() {
-    let world = clinic("");
+    let world = super::clinic_on_26_december_2035();
     for (csv, chosen) in [
         ("고객번호,name,phone\n1000003001,A,010-2000-0001\n", Some("C (phone)")),
         ("name,휴대폰,집전화\nA,1020000001,\n", Some("B (휴대폰)")),

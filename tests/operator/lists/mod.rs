@@ -38,6 +38,13 @@ fn clinic(more_settings: &str) -> World {
     world
 }
 
+/// For tests with dates in 2036.
+fn clinic_on_26_december_2035() -> World {
+    let world = clinic("");
+    world.set_now_ms("2035-12-26T10:00+09:00".parse::<jiff::Timestamp>().expect("a time").as_millisecond());
+    world
+}
+
 fn patients(numbers: Range<u32>) -> String {
     numbers.fold("Name,Phone\n".to_owned(), |csv, number| csv + &format!("P{number},010-2000-{number:04}\n"))
 }

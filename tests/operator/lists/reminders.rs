@@ -140,7 +140,7 @@ fn each_row_gets_its_time_from_one_column_or_two() {
 
 #[test]
 fn a_workbooks_date_has_its_year_even_if_the_sheet_shows_none() {
-    let world = clinic("");
+    let world = super::clinic_on_26_december_2035();
     let cells = [
         xlsx::texts(&["010-2000-0001"]),
         xlsx::number(49_679.0, 2),

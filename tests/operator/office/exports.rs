@@ -51,7 +51,7 @@ fn a_spreadsheet_program_keeps_every_cell_as_text() {
 #[test]
 fn the_report_counts_by_local_request_day_until_retention_cuts_the_month() {
     let world = World::with(BIZ);
-    world.set_clock_off(FEBRUARY_MS - world.now_ms());
+    world.set_now_ms(FEBRUARY_MS);
     unknown(&world, "late", "01000000002");
     let _agent = world.start();
     for (key, length, delay_days) in [("sms", 1, 0), ("lms", 100, 0), ("march", 1, 30)] {

@@ -41,6 +41,7 @@ fn the_manual_lists_every_problem() {
 #[test]
 fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
     let world = World::with(SOLAPI);
+    world.move_to_zone_at_noon();
     world.faults(&["recipient=0400,code=2000", "recipient=0500,status=500", "report=7308"]);
     for key in ["0400", "0500", "0001"] {
         world.insert_with(key, &[TEXT, ("destination", "'sol'"), ("recipient", &format!("'0100000{key}'"))]);

@@ -40,8 +40,8 @@ fn two_days() -> Scene {
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
     world.write("onceward.toml", &settings.replace("destination = 'gateway'", "destination = 'sol'"));
     world.faults(&["recipient=0400,code=2000"]);
-    // Noon in Seoul, so that the day does not end during this part.
-    world.set_clock_off(-DAY_MS + 12 * 3_600_000 - (world.now_ms() + 9 * 3_600_000) % DAY_MS);
+    world.move_to_zone_at_noon();
+    world.set_clock_off(-DAY_MS);
     world.insert_with("ORDER_READY:1843", &[TEXT, ("recipient", "'010-1234-5678'")]);
     world.insert_with("ORDER_READY:1844", &[TEXT, ("recipient", "'01000000400'")]);
     world.write("flu.csv", "phone\n010-2000-0001\n010-2000-0002\n");
