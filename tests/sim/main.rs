@@ -11,7 +11,6 @@ mod vendor;
 mod world;
 
 use std::sync::{Mutex, PoisonError};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use world::followed;
 use world::readers::{self, INBOX, INBOX_WAL, OUTBOX_WAL};
@@ -34,8 +33,7 @@ fn no_world_sends_twice_or_loses_a_message() {
         followed::run(seed, true);
         return;
     }
-    #[expect(clippy::disallowed_methods, reason = "new worlds in each run")]
-    let first = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()) * 1_000_000;
+    let first = load::seed("SIM_FIRST_SEED", 1);
     let worlds = number("SIM_WORLDS").unwrap_or(load::size(16, 400));
     let mut figures = world::Figures::default();
     world::run(1_797_504_486_000_920, false); // it once found a log with a hole

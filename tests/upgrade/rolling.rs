@@ -154,7 +154,7 @@ fn old_host(server: &Server, vendor: &World, journal_mode: &str) -> World {
 #[test]
 #[ignore = "needs PostgreSQL and release 0.1.0"]
 fn every_message_is_sent_once_or_visible_as_error() {
-    let (begun, seed) = (Instant::now(), variable("UPGRADE_SEED", fastrand::u64(..)));
+    let (begun, seed) = (Instant::now(), variable("UPGRADE_SEED", 1));
     println!("UPGRADE_SEED={seed}");
     let vendor = World::new();
     vendor.faults(&[&format!("every={LOST_RESPONSE_EVERY},reset"), "delay=5ms"]);

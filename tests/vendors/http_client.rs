@@ -831,7 +831,7 @@ fn in_chaos_no_id_arrives_twice_and_not_sent_never_lies() {
         .ok()
         .map_or(crate::support::load::size(2_000, 4_000), |text| text.parse::<u64>().unwrap());
     let trust = Trust::new();
-    let mut seed = std::process::id().into();
+    let mut seed = crate::support::load::seed("CHAOS_SEED", 1);
     for tls in [Tls::Off, Tls::Good] {
         for pool in [false, true] {
             seed += 1 << 32;

@@ -27,8 +27,7 @@ impl Shop {
 #[test]
 fn f37_no_random_history_misses_a_row_or_repeats_one() {
     in_both_journal_modes(|shop| {
-        let seed = fastrand::u64(..);
-        println!("seed {seed}");
+        let seed = load::seed("HISTORY_SEED", 1);
         let (mut dice, mut agent, mut keys, mut saves) = (Rng::with_seed(seed), None, BTreeSet::new(), 0);
         for step in 0..load::size(12, 150) {
             // All rows have been read at this point, so each of these may delete them.

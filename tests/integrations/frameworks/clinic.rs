@@ -18,8 +18,7 @@ const UNFINISHED: &str = "
 #[ignore = "needs Django and standardwebhooks"]
 fn no_transaction_fails_no_cancelled_reminder_is_sent_and_every_result_is_heard() {
     let kills = std::env::var("ONCEWARD_CLINIC_KILLS").map_or(12, |kills| kills.parse().expect("a number"));
-    let seed = fastrand::u64(..);
-    println!("seed {seed}");
+    let seed = crate::support::load::seed("CLINIC_SEED", 1);
     let app = App::new().with_example("django");
     app.shell("python3 manage.py migrate");
     app.onceward("source add shop app.db");

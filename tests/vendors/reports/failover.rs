@@ -247,8 +247,7 @@ fn after_a_restore_release_asks_the_fallback_too() {
 
 #[test]
 fn no_message_arrives_twice_when_the_first_vendor_fails_midway_and_the_agent_is_killed() {
-    let seed = fastrand::u64(..);
-    println!("seed {seed}");
+    let seed = crate::support::load::seed("FAILOVER_SEED", 1);
     let mut random = fastrand::Rng::with_seed(seed);
     let (world, second) = two_vendors(BIZPPURIO, "0s");
     let fill = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000)
