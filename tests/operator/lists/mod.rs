@@ -10,6 +10,7 @@ mod households;
 mod lookups;
 mod mistakes;
 mod options;
+mod recovered;
 mod reminders;
 mod restores;
 mod results;
