@@ -18,6 +18,8 @@ pub enum Fate {
     Scheduled,
     /// It is delivered by a vendor that cannot be asked.
     Unverifiable,
+    /// It names the fallback as its destination. Only a long outage inserts one.
+    Named,
 }
 
 impl Fate {
@@ -178,6 +180,9 @@ impl Books {
         for event in &self.events {
             let status: Option<String> =
                 world.ask("inbox", &format!("SELECT status FROM inbox WHERE dedup_key = '{}'", event.key()));
+            if event.fate == Fate::Named && world.requests(&event.message_id()) > 0 {
+                found.push(format!("{} has left the destination that it names", event.key()));
+            }
             let is_at_vendor = texts.contains_key(&event.key());
             match status.as_deref() {
                 None if !is_at_vendor => {

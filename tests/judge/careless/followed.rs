@@ -3,6 +3,7 @@
 use rusqlite::{Connection, OpenFlags};
 
 use super::Branch;
+use super::books::Event;
 use crate::support::{SOON, World, wait};
 
 pub const SOURCE: &str = "clinic";
@@ -45,8 +46,10 @@ impl Branch {
             return;
         }
         self.stop();
-        let (id, columns) =
-            (self.clinic.backed_up_id, "dedup_key, kind, recipient, payload, message_id, not_before_ms");
+        let (id, columns) = (
+            self.clinic.backed_up_id,
+            "dedup_key, kind, recipient, payload, message_id, not_before_ms, action",
+        );
         self.outbox(SOURCE)
             .execute_batch(&format!(
                 "CREATE TEMP TABLE lost AS SELECT * FROM onceward_log WHERE id > {id};
@@ -56,6 +59,13 @@ impl Branch {
             ))
             .expect("restored");
         self.start();
+        self.wait_for_clinic();
+    }
+
+    /// Cancels the event, or gives it a new time.
+    pub fn ask_clinic(&self, event: &Event, time_ms: Option<i64>) {
+        let sql = "INSERT INTO onceward_log (dedup_key, action, not_before_ms) VALUES (?1, iif(?2, 'reschedule', 'cancel'), ?2)";
+        self.outbox(SOURCE).execute(sql, (event.key(), time_ms)).expect("inserted");
         self.wait_for_clinic();
     }
 

@@ -194,15 +194,24 @@ impl Branch {
         let outbox = self.outbox(event.source);
         let table = if event.source == followed::SOURCE { "onceward_log" } else { "outbox" };
         let sql = &format!(
-            "INSERT INTO {table} (dedup_key, kind, recipient, payload, message_id, not_before_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)"
+            "INSERT INTO {table} (dedup_key, kind, recipient, payload, message_id, not_before_ms, destination) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"
         );
         let payload = serde_json::json!({"text": event.text(version)}).to_string();
         let kind = if event.fate == Fate::Unverifiable { "NOTICE" } else { "ORDER" };
+        let destination = (event.fate == Fate::Named).then_some("second");
         let not_before_ms = (event.fate == Fate::Scheduled).then(|| self.world.now_ms() + 9 * 86_400_000);
         outbox
             .execute(
                 sql,
-                params![event.key(), kind, event.recipient(), payload, event.message_id(), not_before_ms],
+                params![
+                    event.key(),
+                    kind,
+                    event.recipient(),
+                    payload,
+                    event.message_id(),
+                    not_before_ms,
+                    destination
+                ],
             )
             .expect("inserted");
         if event.source == followed::SOURCE {
@@ -266,11 +275,13 @@ impl Branch {
         self.world.exits(0, &["reload"]);
     }
 
-    /// No vendor is reachable for three hours, and the operator cancels what is oldest.
+    /// No vendor is reachable for three hours, and the operator cancels what is oldest. The fallback returns last.
     fn stay_offline(&mut self) {
         let set_offline = |this: &Self, is_offline| {
             [&this.world.vendor, &this.fallback].map(|vendor| vendor.refuse(is_offline).expect("switched"))
         };
+        let named = self.books.add_event("outbox", Fate::Named);
+        self.insert(&named, Version::Original);
         set_offline(self, true);
         self.world.exits(0, &["resume"]);
         self.world.skip(Duration::from_secs(3 * 3_600));
@@ -281,6 +292,12 @@ impl Branch {
         if self.run(&cancel).out.contains("cancelled") {
             self.stopped(&event, Version::Original, "cancelled as too old");
         }
+
+        self.world.vendor.refuse(false).expect("open");
+        self.world.exits(0, &["resume"]);
+        let routed = "SELECT count(*) FROM inbox WHERE status = 'PENDING' AND due_ms < created_at_ms + 86400000 AND destination <> 'second'";
+        self.wait_for("the first vendor's backlog has gone", || self.world.ask("inbox", routed) == Some(0));
+        self.pause();
         set_offline(self, false);
     }
 

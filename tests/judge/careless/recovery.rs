@@ -1,7 +1,7 @@
 //! The procedures of docs/administrators/backup.md. A build without `backup --final` gets those of release 0.2.0's manual, so that it can be judged too.
 
-use super::Branch;
 use super::books::{Fate, Version};
+use super::{Branch, followed};
 
 #[derive(Clone)]
 pub struct Backup {
@@ -144,25 +144,47 @@ impl Branch {
         self.upload();
     }
 
-    /// A message is cancelled after the backup, and its application's disk is mounted only after the review.
+    /// Messages are cancelled or postponed after the backup, and their applications' disk is mounted only after the review.
     pub fn mount_late(&mut self) {
         self.add_shop();
         let event = self.books.add_event("shop", Fate::Delivered);
         self.insert(&event, Version::Original);
+        let mut requests = Vec::new();
+        let mut files = vec![["shop.db", "away.db"]];
+        if self.clinic.is_followed {
+            files.push(["clinic.db", "clinic-away.db"]);
+            for time_ms in [None, Some(self.world.now_ms() + 9 * 86_400_000)] {
+                let event = self.books.add_event(followed::SOURCE, Fate::Delivered);
+                self.insert(&event, Version::Original);
+                requests.push((event, time_ms));
+            }
+        }
+
         self.back_up();
+        for (event, time_ms) in requests {
+            self.ask_clinic(&event, time_ms);
+            self.stopped(
+                &event,
+                Version::Original,
+                "cancelled or postponed in a table that was mounted late",
+            );
+        }
         self.world.exits(0, &["cancel", &event.key()]);
         self.stopped(&event, Version::Original, "cancelled in an outbox that was mounted late");
         self.wait_for_outbox("shop");
         self.stop();
         self.world.lose_disk();
-        let [shop, away] = ["shop.db", "away.db"].map(|name| self.world.path(name));
-        std::fs::rename(&shop, &away).expect("renamed");
+        for [file, away] in &files {
+            std::fs::rename(self.world.path(file), self.world.path(away)).expect("renamed");
+        }
         self.put_back(&self.backups.last().expect("just made").clone());
         self.adopt();
         self.world.exits(0, &["resume"]);
         self.wait_until_sent();
         self.pause();
-        std::fs::rename(away, shop).expect("renamed");
+        for [file, away] in &files {
+            std::fs::rename(self.world.path(away), self.world.path(file)).expect("renamed");
+        }
         self.adopt();
         self.finish_recovery();
     }
