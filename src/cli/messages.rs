@@ -205,6 +205,11 @@ fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> 
         ("inserted", at(message.created_at_ms)),
         ("ingested", details.taken_at_ms.and_then(at)),
         ("due", message.due_ms.and_then(at)),
+        (
+            "scheduled for",
+            at(details.not_before_ms)
+                .filter(|_| message.due_ms.is_none() && details.not_before_ms > message.created_at_ms),
+        ),
         ("deadline", details.expires_at_ms.and_then(at)),
         ("priority", Some(details.priority.to_string()).filter(|_| details.priority != 5)),
         ("ordering key", details.ordering_key.clone()),

@@ -1,6 +1,6 @@
 //! Which of two copies of a waiting message is the newer one. No clock takes part.
 //!
-//! A revision lists the message's real changes, each as a letter and a random id, such as `t1f0c92aa.r07be3d11.`. It is newer than the
+//! A revision lists the message's real changes, each as a letter and an id, such as `t1f0c92aa.r07be3d11.`. It is newer than the
 //! revisions that it begins with. If neither of two begins with the other, their histories have *forked*, and the merged revision has both lists.
 
 use std::cmp::Ordering;
@@ -31,7 +31,16 @@ pub(crate) struct Revision(BTreeSet<String>);
 
 impl Revision {
     pub(crate) fn after(&self, edit: Edit) -> Self {
-        let step = format!("{}{}.", char::from(edit as u8), random::<4>());
+        self.with_step(edit, &random::<4>())
+    }
+
+    /// The id is the time itself, so that two histories that apply the same request do not fork.
+    pub(crate) fn after_request_for(&self, time_ms: i64) -> Self {
+        self.with_step(Edit::Time, &format!("{time_ms:x}"))
+    }
+
+    fn with_step(&self, edit: Edit, id: &str) -> Self {
+        let step = format!("{}{id}.", char::from(edit as u8));
         match self.0.is_empty() {
             true => Self([step].into()),
             false => Self(self.0.iter().map(|list| format!("{list}{step}")).collect()),

@@ -70,6 +70,10 @@ impl Link {
                 .exchange(&updates.taken, &updates.changes, &wanted)
                 .map_err(|error| error.source_reason())?;
         }
+        // The outbox has only now stored these key conflicts under their ids, with the times that they were inserted with.
+        if updates.taken.iter().any(|taken| matches!(taken.place, Place::Conflict(_))) {
+            self.write_send_times(&updates.changes)?;
+        }
         if updates.changes.len() < updates.limit as usize {
             self.up_to_date = Some((updates.last_change, clock::mono()));
         }

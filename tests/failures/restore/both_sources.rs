@@ -202,7 +202,7 @@ fn the_application_reads_that_a_message_was_sent_after_restores_in_either_order(
     for order in [["sent", "cancelled"], ["cancelled", "sent"]] {
         with_both_kinds(|app, world| {
             back_up(world);
-            std::fs::copy(world.path("shop.db"), world.path("empty.db")).unwrap();
+            app.sql(&format!("VACUUM INTO '{}'", path(world, "empty.db")));
             let agent = world.start();
             app.insert("order", "first", 0);
             app.has_statuses("SENT");
@@ -229,4 +229,102 @@ fn the_application_reads_that_a_message_was_sent_after_restores_in_either_order(
             assert_eq!(world.vendor.ledger().order(), ["first"]);
         });
     }
+}
+
+#[test]
+fn a_move_sends_nothing_that_was_cancelled_since_the_backup() {
+    for is_late in [false, true] {
+        with_both_kinds(|app, world| {
+            app.insert("cancelled", "cancelled", 0);
+            app.insert("wanted", "wanted", 0);
+            world.exits(0, &["hold", "cancelled", "wanted"]);
+            world.exits(0, &["release", "cancelled", "wanted"]);
+            world.exits(0, &["backup", "--final", &path(world, "backup")]);
+            app.request("cancelled", "cancel", 0);
+            world.lose_disk();
+            restore(world);
+
+            let _agent = world.start();
+            if is_late {
+                app.rename("shop.db", "away.db");
+                world.exits(75, &["adopt", "--moved"]);
+                world.exits(1, &["release", "cancelled"]);
+                app.rename("away.db", "shop.db");
+                world.exits(0, &["adopt"]);
+                world.command(&["release", "--restored", "--yes"]);
+            } else {
+                world.exits(0, &["adopt", "--moved"]);
+            }
+            app.has_statuses("CANCELLED SENT");
+            assert_eq!(world.vendor.ledger().order(), ["wanted"]);
+        });
+    }
+}
+
+#[test]
+fn a_key_conflict_survives_with_its_new_time() {
+    for lost in ["state", "state/inbox"] {
+        with_both_kinds(|app, world| {
+            let [tomorrow, next_week] = [1, 8].map(|days| world.now_ms() + days * DAY_MS);
+            back_up(world);
+            let agent = world.start();
+            app.insert("a", "a", tomorrow);
+            let table = if app.is_followed { "onceward_log" } else { "outbox" };
+            app.sql(&format!(
+                "INSERT INTO {table} (dedup_key, kind, recipient, payload, not_before_ms) VALUES ('a', 'K', '01000000001', '[1]', {tomorrow})"
+            ));
+            app.request("a", "reschedule", next_week);
+            app.has_answers("APPLIED");
+            agent.stop();
+
+            std::fs::remove_dir_all(world.path(lost)).unwrap();
+            world.exits(0, &["init"]);
+            restore(world);
+            world.exits(0, &["adopt"]);
+            let _agent = world.start();
+            id_of(world, "a#*");
+            assert_eq!(times(world), format!("HELD|{next_week}"));
+        });
+    }
+}
+
+#[test]
+fn a_reschedule_that_a_later_backup_has_too_is_no_fork() {
+    with_both_kinds(|app, world| {
+        let next_week = world.now_ms() + 8 * DAY_MS;
+        let agent = world.start();
+        app.insert("a", "a", world.now_ms() + DAY_MS);
+        app.has_statuses("PUBLISHED");
+        back_up(world);
+        app.request("a", "reschedule", next_week);
+        app.has_answers("APPLIED");
+        agent.stop();
+        world.exits(0, &["backup", &path(world, "later")]);
+
+        recover(world);
+        world.exits(0, &["restore", &path(world, "later")]);
+        world.exits(0, &["adopt"]);
+        world.exits(0, &["release", "--restored", "--yes"]);
+        assert_eq!(times(world), format!("PENDING|{next_week}"));
+    });
+}
+
+#[test]
+fn a_renumbered_request_does_not_undo_an_operators_later_time() {
+    let app = App::new(true);
+    let world = &app.world;
+    app.add(&[]);
+    let agent = world.start();
+    app.insert("a", "a", world.now_ms() + DAY_MS);
+    app.request("a", "reschedule", world.now_ms() + 2 * DAY_MS);
+    app.has_answers("APPLIED");
+    world.exits(0, &["reschedule", "a", "--at", "9d"]);
+    agent.stop();
+    let before = times(world);
+
+    back_up(world);
+    std::fs::remove_file(world.path("backup/shop.mirror.db")).unwrap();
+    app.sql("UPDATE onceward_log SET id = id + 10");
+    recover(world);
+    assert_eq!(times(world), before.replace("PENDING", "HELD"));
 }

@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use super::ROWS_PER_TURN;
+use crate::model::reason;
 use crate::operations::{Operator, Refusal};
 use crate::store::db::{DbError, descriptors, side_files};
 use crate::store::inbox::admin::sources::followed_file;
 use crate::store::outbox::Source;
-use crate::store::outbox::follow::{self, Mirror, Review, SqliteLog, files};
+use crate::store::outbox::follow::{self, Log, Mirror, Review, SqliteLog, files};
 use crate::store::outbox::sqlite::adopt::{self, Position};
 
 /// Gives a followed source an empty mirror if the restore has brought none.
@@ -53,4 +54,27 @@ pub(super) fn replay_requests(
         let name = source.name.clone();
         operator.write(move |turn| turn.apply_requests(&name, &requests))?;
     }
+}
+
+/// Fails if the source is followed, and its log cannot be read.
+pub(super) fn check_log(operator: &Operator, source: &Source) -> Result<(), Refusal> {
+    if let Some(file) = followed_file(&*operator.read()?, &source.name)? {
+        SqliteLog::new(Path::new(&file)).page(i64::MIN, 1)?;
+    }
+    Ok(())
+}
+
+/// A line for each log that has lost unread rows, each beginning with a line break.
+pub(super) fn warn_of_missed_rows(operator: &Operator) -> String {
+    let mut lines = String::new();
+    for source in files::all(&operator.settings.agent.state_dir) {
+        if let Ok(Some(missed)) = Mirror::open(&source).and_then(|mirror| mirror.missed()) {
+            lines += &format!(
+                "\n{}: {}. Such a row may have cancelled or rescheduled a message.",
+                source.name,
+                reason::detail(&missed)
+            );
+        }
+    }
+    lines
 }

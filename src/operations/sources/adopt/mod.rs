@@ -84,9 +84,7 @@ impl Request for Adopt {
         }
         adopted.held = inbox::on_hold(&*operator.read()?)?;
         adopted.text = match has_changed || !adopted.left.is_empty() {
-            true => {
-                adopted.in_words(operator, "New messages are sent as usual, unless sending is paused.")?
-            }
+            true => adopted.in_words(operator, "New messages")?,
             false => format!(
                 "Nothing to adopt: all databases already belong to this agent.{}",
                 Review::of_all(operator)?
@@ -129,7 +127,7 @@ fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
         let taken = mirrors::create_if_lost(&source).and_then(|()| Ok(adopt::served_by(&source)?)).and_then(
             |owner| {
                 if owner.as_ref() == Some(&agent) {
-                    return Ok(false);
+                    return resume(operator, &source).map(|()| false);
                 }
                 let complete_after_ms = witnessed
                     .as_ref()
@@ -154,6 +152,22 @@ fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
     Ok(adopted)
 }
 
+/// After a move, an outbox belongs to this agent already, but its application may have made requests since the backup.
+fn resume(operator: &Operator, source: &Source) -> Result<(), Refusal> {
+    if !unadopted::contains(&*operator.read()?, &source.name)? {
+        return Ok(());
+    }
+    mirrors::check_log(operator, source)?;
+    await_requests(operator, source)
+}
+
+/// No message may overtake a cancellation that the relay has yet to apply.
+fn await_requests(operator: &Operator, source: &Source) -> Result<(), Refusal> {
+    let last_row = inbox::last_row(&*operator.read()?)?;
+    operator.running()?.requests.report(&source.name, RequestProgress::CatchingUp { last_row });
+    Ok(())
+}
+
 fn take(
     operator: &Operator,
     source: &Source,
@@ -162,7 +176,7 @@ fn take(
     by: &By,
 ) -> Result<(), Refusal> {
     // Stop the other agent's claims first, or it could send messages that the scan below has already read.
-    adopt::take(source, &format!("{agent}, which has not taken all of it over yet"))?;
+    adopt::take(source, &adopt::interim_owner(agent))?;
     let name = source.name.clone();
     operator.write(move |turn| turn.add_unadopted(&name))?;
     hold(operator, Some(&source.name), !knowledge.is_current)?;
@@ -193,9 +207,7 @@ fn take(
         mirrors::replay_requests(operator, source, Position::AfterItsMessage)?;
     }
 
-    // A release must not overtake a cancellation that the relay has yet to apply.
-    let last_row = inbox::last_row(&*operator.read()?)?;
-    operator.running()?.requests.report(&source.name, RequestProgress::CatchingUp { last_row });
+    await_requests(operator, source)?;
     let _ = kill::point("adopt-before-last-step");
     // Rows inserted since then are new, and are ingested as usual.
     Ok(adopt::take(source, agent)?)
@@ -252,10 +264,17 @@ fn hold(operator: &Operator, source: Option<&str>, adds_doubt: bool) -> Result<(
 }
 
 impl Adopted {
-    fn in_words(&self, operator: &Operator, outcome: &str) -> Result<String, Refusal> {
+    fn in_words(&self, operator: &Operator, messages: &str) -> Result<String, Refusal> {
         let left = self.left.iter().map(|(name, why)| {
             format!("The outbox {name} could not be adopted: {why}. Run `onceward adopt` again when that is fixed. ")
         });
-        Ok(format!("{}{outcome}{}", left.collect::<String>(), Review::of_all(operator)?))
+        let outcome =
+            if self.left.is_empty() { "are sent as usual" } else { "of the other sources are sent" };
+        Ok(format!(
+            "{}{messages} {outcome}, unless sending is paused.{}{}",
+            left.collect::<String>(),
+            mirrors::warn_of_missed_rows(operator),
+            Review::of_all(operator)?
+        ))
     }
 }

@@ -29,7 +29,16 @@ impl Request for AdoptMoved {
         let mark = mark.ok_or_else(|| refuse("this data is not from an unused `onceward backup --final`"))?;
         check_unused(operator, &mark)?;
         let by = By::new(who, Did::Move, None);
+
+        let files =
+            Vec::from_iter(operator.sources(&*operator.read()?)?.into_iter().map(|source| source.name));
+        operator.write(move |turn| turn.mark_unadopted(&files))?;
         let mut adopted = take_all(operator, &by)?;
+        // A file that is missing may have cancelled any of its messages.
+        for (name, _) in &adopted.left {
+            super::hold(operator, Some(name), false)?;
+        }
+
         witness::import(operator, &mark)?;
         let agent = mark.retirement.agent;
         operator.write(move |turn| {
@@ -37,10 +46,7 @@ impl Request for AdoptMoved {
             turn.audit(&by, &agent, None, None)
         })?;
         adopted.held = inbox::on_hold(&*operator.read()?)?;
-        adopted.text = adopted.in_words(
-            operator,
-            "The move is complete. Queued messages are sent as usual, unless sending is paused.",
-        )?;
+        adopted.text = adopted.in_words(operator, "The move is complete. Queued messages")?;
         Ok(adopted)
     }
 }

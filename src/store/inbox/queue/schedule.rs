@@ -78,12 +78,17 @@ impl Turn<'_> {
                 "SELECT iif(ifnull(rendered_class, class) = 'ADVERTISING', max(?2, iif(?4, ?3, min(?3, taken_at_ms))), ?2) FROM inbox WHERE id = ?1",
             )?
             .query_row(params![id, requested_ms, self.now_ms, clock::now().trusted], |row| row.get(0))?;
-        self.set_send_time(id, not_before_ms)
+        self.set_revision(id, &self.revision(id)?.after_request_for(not_before_ms))?;
+        self.store_send_time(id, not_before_ms)
     }
 
-    /// Sets the send time. Also moves a future `created_at_ms` back to now, because the message could otherwise look unscheduled.
     pub(in crate::store::inbox) fn set_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {
         self.revise(id, Edit::Time)?;
+        self.store_send_time(id, not_before_ms)
+    }
+
+    /// Also moves a future `created_at_ms` back to now, because the message could otherwise look unscheduled.
+    fn store_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {
         self.prepare_cached(
             "UPDATE inbox SET not_before_ms = ?2, due_ms = max(?2, ?3), created_at_ms = min(created_at_ms, ?3) WHERE id = ?1",
         )?

@@ -21,7 +21,7 @@ impl Turn<'_> {
         self.set_revision(id, &self.revision(id)?.after(edit))
     }
 
-    pub(super) fn set_revision(&self, id: i64, revision: &Revision) -> Result<()> {
+    pub(in crate::store::inbox) fn set_revision(&self, id: i64, revision: &Revision) -> Result<()> {
         self.prepare_cached("UPDATE main.inbox SET revision = ?2 WHERE id = ?1")?
             .execute(params![id, revision])
             .map(drop)

@@ -174,6 +174,11 @@ pub(crate) fn requests_to_replay(
     Ok(requests)
 }
 
+/// The owner of a file until `adopt` has read all of it, so that no relay serves it.
+pub(crate) fn interim_owner(agent: &str) -> String {
+    format!("{agent}, which has not taken all of it over yet")
+}
+
 /// Makes `agent` the file's owner, so that no other agent can claim its rows.
 pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
     let outbox = OutboxFile::open(&source.path, Use::Application)?;

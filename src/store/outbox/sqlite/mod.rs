@@ -368,6 +368,11 @@ pub(super) fn check_owner(connection: &OutboxFile, source: &Source, agent: &str)
         ));
     }
     if served_by.as_deref() != Some(agent) {
+        if served_by == Some(adopt::interim_owner(agent)) {
+            let what =
+                "is not adopted yet. Run `onceward adopt` again once the application's database is readable";
+            return Err(DbError::unusable(&source.path, what));
+        }
         let other = served_by.as_deref().unwrap_or("nobody");
         let what = format!(
             "belongs to another agent ({other}). Run `onceward adopt` to transfer it to this agent and put its unfinished messages on hold"

@@ -114,6 +114,14 @@ pub(super) fn keep_correction(file: &OutboxFile, conflict: i64, message_id: &Mes
         .map(drop)
 }
 
+pub(super) fn reschedule_correction(file: &OutboxFile, message_id: &str, not_before_ms: i64) -> Result<()> {
+    file.prepare_cached(
+        "UPDATE outbox_meta SET value = json_set(value, '$.not_before_ms', ?2) WHERE key = 'correction:' || ?1 AND json_valid(value)",
+    )?
+    .execute(params![message_id, not_before_ms])
+    .map(drop)
+}
+
 pub(super) fn delete_correction(file: &OutboxFile, message_id: &MessageId) -> Result<()> {
     file.prepare_cached("DELETE FROM outbox_meta WHERE key = 'correction:' || ?1")?
         .execute([message_id])

@@ -150,6 +150,9 @@ fn revise(tx: &OutboxFile, revised: &Revised) -> rusqlite::Result<()> {
     if revision.has_changed_row() {
         notes::set_revision(tx, dedup_key, message_id, revision)?;
     }
+    if let Some(not_before_ms) = not_before_ms {
+        notes::reschedule_correction(tx, message_id, *not_before_ms)?;
+    }
     let outdated: Vec<(i64, String)> = tx
         .prepare_cached(
             "SELECT id, status FROM outbox WHERE dedup_key = ?1 AND message_id = ?2 AND (coalesce(not_before_ms, 0) <> ?3 OR ?4)",

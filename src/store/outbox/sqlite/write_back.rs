@@ -52,10 +52,7 @@ pub(super) fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Resu
                 )?
                 .execute(params![id, message_id, now_ms, tx.is_mirror()])?,
             Place::Conflict(id) => {
-                // A mirror's log still has the row.
-                if !tx.is_mirror() {
-                    notes::keep_correction(tx, *id, message_id)?;
-                }
+                notes::keep_correction(tx, *id, message_id)?;
                 tx.prepare_cached("DELETE FROM outbox_conflict WHERE id = ?1")?.execute([id])?
             }
         };

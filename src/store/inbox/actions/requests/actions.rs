@@ -134,7 +134,7 @@ impl Turn<'_> {
         Ok(if was_due { Decision::TooLate(too_late) } else { decision })
     }
 
-    fn move_to(
+    pub(super) fn move_to(
         &self,
         record: &Record,
         not_before_ms: i64,

@@ -112,7 +112,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<Vec<Answer>> {
         let mut answers = Vec::new();
         for request in requests {
-            let decision = match self.stored_decision(source, &request.request_id)? {
+            let decision = match self.earlier_decision(source, request)? {
                 None => self.decide(source, request, &self.messages_of_key(source, &request.dedup_key)?)?,
                 stored => stored,
             };
@@ -149,15 +149,51 @@ impl Turn<'_> {
             messages.retain(|Record { message, .. }| {
                 message.dedup_key == request.dedup_key || !came_later(&message.message_id)
             });
-            if self.stored_decision(source, &request.request_id)?.is_none() {
+            let Some(decision) = self.earlier_decision(source, request)? else {
                 self.decide(source, request, &messages)?;
-            } else if request.action == Some(RequestedAction::Cancel) {
-                // The cancellation also covers key conflicts that are ingested after it was answered.
-                messages.retain(|record| record.id > last_old_row);
-                self.cancel_all(&messages, &by_application(source, Did::Cancel))?;
+                continue;
+            };
+
+            // The request also covers key conflicts that are ingested after it was answered.
+            messages.retain(|record| record.id > last_old_row);
+            match request.action {
+                Some(RequestedAction::Cancel) => {
+                    self.cancel_all(&messages, &by_application(source, Did::Cancel))?;
+                }
+                Some(RequestedAction::Reschedule { not_before_ms })
+                    if decision == Decision::Applied || request.replay_at_ms.is_some() =>
+                {
+                    for record in &messages {
+                        self.move_to(
+                            record,
+                            not_before_ms,
+                            self.now_ms,
+                            &by_application(source, Did::Reschedule),
+                        )?;
+                    }
+                }
+                _ => {}
             }
         }
         Ok(ingested)
+    }
+
+    /// A followed table can have new ids, so a replay is also recognised by the rest of its `request_id`: its time and its digest.
+    fn earlier_decision(&self, source: &str, request: &OutboxRequest) -> rusqlite::Result<Option<Decision>> {
+        let stored = self.stored_decision(source, &request.request_id)?;
+        let has_time = request.replay_at_ms.is_some_and(|ms| VALID_TIMES.contains(&ms));
+        if stored.is_some() || !has_time {
+            return Ok(stored);
+        }
+
+        let former_id: Option<String> = self
+            .prepare_cached(
+                "SELECT request_id FROM request WHERE message_id = (SELECT message_id FROM inbox WHERE source = ?1 AND dedup_key = ?2)
+                    AND substr(request_id, instr(request_id, '-')) = substr(?3, instr(?3, '-')) AND at_ms <> ?4",
+            )?
+            .query_row(params![source, request.dedup_key, request.request_id, self.now_ms], |row| row.get(0))
+            .optional()?;
+        former_id.map_or(Ok(None), |id| self.stored_decision(source, &id))
     }
 
     fn stored_decision(&self, source: &str, request_id: &str) -> rusqlite::Result<Option<Decision>> {
