@@ -9,7 +9,7 @@ use crate::store::inbox;
 use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::admin::batches;
 use crate::store::inbox::admin::names::Names;
-use crate::store::inbox::queue::named_destination::has_read_rows;
+use crate::store::inbox::queue::named_destination::{has_read_rows, sendable};
 use crate::store::outbox::batches::Definition;
 
 impl Link {
@@ -23,7 +23,7 @@ impl Link {
         (!name.is_empty() && !is_filled_in).then(|| row.destination.clone())
     }
 
-    /// Covers the waiting messages that an earlier release or `adopt` has stored.
+    /// Covers the messages that an earlier release or `adopt` has stored.
     pub(super) fn read_named_destinations_once(&mut self) -> Result<(), String> {
         let has_fallback = !self.context.intake.policy.settings().fallbacks.is_empty();
         if !has_fallback || has_read_rows(&self.inbox, &self.source.name).map_err(inbox_failed)? {
@@ -36,9 +36,7 @@ impl Link {
             BTreeSet::from_iter(lists.iter().filter(|list| list.destination.is_none()).map(Definition::key));
 
         let source = self.source.name.clone();
-        for ids in
-            inbox::admin::drift::queued(&self.inbox, &source).map_err(inbox_failed)?.chunks(BATCH as usize)
-        {
+        for ids in sendable(&self.inbox, &source).map_err(inbox_failed)?.chunks(BATCH as usize) {
             self.read_named_destinations(ids, &routed_lists)?;
         }
         self.write(move |turn| turn.note_named_destinations_read(&source))

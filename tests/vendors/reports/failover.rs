@@ -349,6 +349,12 @@ fn named(world: &World, key: &str, destination: &str) -> String {
     world.insert_with(key, &[("payload", &format!("'{SMS}'")), ("destination", &format!("'{destination}'"))])
 }
 
+/// Leaves the inbox as an earlier release would have written it.
+fn forget_named_destinations(world: &World) {
+    let forget = "DELETE FROM fact WHERE kind = 'NAMED_DESTINATION'; DELETE FROM meta WHERE key GLOB 'named destinations *'";
+    world.open("inbox").execute_batch(forget).expect("deleted");
+}
+
 fn upload(world: &World, batch: &str, options: &[&str]) {
     world.write("list.csv", "phone\n010-2000-0001\n");
     let file = world.path("list.csv").display().to_string();
@@ -362,6 +368,12 @@ fn a_message_that_names_the_fallback_stays_and_so_do_its_copy_and_a_list() {
     let agent = world.start();
     world.ends(&named(&world, "rejected", "second"), "FAILED", 0);
     second.set_faults(Vec::new());
+    agent.stop();
+    forget_named_destinations(&world);
+    let agent = world.start();
+    wait("the rows are read", || {
+        world.rows("inbox", "SELECT count(*) FROM meta WHERE key GLOB 'named destinations *'") == "1"
+    });
     world.exits(0, &["pause"]);
     world.exits(0, &["resend", "rejected"]);
     named(&world, "named", "second");
@@ -394,8 +406,7 @@ fn after_a_swap_only_what_the_route_assigned_moves() {
         wait("all are ingested", || world.count("PENDING") == 3);
         agent.stop();
         if is_from_an_earlier_release {
-            let forget = "DELETE FROM fact WHERE kind = 'NAMED_DESTINATION'; DELETE FROM meta WHERE key GLOB 'named destinations *'";
-            world.open("inbox").execute_batch(forget).expect("deleted");
+            forget_named_destinations(&world);
         }
 
         edit(

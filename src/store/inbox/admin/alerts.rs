@@ -9,6 +9,9 @@ use crate::model::reason::Reason;
 use crate::store::db::Lossy;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
+/// The condition of the index `inbox_alert`.
+pub(in crate::store::inbox) const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
+
 /// A group of messages with the same problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewTrouble {
@@ -24,7 +27,6 @@ pub struct NewTrouble {
 
 /// Returns the problems after change number `after`, and the number to continue from. Omits problems that an operator caused.
 pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
-    const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
     let last: Option<i64> = inbox
         .prepare_cached(&format!(
             "SELECT max(change) FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= (SELECT change FROM turn)"

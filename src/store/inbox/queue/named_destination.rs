@@ -1,14 +1,25 @@
 //! Which messages have named their destination. Such a message never leaves a route's fallback.
 //!
-//! Ingest records that. Releases before 0.5.0 and `adopt` do not, so each agent reads the rows of a source's waiting messages once.
+//! Ingest records that. Releases before 0.5.0 and `adopt` do not, so each agent reads the rows of a source's messages once.
 
 use rusqlite::{Connection, Result};
 
 use crate::model::message::{DestinationName, MessageId};
+use crate::store::inbox::admin::alerts::IN_TROUBLE;
 use crate::store::inbox::{Fact, Meta, Turn, Waiting, agent_id, meta, set_meta};
 
 pub(crate) fn has_read_rows(inbox: &Connection, source: &str) -> Result<bool> {
     Ok(meta(inbox, Meta::NamedDestinationsRead.of(source))? == Some(agent_id(inbox)?))
+}
+
+/// The messages that can still be sent or resent.
+pub(crate) fn sendable(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
+    let sql = format!(
+        "SELECT id FROM inbox WHERE status = 'PENDING' AND +source = ?1
+         UNION ALL SELECT id FROM inbox WHERE status = 'SENDING' AND +source = ?1
+         UNION ALL SELECT id FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND source = ?1 AND fingerprint IS NULL"
+    );
+    inbox.prepare(&sql)?.query_map([source], |row| row.get(0))?.collect()
 }
 
 impl Turn<'_> {
