@@ -228,6 +228,14 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// Root does not expect to be denied a file.
+pub fn explain_to_root(mut refusal: Refusal) -> Refusal {
+    if user::is_root() && refusal.kind == Kind::NotPermitted {
+        refusal.text += ". Root opens the state as the owner of state_dir, who must be able to reach it and must own its files";
+    }
+    refusal
+}
+
 pub fn purge(context: &Context) -> Result<(), Refusal> {
     let purged = context.ask(&Purge {})?;
     outln!(
