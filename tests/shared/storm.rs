@@ -85,6 +85,7 @@ fn a_storm_of_kills_sends_nothing_twice_and_loses_nothing() {
 
 /// The agent lives until the vendor has heard a little more, again and again.
 fn kill_again_and_again(world: &World, vendor: &World, least: u32, is_over: &AtomicBool) {
+    fastrand::seed(crate::support::load::seed("KILLS_SEED", 1));
     let ledger = vendor.vendor.ledger();
     let mut kills = 0;
     while kills < least || !is_over.load(Relaxed) {

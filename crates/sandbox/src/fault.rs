@@ -148,11 +148,11 @@ impl Fault {
     }
 
     /// Whether it acts on the `count`th request that it meets.
-    fn acts_on(&self, count: u64) -> bool {
+    fn acts_on(&self, count: u64, dice: &mut fastrand::Rng) -> bool {
         count > self.after
             && self.first.is_none_or(|first| count - self.after <= first)
             && self.every.is_none_or(|every| (count - self.after).is_multiple_of(every))
-            && self.chance.is_none_or(|chance| fastrand::f64() < chance)
+            && self.chance.is_none_or(|chance| dice.f64() < chance)
     }
 
     /// Whether the vendor does what it is asked to, whatever it then answers.
@@ -192,22 +192,26 @@ fn when(value: &str) -> Result<When, &'static str> {
     }
 }
 
-/// The faults in force, each with the number of requests that it met.
+/// The faults in force, each with the number of requests that it met, and with dice that are the same in every run.
 #[derive(Default)]
-pub(crate) struct Faults(Mutex<Vec<(Fault, u64)>>);
+pub(crate) struct Faults(Mutex<Vec<(Fault, u64, fastrand::Rng)>>);
 
 impl Faults {
     pub fn set(&self, faults: Vec<Fault>) {
-        let faults = faults.into_iter().map(|fault| (fault, 0)).collect();
+        let faults = faults
+            .into_iter()
+            .zip(1..)
+            .map(|(fault, seed)| (fault, 0, fastrand::Rng::with_seed(seed)))
+            .collect();
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = faults;
     }
 
     /// The fault that acts on this request; one that does nothing if there is none.
     pub fn find(&self, path: &str, message: Option<&Message>) -> Fault {
         let mut faults = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        for (fault, count) in faults.iter_mut().filter(|(fault, _)| fault.meets(path, message)) {
+        for (fault, count, dice) in faults.iter_mut().filter(|(fault, ..)| fault.meets(path, message)) {
             *count += 1;
-            if fault.acts_on(*count) {
+            if fault.acts_on(*count, dice) {
                 return fault.clone();
             }
         }

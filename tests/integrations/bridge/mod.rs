@@ -33,6 +33,7 @@ const MESSAGE: &str = r#"{"kind": "K", "recipient": "01000000001", "payload": {}
 #[test]
 #[ignore = "needs RabbitMQ, PostgreSQL and PgBouncer"]
 fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
+    fastrand::seed(crate::support::load::seed("KILLS_SEED", 1));
     let rabbitmq = RabbitMq::start();
     let server = Server::start();
     let pgbouncer = PgBouncer::start(&server);
