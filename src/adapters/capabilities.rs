@@ -41,6 +41,7 @@ pub(crate) struct NeutralChannels {
     /// SMS and LMS.
     pub text: bool,
     pub alimtalk: bool,
+    pub brand: bool,
 }
 
 /// When to ask for the report of an accepted message. The interval grows with the age of the message.

@@ -152,6 +152,7 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
     }
     outln!();
     print::facts(&facts(&story, zone));
+    story.details.warnings.iter().for_each(|warning| outln!("\nWarning: {warning}."));
     story.details.texts.iter().for_each(|text| outln!("\n{text}"));
     if !story.attempts.is_empty() {
         outln!();

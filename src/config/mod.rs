@@ -244,7 +244,8 @@ pub fn keys() -> Vec<Key> {
     let destinations = registry::TYPES
         .iter()
         .map(|one| format!("[[destination]]\ntype = '{}'\n{}\n", one.name, one.optional_tables));
-    let text = &(destinations.collect::<String>() + "[[route]]\n[[source]]\n[[template]]\nalimtalk = {}\n");
+    let text = &(destinations.collect::<String>()
+        + "[[route]]\n[[source]]\n[[template]]\nalimtalk = {}\nbrand = {}\n");
     let document = DeTable::parse(text).expect("TOML");
     let notes = Notes::new(text);
     all(Section::root(&notes, document.get_ref()), Secrets::new(Reading::Nothing, Path::new("")));

@@ -9,7 +9,9 @@ use super::values::{list, text, unless_empty};
 use crate::base::text::pattern::captures;
 use crate::base::text::{euckr, normalize};
 use crate::model::content::advertising::Advertiser;
-use crate::model::content::{Alimtalk, Button, ContentError, Item, Link, Neutral, Template, variables};
+use crate::model::content::{
+    Alimtalk, Audience, Brand, Button, ContentError, Item, Link, Neutral, Template, variables,
+};
 use crate::model::message::Class;
 use crate::model::reason;
 
@@ -80,25 +82,51 @@ pub(crate) fn templates(root: &Section<'_>) -> Vec<Template> {
 }
 
 fn template(section: &Section<'_>) -> Template {
-    if !section.has("text") && !section.has("alimtalk") {
+    if !["text", "alimtalk", "brand"].iter().any(|key| section.has(key)) {
         section.missing("text", "is missing; for example: text = \"Order #{no} is ready.\"");
     }
+    if section.has("alimtalk") && section.has("brand") {
+        section.problem("brand", "cannot stand beside alimtalk; use two templates");
+    }
+
     let body = section.optional("text", "", with_placeholders);
     let alimtalk_section = section.table("alimtalk");
+    let brand_section = section.table("brand");
+    let class =
+        section.get("class", "'TRANSACTIONAL'", text("\"TRANSACTIONAL\" or \"ADVERTISING\"", Class::parse));
     Template {
         name: section.required("name", "\"order_ready\"", word),
-        class: section.get(
-            "class",
-            "'TRANSACTIONAL'",
-            text("\"TRANSACTIONAL\" or \"ADVERTISING\"", Class::parse),
-        ),
+        class: if section.has("brand") { Class::Advertising } else { class },
         content: Neutral {
             subject: section.get("subject", "''", unless_empty(with_placeholders)),
             alimtalk: section.has("alimtalk").then(|| alimtalk(&alimtalk_section, body.as_deref())),
+            brand: section.has("brand").then(|| brand(&brand_section, body.as_deref())),
             text: body,
             region: None,
         },
     }
+}
+
+fn brand(section: &Section<'_>, default_text: Option<&str>) -> Brand {
+    if default_text.is_none() && !section.has("text") {
+        section
+            .missing("text", "is missing; for example: brand.text = \"#{name}, your coupon has arrived.\"");
+    }
+
+    let own_text = section.optional("text", "the value of text", with_placeholders);
+    let brand = Brand {
+        text: own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned()),
+        template: section.get("template", "''", unless_empty(word)),
+        buttons: section.get("buttons", "[]", list(part(Button::parse))),
+        audience: section.get("audience", "'friends'", text(Audience::NAMES, Audience::parse)),
+        ..Brand::default()
+    };
+
+    if let Err(error) = brand.validate_fixed_parts() {
+        let key = if section.has("buttons") { "buttons" } else { "template" };
+        section.problem(key, format!("can never be sent: {}", reason::detail(&error.reason)));
+    }
+    brand
 }
 
 fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::settings::BizPpurioSettings;
 use crate::adapters::Unfit;
-use crate::model::content::{Alimtalk, Button, Limits, Neutral, Sms, SmsType};
+use crate::model::content::{Alimtalk, Audience, Brand, Button, Limits, Neutral, Sms, SmsType};
 use crate::model::message::Message;
 
 pub(super) const LIMITS: Limits = Limits { subject: 64, sms_abroad: 140, lms_abroad: Some(420) };
@@ -19,7 +19,8 @@ pub(super) fn to_native<'a>(
     let Some(content) = Neutral::of(message)? else { return Ok(Cow::Borrowed(message)) };
     let to = content.recipient(message)?;
     let alimtalk = content.alimtalk.as_ref().map(|alimtalk| alimtalk_part(settings, alimtalk)).transpose()?;
-    let mut parts = alimtalk.into_iter().chain(content.sms(&to, &LIMITS)?.map(text_part));
+    let brand = content.brand.as_ref().map(|brand| brand_part(settings, brand)).transpose()?;
+    let mut parts = alimtalk.into_iter().chain(brand).chain(content.sms(&to, &LIMITS)?.map(text_part));
     let main = parts.next().ok_or_else(|| Unfit::missing_field("the text is empty"))?;
     let mut payload = json!({"type": main.channel, "content": {main.channel: main.body}});
     if let Some(fallback) = parts.next() {
@@ -76,4 +77,40 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
         .filter_map(|(name, part)| Some((name, part?)))
         .for_each(|(name, part)| body[name] = part);
     Ok(Part { channel: "at", body })
+}
+
+/// A registered template is sent in the vendor's full-text style, so the request has exactly what the preview shows.
+fn brand_part(settings: &BizPpurioSettings, brand: &Brand) -> Result<Part, Unfit> {
+    let Some(sender_key) = &settings.kakao_channel else {
+        return Err(Unfit::missing_field(
+            "a brand message needs kakao_channel in the destination's settings",
+        ));
+    };
+    let mut body = json!({"senderkey": sender_key, "message": brand.text, "brandmessagetype": "FREE", "sendtarget": "friend"});
+
+    if let Some(code) = &brand.template {
+        body["brandmessagetype"] = "BASIC".into();
+        body["templatecode"] = code.as_str().into();
+    }
+
+    let targeting = match brand.audience {
+        Audience::Friends => None,
+        Audience::Consenting => Some("M"),
+        Audience::ConsentingNonFriends => Some("N"),
+        Audience::ConsentingFriends => Some("O"),
+    };
+    if let Some(targeting) = targeting {
+        body["sendtarget"] = "marketing".into();
+        body["targeting"] = targeting.into();
+    }
+
+    if !brand.buttons.is_empty() {
+        let field_name = |neutral| match neutral {
+            "url" => "url_mobile",
+            "biz_form_id" => "biz_form_key",
+            same => same,
+        };
+        body["button"] = brand.buttons.iter().map(|button| button.to_json(field_name)).collect();
+    }
+    Ok(Part { channel: "ut", body })
 }

@@ -78,7 +78,7 @@ impl Adapter for BizPpurioSettings {
     fn capabilities(&self) -> Capabilities {
         let webhook = matches!(self.reports, Reports::Webhook(_));
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: true }),
+            neutral: Some(NeutralChannels { text: true, alimtalk: true, brand: true }),
             kakao_channel: self.kakao_channel.is_some(),
             poll_reports: match self.reports {
                 Reports::Poll(every) => Some(every),

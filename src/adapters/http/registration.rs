@@ -27,7 +27,7 @@ pub(crate) const TYPE: AdapterType = AdapterType {
 impl Adapter for HttpSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: self.neutral.map(|_| NeutralChannels { text: true, alimtalk: false }),
+            neutral: self.neutral.map(|_| NeutralChannels { text: true, alimtalk: false, brand: false }),
             any_recipient: self.neutral.is_none(),
             webhook: self.reports.is_some(),
             opt_outs_by_vendor_ref: self

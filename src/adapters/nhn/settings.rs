@@ -98,7 +98,7 @@ impl NhnSettings {
 impl Adapter for NhnSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: true }),
+            neutral: Some(NeutralChannels { text: true, alimtalk: true, brand: false }),
             kakao_channel: self.kakao.is_some(),
             poll_reports: keys::report_interval(&self.reports),
             webhook: matches!(self.reports, Reports::Webhook(_)),

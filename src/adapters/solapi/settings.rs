@@ -61,7 +61,7 @@ impl SolapiSettings {
 impl Adapter for SolapiSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: true }),
+            neutral: Some(NeutralChannels { text: true, alimtalk: true, brand: false }),
             kakao_channel: self.kakao_channel.is_some(),
             follow_up: keys::report_interval(&self.reports).map(|after| FollowUp { after, batch: BATCH }),
             webhook: matches!(self.reports, Reports::Webhook(_)),

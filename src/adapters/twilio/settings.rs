@@ -102,7 +102,7 @@ fn public_url(value: &DeValue<'_>) -> Result<String, String> {
 impl Adapter for TwilioSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: false }),
+            neutral: Some(NeutralChannels { text: true, alimtalk: false, brand: false }),
             follow_up: self.poll.map(|after| FollowUp { after, batch: BATCH }),
             webhook: self.callback_url.is_some(),
             lookup: true,

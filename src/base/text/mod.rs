@@ -3,6 +3,7 @@
 pub(crate) mod encoding;
 pub mod euckr;
 pub(crate) mod format;
+pub(crate) mod identifier;
 pub(crate) mod limits;
 pub(crate) mod lines;
 pub(crate) mod normalize;

@@ -11,7 +11,7 @@ use crate::model::content::{
 };
 use crate::model::message::{Class, DestinationName, Message};
 use crate::model::reason::ReasonCode;
-use crate::model::recipient::{self, Region};
+use crate::model::recipient::{self, Region, frozen};
 use crate::policy::fitness;
 
 /// Whether the payload is neutral and its destination reads it as such.
@@ -149,6 +149,7 @@ pub(crate) fn is_needed(settings: &Settings, message: &Message, stored: Option<M
 pub(crate) fn invalid(settings: &Settings, input: &Message) -> Rendered {
     let is_advertising = match content::expand(&input.payload, &settings.templates) {
         Ok(expanded) => expanded.is_some_and(|expanded| expanded.is_advertising),
+        Err(_) if content::is_brand(&input.payload) => true,
         Err(_) => Template::named_in(&input.payload, &settings.templates)
             .is_some_and(|template| template.class == Class::Advertising),
     };
@@ -170,6 +171,21 @@ pub(crate) fn final_texts(settings: &Settings, message: &Message) -> Vec<FinalTe
         ),
         _ => Native::parse(&message.payload).final_texts(),
     }
+}
+
+/// Warnings about a rendered advertisement to a Korean number whose payload is passed on without the marks.
+pub(crate) fn missing_marks(settings: &Settings, message: &Message) -> Vec<String> {
+    if message.class != Class::Advertising || is_neutral(settings, message) {
+        return Vec::new();
+    }
+
+    let is_abroad = frozen::abroad(frozen::country(&message.payload).as_deref()).is_some();
+    let may_be_korean =
+        recipient::keys(&message.recipient, settings.agent.region).iter().any(|key| key.starts_with("+82"));
+    if is_abroad || !may_be_korean {
+        return Vec::new();
+    }
+    Native::parse(&message.payload).missing_marks()
 }
 
 fn strictest(input: &Message, is_advertising: bool) -> Class {
@@ -200,7 +216,7 @@ fn render_neutral(
         let complete = if needs_marks { advertising::mark_subject } else { str::to_owned };
         content.subject = destination.content.default_subject.as_deref().map(complete);
     }
-    let message_type = if content.alimtalk.is_some() { MessageType::Alimtalk } else { text_type };
+    let message_type = content.kakao_type().unwrap_or(text_type);
     Ok(Rendered { payload: changed_payload(&content, &input.payload), class, message_type })
 }
 
@@ -208,11 +224,12 @@ fn render_neutral(
 fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Result<(), Unfit> {
     if let Some(channels) = destination.capabilities().neutral {
         content.alimtalk.take_if(|_| !channels.alimtalk);
+        content.brand.take_if(|_| !channels.brand);
         content.text.take_if(|_| !channels.text);
-        if content.alimtalk.is_none() && content.text.is_none() {
+        if content.kakao_type().is_none() && content.text.is_none() {
             let field = if channels.text { "text" } else { "alimtalk" };
             let detail = format!(
-                "the destination {} sends only {field:?}, which the message does not have",
+                "the destination {} lacks the message's channel, and the message has no {field:?} to send instead",
                 destination.name
             );
             return Err(Unfit::new(ReasonCode::MissingField.with(detail)));

@@ -42,7 +42,7 @@ fn payloads_are_filled_once_or_refused() {
         (r##"{"text":"#{a}","variables":null}"##, "MISSING_VARIABLE"),
         (r##"{"text":"#{a","variables":{"a":1}}"##, "INVALID_PAYLOAD"),
         (r#"{"template":"t","variables":{"a":1,"b":null}}"#, "MISSING_VARIABLE"),
-        (r#"{"template":"t","variables":{"a":1,"b":["01000000001"]}}"#, "INVALID_PAYLOAD"),
+        (r#"{"template":"t","variables":{"a":1,"b":["01000000001"]}}"#, "MISSING_VARIABLE"),
         (r#"{"template":"t","text":"a"}"#, "INVALID_PAYLOAD"),
         (r#"{"template":"01000000001"}"#, "NO_TEMPLATE"),
         (r#"{"text":"a","01000000001":1}"#, "INVALID_PAYLOAD"),

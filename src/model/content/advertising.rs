@@ -106,3 +106,16 @@ fn has_all_marks(text: &str) -> bool {
 fn ends_with_opt_out_number(text: &str) -> bool {
     captures!(r"무료 ?(수신)? ?거부[\s:\])]*080[-. ]?\d{3,4}[-. ]?\d{4}[\s.\])]*$", text).is_some()
 }
+
+/// The marks that a text lacks, in words. Its notice may have any wording.
+pub(super) fn missing_marks(text: &str) -> Option<&'static str> {
+    let text = normalize::for_unicode(text);
+    let has_mark = text.trim_start().starts_with(MARK);
+    let has_number = captures!(r"(^|\D)080[-.) ]{0,2}\d{3,4}[-. ]?\d{4}(\D|$)", &text).is_some();
+    match (has_mark, has_number) {
+        (true, true) => None,
+        (false, true) => Some("(광고) at its start"),
+        (true, false) => Some("an 080 opt-out number"),
+        (false, false) => Some("(광고) at its start and an 080 opt-out number"),
+    }
+}

@@ -1,4 +1,4 @@
-//! The buttons, quick replies and links of an Alimtalk. Types and fields have Kakao's names, except that `url_mobile` is `url`.
+//! The buttons, quick replies and links of Kakao messages. Types and fields have Kakao's names, except that `url_mobile` is `url`.
 
 use std::collections::BTreeMap;
 

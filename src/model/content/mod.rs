@@ -4,6 +4,7 @@
 
 pub(crate) mod advertising;
 mod alimtalk;
+mod brand;
 mod button;
 mod fields;
 mod native;
@@ -18,14 +19,16 @@ pub(crate) mod variables;
 use std::fmt::Display;
 
 pub(crate) use self::alimtalk::{Alimtalk, Item};
+pub(crate) use self::brand::{Audience, Brand};
 pub(crate) use self::button::{Button, Link};
 pub(crate) use self::native::Native;
-pub(crate) use self::neutral::{Neutral, channels, is_neutral, region};
+pub(crate) use self::neutral::{Neutral, channels, is_brand, is_neutral, region};
 pub(crate) use self::number::Number;
 pub use self::preview::FinalText;
 pub(crate) use self::rendered::{MessageType, Rendered};
 pub(crate) use self::sms::{Limits, Sms, SmsType};
 pub(crate) use self::template::{Expanded, Template, expand, names_template};
+use crate::base::text::identifier;
 use crate::model::reason::ReasonCode;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -58,8 +61,5 @@ fn check_size(what: &str, size: usize, unit: &str, limit: usize) -> Result<(), C
 
 /// A name from a payload, for an error. Anything can end up there by mistake, so only an identifier is repeated.
 fn quoted_name(name: &str) -> String {
-    let is_identifier = name.chars().count() <= 40
-        && name.chars().all(|character| character.is_alphanumeric() || "_-.".contains(character))
-        && name.matches(char::is_numeric).count() < 7;
-    if is_identifier { format!("{name:?}") } else { "(name not shown)".to_owned() }
+    if identifier::is_plain(name) { format!("{name:?}") } else { "(name not shown)".to_owned() }
 }

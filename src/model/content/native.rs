@@ -42,6 +42,30 @@ impl Native {
             || has_marked_text(&self.0)
     }
 
+    /// A warning for each text message that lacks a mark of advertising.
+    pub(crate) fn missing_marks(&self) -> Vec<String> {
+        let main_text = self.channels().next().and_then(|channel| self.part(channel)["message"].as_str());
+
+        let mut warnings = Vec::new();
+        for (position, channel) in self.channels().enumerate() {
+            let message_type = MessageType::of_channel(channel);
+            if !matches!(message_type, MessageType::Sms | MessageType::Lms | MessageType::Mms) {
+                continue;
+            }
+
+            // A fallback without its own text takes the main one.
+            let text = self.part(channel)["message"].as_str().or(main_text);
+            if let Some(marks) = text.and_then(advertising::missing_marks) {
+                let role = if position > 0 { "fallback " } else { "" };
+                warnings.push(format!(
+                    "this is advertising, but its {role}{} lacks {marks}. A payload in the vendor's format is sent unchanged",
+                    message_type.as_str()
+                ));
+            }
+        }
+        warnings
+    }
+
     pub(super) fn part(&self, channel: &str) -> &Value {
         self.0["content"].get(channel).unwrap_or(&self.0["recontent"][channel])
     }

@@ -1,25 +1,27 @@
-//! The vendor-neutral payload: a text message, an Alimtalk, or an Alimtalk with a text message as its fallback.
+//! The vendor-neutral payload: a text message, or an Alimtalk or a brand message with an optional text message as its fallback.
 
 use serde::Serialize;
 
 use super::fields::Fields;
 use super::variables::{self, Variables};
-use super::{Alimtalk, ContentError, Limits, Number, Sms, SmsType};
+use super::{Alimtalk, Brand, ContentError, Limits, MessageType, Number, Sms, SmsType};
 use crate::base::text::normalize;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
 
-/// A neutral payload. It has `text`, `alimtalk` or both.
+/// A neutral payload. It has `text`, one of `alimtalk` and `brand`, or both.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub(crate) struct Neutral {
-    /// The text message. With `alimtalk`, it is the fallback.
+    /// The text message. With a Kakao message, it is the fallback.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub alimtalk: Option<Alimtalk>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub brand: Option<Brand>,
     /// The region of a recipient without a country code, if it is not Korea. Rendering copies it from the settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
@@ -33,7 +35,8 @@ pub(crate) fn is_neutral(payload: &str) -> bool {
 /// The channels of a rendered neutral payload, by the names that opt-outs use.
 pub(crate) fn channels(message: &Message) -> Option<Vec<&'static str>> {
     let content = Neutral::of(message).ok()??;
-    Some(content.alimtalk.map(|_| "at").into_iter().chain(content.text.map(|_| "sms")).collect())
+    let channels = [content.alimtalk.map(|_| "at"), content.brand.map(|_| "ut"), content.text.map(|_| "sms")];
+    Some(channels.into_iter().flatten().collect())
 }
 
 /// The region in which the adapter reads the recipient, if a rendered payload names one.
@@ -45,7 +48,18 @@ pub(crate) fn region(payload: &str) -> Option<Region> {
 pub(super) fn neutral_fields(payload: &str) -> Option<Fields<'_>> {
     let fields = Fields::parse("payload".to_owned(), payload).ok()?;
     let has_any = |keys: &[&str]| keys.iter().any(|key| fields.has(key));
-    (has_any(&["text", "alimtalk", "template"]) && !has_any(&["type", "content"])).then_some(fields)
+    ((has_any(&["text", "alimtalk", "template"]) || has_brand(&fields)) && !has_any(&["type", "content"]))
+        .then_some(fields)
+}
+
+/// In an application's own format, `brand` is usually a name.
+fn has_brand(fields: &Fields<'_>) -> bool {
+    fields.remaining().any(|(key, json)| key == "brand" && json.starts_with('{'))
+}
+
+/// Also true of a brand message that is invalid.
+pub(crate) fn is_brand(payload: &str) -> bool {
+    neutral_fields(payload).is_some_and(|fields| has_brand(&fields))
 }
 
 impl Neutral {
@@ -69,7 +83,7 @@ impl Neutral {
         Number::parse(&message.recipient, region)
     }
 
-    /// The text as an SMS or LMS. `None` for an Alimtalk without a fallback.
+    /// The text as an SMS or LMS. `None` for a Kakao message without a fallback.
     pub(crate) fn sms(&self, to: &Number, limits: &Limits) -> Result<Option<Sms>, ContentError> {
         self.text.as_deref().map(|text| Sms::new(text, self.subject.as_deref(), to, limits)).transpose()
     }
@@ -79,6 +93,15 @@ impl Neutral {
         match self.sms(to, limits) {
             Ok(sms) => sms.map(|sms| sms.kind),
             Err(error) => (error.code == ReasonCode::TooLong).then_some(SmsType::Lms),
+        }
+    }
+
+    /// The channel that comes before `text`, if any.
+    pub(crate) fn kakao_type(&self) -> Option<MessageType> {
+        match (&self.alimtalk, &self.brand) {
+            (Some(_), _) => Some(MessageType::Alimtalk),
+            (None, Some(_)) => Some(MessageType::Brand),
+            (None, None) => None,
         }
     }
 
@@ -98,11 +121,15 @@ impl Neutral {
             text: fields.text("text")?,
             subject: fields.text("subject")?,
             alimtalk: fields.object("alimtalk")?.map(Alimtalk::read).transpose()?,
+            brand: fields.object("brand")?.map(Brand::read).transpose()?,
             region: fields.text("region")?,
         };
-        fields.finish("text, subject, alimtalk and variables")?;
+        fields.finish("text, subject, alimtalk, brand and variables")?;
         if let Some(alimtalk) = neutral.alimtalk.as_ref().filter(|alimtalk| !alimtalk.rendered) {
             values.get_or_insert_default().extend(alimtalk.variables.clone());
+        }
+        if let Some(brand) = neutral.brand.as_ref().filter(|brand| !brand.rendered) {
+            values.get_or_insert_default().extend(brand.variables.clone());
         }
         if let Some(values) = &values {
             neutral.fill(values)?;
@@ -114,16 +141,23 @@ impl Neutral {
         for text in self.text.iter_mut().chain(&mut self.subject) {
             *text = variables::fill(text, values)?;
         }
+        if let Some(brand) = &mut self.brand {
+            brand.fill(values)?;
+        }
         self.alimtalk.as_mut().map_or(Ok(()), |alimtalk| alimtalk.fill(values))
     }
 
     pub(super) fn validated(mut self) -> Result<Self, ContentError> {
         self.text.take_if(|text| is_blank(text));
         self.subject.take_if(|subject| is_blank(subject));
-        match &self.alimtalk {
-            Some(alimtalk) => alimtalk.validate()?,
-            None if self.text.is_none() => return Err(ContentError::missing("the text is empty")),
-            None => {}
+        match (&self.alimtalk, &self.brand) {
+            (Some(_), Some(_)) => {
+                return Err(ContentError::invalid("a message takes alimtalk or brand, not both"));
+            }
+            (Some(alimtalk), None) => alimtalk.validate()?,
+            (None, Some(brand)) => brand.validate()?,
+            (None, None) if self.text.is_none() => return Err(ContentError::missing("the text is empty")),
+            (None, None) => {}
         }
         Ok(self)
     }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Alimtalk, Button, Limits, MessageType, Native, Neutral, Number, SmsType};
+use super::{Alimtalk, Brand, Button, Limits, MessageType, Native, Neutral, Number, SmsType};
 use crate::base::text::{euckr, normalize};
 use crate::model::recipient::frozen;
 
@@ -22,7 +22,7 @@ pub struct FinalText {
     pub text: String,
     /// The size of `text`: in EUC-KR at Korean vendors, and otherwise in GSM or UCS-2.
     pub bytes: usize,
-    /// The buttons of a neutral Alimtalk, each as `name: URL`.
+    /// The buttons of a neutral Kakao message, each as `name: URL`.
     pub buttons: Vec<String>,
     /// The title, header and items of a neutral Alimtalk.
     #[serde(default)]
@@ -54,6 +54,11 @@ impl FinalText {
             buttons: Vec::new(),
             parts: Vec::new(),
         }
+    }
+
+    fn of_brand(brand: &Brand) -> Self {
+        let buttons = brand.buttons.iter().map(Button::describe).collect();
+        Self { buttons, ..Self::new(MessageType::Brand, &brand.text, true) }
     }
 
     fn of_alimtalk(alimtalk: &Alimtalk) -> Self {
@@ -98,10 +103,15 @@ impl Neutral {
         let is_euc_kr = limits.is_some() && to.is_none_or(Number::is_korean);
         let text = text.map(|text| FinalText {
             subject,
-            fallback: self.alimtalk.is_some(),
+            fallback: self.kakao_type().is_some(),
             ..FinalText::new(self.text_type(to, limits), &text, is_euc_kr)
         });
-        self.alimtalk.iter().map(FinalText::of_alimtalk).chain(text).collect()
+        self.alimtalk
+            .iter()
+            .map(FinalText::of_alimtalk)
+            .chain(self.brand.iter().map(FinalText::of_brand))
+            .chain(text)
+            .collect()
     }
 }
 

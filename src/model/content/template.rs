@@ -1,7 +1,7 @@
 //! Named texts from the settings, which a payload selects with `{"template": NAME, "variables": {...}}`.
 
 use super::neutral::neutral_fields;
-use super::{Alimtalk, ContentError, Neutral, quoted_name, variables};
+use super::{Alimtalk, Brand, ContentError, Neutral, quoted_name, variables};
 use crate::base::text::normalize;
 use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
@@ -18,7 +18,8 @@ pub(crate) struct Template {
 impl Template {
     /// The variables that a payload must provide, in the order of their first use.
     pub(crate) fn variable_names(&self) -> Vec<String> {
-        let parts = self.content.alimtalk.as_ref().map(Alimtalk::parts).unwrap_or_default();
+        let mut parts = self.content.alimtalk.as_ref().map(Alimtalk::parts).unwrap_or_default();
+        parts.extend(self.content.brand.iter().flat_map(Brand::parts));
         let texts = self.content.texts().chain(parts.iter().map(String::as_str));
         // Malformed placeholders are refused when the settings are loaded.
         let mut names: Vec<String> =
@@ -36,7 +37,11 @@ impl Template {
         let names = self.variable_names();
         let missing: Vec<String> = names.into_iter().filter(|name| !values.contains_key(name)).collect();
         if !missing.is_empty() {
-            let detail = format!("the template {:?} needs a value for {}", self.name, missing.join(", "));
+            let detail = format!(
+                "the template {:?} needs a value for {}; each must be a string or a number",
+                self.name,
+                missing.join(", ")
+            );
             return Err(ContentError::new(ReasonCode::MissingVariable, detail));
         }
         let mut content = self.content.clone();
@@ -47,7 +52,7 @@ impl Template {
 
 pub(crate) struct Expanded {
     pub content: Neutral,
-    /// According to its template or its marks.
+    /// According to its template, its channel or its marks.
     pub is_advertising: bool,
 }
 
@@ -67,7 +72,9 @@ pub(crate) fn expand(payload: &str, templates: &[Template]) -> Result<Option<Exp
             (template.fill(&values)?, template.class)
         }
     };
-    let is_advertising = class == Class::Advertising || content.texts().any(super::advertising::is_marked);
+    let is_advertising = class == Class::Advertising
+        || content.brand.is_some()
+        || content.texts().any(super::advertising::is_marked);
     Ok(Some(Expanded { content, is_advertising }))
 }
 

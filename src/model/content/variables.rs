@@ -14,22 +14,22 @@ const FILLED_BYTES_MAX: usize = 64 * 1024;
 pub(crate) type Variables = BTreeMap<String, String>;
 
 /// Reads the field `variables`. A number keeps its spelling, so `12.50` does not become `12.5`.
+/// A value that is neither a string nor a number counts as missing, so it matters only if a text uses it.
 pub(super) fn read(parent: &mut Fields<'_>) -> Result<Option<Variables>, ContentError> {
     // `"variables": null` means that the values are missing, not that the placeholders are literal text.
     let is_named = parent.has("variables");
     let Some(fields) = parent.object("variables")? else { return Ok(is_named.then(Variables::new)) };
-    let entry = |(key, json): (&str, &str)| {
+
+    let mut values = Variables::new();
+    for (key, json) in fields.remaining() {
         let name = key.strip_prefix("#{").and_then(|rest| rest.strip_suffix('}')).unwrap_or(key);
         let is_number = json.starts_with(|first: char| first.is_ascii_digit() || first == '-');
         let value = if is_number { Ok(json.to_owned()) } else { serde_json::from_str(json) };
-        value.map(|value| (normalize::for_unicode(name), value)).map_err(|_| {
-            ContentError::invalid(format_args!(
-                "the variable {} must be a string or a number",
-                quoted_name(name)
-            ))
-        })
-    };
-    fields.remaining().map(entry).collect::<Result<_, _>>().map(Some)
+        if let Ok(value) = value {
+            values.insert(normalize::for_unicode(name), value);
+        }
+    }
+    Ok(Some(values))
 }
 
 struct Placeholder<'a> {
@@ -63,7 +63,10 @@ pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, Cont
         let value = variables.get(&name).ok_or_else(|| {
             ContentError::new(
                 ReasonCode::MissingVariable,
-                format_args!("the payload has no value for the variable {}", quoted_name(&name)),
+                format_args!(
+                    "the payload has no value for the variable {}; it must be a string or a number",
+                    quoted_name(&name)
+                ),
             )
         })?;
         filled.extend([before, value]);

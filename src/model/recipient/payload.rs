@@ -53,8 +53,12 @@ fn named_region(payload: &str) -> Option<Region> {
     }
     let fields: Fields<'_> = serde_json::from_str(payload).ok()?;
     let has_any = |names: [&str; 2]| names.iter().any(|name| fields.contains_key(*name));
+    let has_brand = fields.get("brand").is_some_and(|brand| {
+        serde_json::from_str::<Fields<'_>>(brand.get()).is_ok_and(|brand| brand.contains_key("text"))
+    });
     // In any other payload, `region` is the application's own field.
-    let region =
-        fields.get("region").filter(|_| has_any(["text", "alimtalk"]) && !has_any(["type", "content"]))?;
+    let region = fields
+        .get("region")
+        .filter(|_| (has_any(["text", "alimtalk"]) || has_brand) && !has_any(["type", "content"]))?;
     serde_json::from_str::<String>(region.get()).ok()?.parse().ok()
 }

@@ -360,7 +360,7 @@ pub(super) fn template(
             }
             // Browsers send line breaks as CR LF.
             let text = Some(text.replace("\r\n", "\n"));
-            let content = Neutral { text, subject: subject.cloned(), alimtalk: None, region: None };
+            let content = Neutral { text, subject: subject.cloned(), ..Neutral::default() };
             Ok(Template { name: String::new(), class: Class::Transactional, content })
         }
         _ => Err(remark!(

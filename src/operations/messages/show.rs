@@ -98,6 +98,9 @@ pub struct Details {
     /// What the customer reads on each channel; only with `reveal`.
     #[serde(default)]
     pub texts: Vec<FinalText>,
+    /// What is wrong with its content but does not stop it, such as a missing mark of advertising.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 impl Request for Show {
@@ -267,6 +270,7 @@ impl Details {
             payload: reveal.then(|| message.payload.clone()),
             input: (reveal && input.payload != message.payload).then(|| input.payload.clone()),
             message_type: rendered.map(|rendered| rendered.message_type.as_str().to_owned()),
+            warnings: render::missing_marks(&operator.settings, message),
             texts: if reveal && rendered.is_some() {
                 render::final_texts(&operator.settings, message)
             } else {

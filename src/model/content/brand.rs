@@ -1,0 +1,138 @@
+//! A Kakao brand message of text and buttons, free or from a registered template. It is always advertising, which Kakao marks itself.
+
+use serde::Serialize;
+
+use super::button::Button;
+use super::fields::Fields;
+use super::variables::{self, Variables};
+use super::{ContentError, check_size};
+use crate::base::text::normalize;
+
+/// Kakao's limits, from BIZAPI v3.11.1.
+const TEXT_CHARS_MAX: usize = 1_300;
+const LINE_BREAKS_MAX: usize = 99;
+const TEMPLATE_CHARS_MAX: usize = 64;
+const BUTTONS_MAX: usize = 5;
+const BUTTON_CHARS_MAX: usize = 14;
+const BUTTON_TYPES: [&str; 8] = ["WL", "AL", "BK", "MD", "BC", "BT", "BF", ADD_CHANNEL];
+const ADD_CHANNEL: &str = "AC";
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub(crate) struct Brand {
+    pub text: String,
+    /// The code under which the template is registered with the vendor. `None` for a free text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub template: Option<String>,
+    /// Values that are still to be filled in.
+    #[serde(skip)]
+    pub variables: Variables,
+    pub buttons: Vec<Button>,
+    pub audience: Audience,
+    /// The payload's placeholders have been replaced, so any `#{` that is left belongs to a value.
+    pub rendered: bool,
+}
+
+/// Kakao delivers the message only if its recipient is among these. *Consenting* customers have agreed to the sender's advertising.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Audience {
+    /// Those of the Kakao channel.
+    #[default]
+    Friends,
+    Consenting,
+    ConsentingFriends,
+    ConsentingNonFriends,
+}
+
+impl Audience {
+    pub(crate) const NAMES: &str =
+        r#""friends", "consenting", "consenting_friends" or "consenting_non_friends""#;
+
+    pub(crate) fn parse(name: &str) -> Option<Self> {
+        match name {
+            "friends" => Some(Self::Friends),
+            "consenting" => Some(Self::Consenting),
+            "consenting_friends" => Some(Self::ConsentingFriends),
+            "consenting_non_friends" => Some(Self::ConsentingNonFriends),
+            _ => None,
+        }
+    }
+}
+
+impl Brand {
+    pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        let audience = match fields.text("audience")? {
+            None => Audience::default(),
+            Some(name) => Audience::parse(&name).ok_or_else(|| {
+                ContentError::invalid(format_args!("brand.audience must be {}", Audience::NAMES))
+            })?,
+        };
+        let brand = Self {
+            text: fields.required_text("text")?,
+            template: fields.text("template")?.filter(|code| !code.trim().is_empty()),
+            variables: variables::read(&mut fields)?.unwrap_or_default(),
+            buttons: fields.objects("buttons")?.into_iter().map(Button::read).collect::<Result<_, _>>()?,
+            audience,
+            rendered: fields.take("rendered", "true or false")?.unwrap_or(false),
+        };
+        fields.finish("text, template, variables, buttons and audience. Pictures and carousels need the vendor's own format")?;
+        Ok(brand)
+    }
+
+    /// Every text that can have placeholders.
+    fn parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        [&mut self.text].into_iter().chain(self.buttons.iter_mut().flat_map(Button::texts_mut))
+    }
+
+    pub(super) fn parts(&self) -> Vec<String> {
+        self.clone().parts_mut().map(std::mem::take).collect()
+    }
+
+    pub(super) fn fill(&mut self, values: &Variables) -> Result<(), ContentError> {
+        for text in self.parts_mut() {
+            *text = normalize::for_unicode(&variables::fill(text, values)?);
+        }
+        self.variables.clear();
+        self.rendered = true;
+        Ok(())
+    }
+
+    pub(super) fn validate(&self) -> Result<(), ContentError> {
+        self.validate_fixed_parts()?;
+
+        if self.text.trim().is_empty() {
+            return Err(ContentError::missing("brand.text is empty"));
+        }
+        check_size("brand.text", self.text.chars().count(), "characters", TEXT_CHARS_MAX)?;
+        check_size("brand.text", self.text.matches('\n').count(), "line breaks", LINE_BREAKS_MAX)?;
+
+        for button in &self.buttons {
+            check_size("a button's name", button.name.chars().count(), "characters", BUTTON_CHARS_MAX)?;
+            button.validate()?;
+        }
+        Ok(())
+    }
+
+    /// Checks the rules that no variable affects.
+    pub(crate) fn validate_fixed_parts(&self) -> Result<(), ContentError> {
+        let code = self.template.as_deref().unwrap_or_default();
+        check_size("brand.template", code.chars().count(), "characters", TEMPLATE_CHARS_MAX)?;
+        check_size("brand", self.buttons.len(), "buttons", BUTTONS_MAX)?;
+
+        let is_for_friends = matches!(self.audience, Audience::Friends | Audience::ConsentingFriends);
+        for (position, button) in self.buttons.iter().enumerate() {
+            if !BUTTON_TYPES.contains(&button.kind) || button.has("target") {
+                let types = BUTTON_TYPES.join(", ");
+                return Err(ContentError::invalid(format_args!(
+                    "brand.buttons can only have the types {types}, and no target"
+                )));
+            }
+            if button.kind == ADD_CHANNEL && (position > 0 || is_for_friends) {
+                return Err(ContentError::invalid(
+                    "a button of the type AC must be the first, and needs an audience that is not only friends",
+                ));
+            }
+        }
+        Ok(())
+    }
+}

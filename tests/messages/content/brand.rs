@@ -1,0 +1,110 @@
+use serde_json::json;
+
+use super::shop::Shop;
+use crate::support::wait;
+
+const SETTINGS: &str = "advertising = { name = '가게', opt_out_number = '080-123-4567' }
+    [[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'\napi_secret = 'file:password'
+    from = '0212345678'\nadvertising = { name = '가게', opt_out_number = '080-123-4567' }
+    [[template]]\nname = 'coupon'\ntext = '#{name} 쿠폰'\nbrand = { template = 'T1', audience = 'consenting' }";
+const FALLBACK: &str = "(광고)가게\n김 쿠폰\n무료수신거부 080-123-4567";
+
+#[test]
+fn a_free_or_registered_brand_message_has_a_marked_fallback() {
+    let shop = Shop::new(SETTINGS);
+    let _agent = shop.world.start();
+    let variables = json!({"name": "김", "id": 7, "unused": [true, {}]});
+
+    let brand =
+        json!({"text": "#{name}님", "buttons": [{"name": "열기", "url": "https://shop.example/#{id}"}]});
+    let free = shop.sent(&shop.insert(
+        "free",
+        &json!({"brand": brand, "text": "#{name} 쿠폰", "variables": variables}),
+        &[],
+    ));
+    assert_eq!(
+        free["content"],
+        json!({"ut": {"senderkey": "CHANNEL", "brandmessagetype": "FREE", "sendtarget": "friend", "message": "김님",
+                      "button": [{"name": "열기", "type": "WL", "url_mobile": "https://shop.example/7"}]}})
+    );
+
+    let registered =
+        shop.sent(&shop.insert("registered", &json!({"template": "coupon", "variables": variables}), &[]));
+    assert_eq!(
+        registered["content"],
+        json!({"ut": {"senderkey": "CHANNEL", "brandmessagetype": "BASIC", "templatecode": "T1", "message": "김 쿠폰",
+                      "sendtarget": "marketing", "targeting": "M"}})
+    );
+
+    for body in [free, registered] {
+        assert_eq!(
+            [&body["type"], &body["resend"]["first"], &body["recontent"]["sms"]["message"]],
+            ["ut", "sms", FALLBACK]
+        );
+    }
+}
+
+#[test]
+fn it_is_advertising_at_every_vendor() {
+    let shop = Shop::new(SETTINGS);
+    let world = &shop.world;
+    let payload = json!({"brand": {"text": "카카오"}, "text": "김 쿠폰"});
+    let insert = |key: &str| {
+        let other = [("destination", "'sol'"), ("payload", &format!("'{payload}'"))];
+        [shop.insert(key, &payload, &[]), world.insert_with(&format!("{key}:sol"), &other)]
+    };
+    world.set_time_of_day(22);
+    let agent = world.start();
+
+    let [at_biz, at_other] = insert("night");
+    shop.sent(&shop.insert("receipt", &json!({"text": "영수증"}), &[("priority", "9")]));
+    assert_eq!(world.count("PENDING"), 2);
+    agent.stop();
+
+    world.skip(std::time::Duration::from_secs(11 * 3_600));
+    let _agent = world.start();
+    shop.sent(&at_biz);
+    wait("the other vendor has it", || world.status(&at_other) == "SENT");
+    let request = String::from_utf8(world.vendor.last_request(&at_other).unwrap().body).unwrap();
+    assert!(request.contains(&json!(FALLBACK).to_string()) && !request.contains("카카오"), "{request}");
+
+    shop.run(&["suppress", "add", "01000000001", "--class", "ADVERTISING"]);
+    for id in insert("opted out") {
+        assert_eq!(shop.stopped(&id, "SKIPPED"), "CONSENT");
+    }
+}
+
+#[test]
+fn what_cannot_be_sent_is_parked() {
+    let shop = Shop::new(SETTINGS);
+    let _agent = shop.world.start();
+    let payloads = [
+        json!({"brand": {"text": "가".repeat(1_301)}}),
+        json!({"brand": {"text": "a"}, "text": "가".repeat(995)}),
+        json!({"brand": {"text": "#{a}"}, "variables": {"a": []}}),
+        json!({"brand": {"text": "a", "audience": "everybody"}}),
+        json!({"brand": {"text": "a"}, "alimtalk": {"template": "t", "text": "a"}}),
+    ];
+    for (index, payload) in payloads.iter().enumerate() {
+        shop.stopped(&shop.insert(&index.to_string(), payload, &[]), "PARKED");
+    }
+}
+
+#[test]
+fn the_missing_marks_of_a_native_advertisement_are_named() {
+    let shop = Shop::new(SETTINGS);
+    let _agent = shop.world.start();
+    let enqueue = |text: &str, more: &[&str]| {
+        let payload = json!({"type": "sms", "content": {"sms": {"message": text}}}).to_string();
+        shop.enqueue(&[&["--dest", "biz", "--class", "ADVERTISING", "--payload", &payload], more].concat())
+            .text()
+    };
+    assert!(!enqueue(FALLBACK, &["--dry-run"]).contains("lacks"));
+
+    let [dry, real] = [enqueue("할인", &["--dry-run"]), enqueue("할인", &[])];
+    let id: String = shop.world.ask("outbox", "SELECT message_id FROM outbox").unwrap();
+    assert_eq!(shop.sent_sms(&id), "할인");
+    for said in [dry, real, shop.run(&["show", &id])] {
+        assert!(["lacks", "(광고)", "opt-out number"].iter().all(|word| said.contains(word)), "{said}");
+    }
+}
