@@ -15,9 +15,9 @@ use crate::base::clock;
 use crate::base::text::limits;
 use crate::base::text::lines::Lines;
 use crate::ingest;
-use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Class;
+use crate::model::{fingerprint, first};
 use crate::operations::messages::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
 use crate::operations::text::moment::{future, send_time};
 use crate::operations::{Enqueue, Kind, Refusal, Show};
@@ -105,9 +105,14 @@ struct Tally {
 
 impl Tally {
     /// A dry run stores nothing, so repeats across batches are detected here.
-    fn correct_preview(&mut self, message: &NewMessage, put: Put) -> Put {
+    fn correct_preview(&mut self, context: &Context, message: &NewMessage, put: Put) -> Put {
         let (Some(previewed), Put::New { message_id, .. }) = (&mut self.previewed, &put) else { return put };
-        let content = fingerprint::of_parts(&message.kind, &message.recipient, &message.payload_text());
+        let digest = if route::keeps_first(&context.settings, &message.kind) {
+            first::identity
+        } else {
+            fingerprint::of_parts
+        };
+        let content = digest(&message.kind, &message.recipient, &message.payload_text());
         match previewed.get(&message.dedup_key) {
             Some(first) if *first == content => Put::Same { message_id: message_id.clone() },
             Some(_) => Put::OtherContent { message_id: message_id.clone() },
@@ -287,7 +292,7 @@ fn put(
         {
             print_preview(&message.dedup_key, &preview);
         }
-        match tally.correct_preview(message, put) {
+        match tally.correct_preview(context, message, put) {
             Put::New { message_id, remarks } => {
                 tally.new += 1;
                 let name = if is_dry_run { &message.dedup_key } else { &message_id };

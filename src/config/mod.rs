@@ -64,6 +64,8 @@ pub struct Settings {
     /// The fallbacks of those routes that have one.
     pub fallbacks: Vec<Fallback>,
     pub(crate) max_ages: Vec<MaxAge>,
+    /// The routes with `on_conflict = "keep_first"`.
+    pub(crate) keeping_first: Vec<Route>,
     pub(crate) templates: Vec<crate::model::content::Template>,
     /// `[[source]]`
     pub sources: Vec<SourceSettings>,
@@ -206,10 +208,14 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         destinations.extend(read);
     }
     let (mut routes, mut fallbacks, mut max_ages) = (Vec::new(), Vec::new(), Vec::new());
+    let mut keeping_first = Vec::new();
     for section in root.tables("route") {
         let route = Route::read(&section, &names, &routes);
         fallbacks.extend(Fallback::read(&section, &route, &names, &destinations));
         max_ages.extend(MaxAge::read(&section, &route));
+        if route::keeps_first(&section) {
+            keeping_first.push(route.clone());
+        }
         routes.push(route);
     }
     let mut sources = Vec::new();
@@ -228,6 +234,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         routes,
         fallbacks,
         max_ages,
+        keeping_first,
         templates: crate::settings::content::templates(&root),
         sources,
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),

@@ -7,7 +7,7 @@ use toml::de::DeValue;
 use super::DestinationSettings;
 use crate::settings::reader::{Section, nearest, wrong};
 use crate::settings::sections::some_text;
-use crate::settings::values::{duration, unless_empty};
+use crate::settings::values::{duration, text, unless_empty};
 
 /// `[[route]]`: the first one that matches decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +42,16 @@ impl MaxAge {
         let age = section.get("max_age", "''", unless_empty(duration("1s", "3650d")))?;
         Some(Self { route: route.clone(), age })
     }
+}
+
+/// Reads the key `on_conflict` of a route.
+pub(super) fn keeps_first(section: &Section<'_>) -> bool {
+    let choice = text("\"hold\" or \"keep_first\"", |name| match name {
+        "hold" => Some(false),
+        "keep_first" => Some(true),
+        _ => None,
+    });
+    section.get("on_conflict", "'hold'", choice)
 }
 
 impl Route {

@@ -3,6 +3,7 @@
 pub(crate) mod condition;
 pub(crate) mod content;
 pub mod fingerprint;
+pub(crate) mod first;
 pub mod lifecycle;
 pub mod message;
 pub mod problem;

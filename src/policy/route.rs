@@ -27,6 +27,11 @@ pub(crate) fn max_age(settings: &Settings, kind: &str) -> Option<Duration> {
     settings.max_ages.iter().find(|one| one.route == *route).map(|one| one.age)
 }
 
+pub(crate) fn keeps_first(settings: &Settings, kind: &str) -> bool {
+    let route = || settings.routes.iter().find(|route| matches(&route.kind, kind));
+    !settings.keeping_first.is_empty() && route().is_some_and(|route| settings.keeping_first.contains(route))
+}
+
 /// The destinations whose vendors may have a message, if part of its history is missing. A destination that is no longer in the settings
 /// may have been replaced by any other.
 pub(crate) fn possible_destinations<'a>(settings: &'a Settings, message: &'a Message) -> BTreeSet<&'a str> {

@@ -97,7 +97,8 @@ pub enum Enqueued {
         /// The id of the first.
         message_id: String,
     },
-    /// Its `dedup_key` stands for a message with other content, which stays as it is. This one is held until a person decides.
+    /// Its `dedup_key` stands for a message with other content, which stays as it is. This one is held until a person decides,
+    /// unless the agent takes it for a repeat because its route has `on_conflict = "keep_first"`.
     OtherContent,
 }
 

@@ -10,7 +10,7 @@ use crate::model::content::Rendered;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::policy::consent::{self, OptOut};
-use crate::policy::{Policy, Stage, Verdict};
+use crate::policy::{self, Policy, Stage, Verdict};
 use crate::store::inbox::{Arrival, InitialStatus};
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::{Place, Row};
@@ -30,6 +30,8 @@ pub struct Intake {
 pub(super) struct Judged {
     pub arrival: Arrival,
     pub rendered: Option<Rendered>,
+    /// As its route says. A shared outbox has made its key conflicts already, so this does not apply there.
+    pub keeps_first: bool,
 }
 
 impl Intake {
@@ -51,7 +53,8 @@ impl Intake {
             ),
             (_, initial) => initial,
         };
-        Judged { arrival: Arrival { message, initial }, rendered }
+        let keeps_first = policy::route::keeps_first(self.policy.settings(), &message.kind);
+        Judged { arrival: Arrival { message, initial }, rendered, keeps_first }
     }
 
     fn examine(&self, input: &Message, opt_outs: &[OptOut]) -> (InitialStatus, Option<Rendered>) {

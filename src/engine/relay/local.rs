@@ -74,6 +74,11 @@ impl Link {
             rows.iter().any(|row| row.initial.as_ref().is_some_and(|initial| initial.implies_doubt()));
         self.hand_over(rows, |turn, source, arrivals| {
             let ingest = |new: &Judged| {
+                if new.keeps_first
+                    && let Some(first) = turn.keep_first(source, &new.arrival)?
+                {
+                    return Ok(first);
+                }
                 let take_over = || turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());
                 if new.arrival.initial.implies_doubt() { turn.adopt_late(take_over) } else { take_over() }
             };

@@ -4,6 +4,7 @@ pub(crate) mod alerts;
 pub(crate) mod check;
 mod check_account;
 pub(crate) mod count;
+mod doubtful_settings;
 mod event_webhook;
 pub(crate) mod first_contact;
 pub(crate) mod ledger;

@@ -141,6 +141,7 @@ impl Enqueue {
         let insert = if dry_run { put::preview } else { put::put };
         let mut done = insert(&mut outbox, &good).map_err(|error| DbError::new(&path, error))?;
         super::known::correct_by_inbox(operator, &good, &mut done);
+        super::known::keep_first(operator, &outbox, &good, &mut done);
         let mut done = done.into_iter();
         let told = |checked: Result<Accepted, FieldError>| match checked {
             Err(error) => error.into(),

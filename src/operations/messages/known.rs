@@ -7,10 +7,13 @@ use serde::Serialize;
 
 use super::enqueue::{Enqueued, NewMessage, Put};
 use crate::model::fingerprint;
+use crate::model::first::First;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::operations::Operator;
+use crate::policy::route;
 use crate::store::inbox;
+use crate::store::inbox::queue::keep_first;
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::put::{self, Inserted};
 
@@ -46,6 +49,31 @@ pub(super) fn correct_by_inbox(operator: &Operator, messages: &[Message], result
                 true => Inserted::OtherContent(first.message_id.to_string()),
                 false => Inserted::Same(first.message_id.to_string()),
             };
+        }
+    }
+}
+
+/// Reports a recomputed message as the repeat that ingest will take it for.
+pub(super) fn keep_first(
+    operator: &Operator,
+    outbox: &Connection,
+    messages: &[Message],
+    results: &mut [Inserted],
+) {
+    for (message, result) in messages.iter().zip(results) {
+        let Inserted::OtherContent(id) = result else { continue };
+        if !route::keeps_first(&operator.settings, &message.kind) {
+            continue;
+        }
+
+        let key = &message.dedup_key;
+        let in_inbox = operator.read().ok().and_then(|reader| keep_first::first(&reader, OWN, key).ok()?);
+        // A dry run has stored nothing of its request.
+        let in_request = || messages.iter().find(|one| one.dedup_key == *key).map(First::waiting);
+        let first = in_inbox.or_else(|| put::first(outbox, key).ok()).or_else(in_request);
+
+        if first.is_some_and(|first| first.is_repeated_by(message)) {
+            *result = Inserted::Same(id.clone());
         }
     }
 }

@@ -18,6 +18,7 @@ use crate::base::kill;
 use crate::engine::dispatcher::{Event, RequestProgress};
 use crate::ingest::route;
 use crate::operations::{Kind, Operator, Refusal, Request, lists};
+use crate::policy;
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::doubt::trace;
 use crate::store::inbox::recovery::adopt::{AdoptedRow, Knowledge};
@@ -190,10 +191,13 @@ fn take(
     let backup_rows = if source.name == OWN { trace::backup_rows(&*operator.read()?)? } else { 0 };
     let mut after = 0;
     loop {
-        let (read, rows): (Vec<_>, _) =
+        let (read, mut rows): (Vec<_>, Vec<_>) =
             adopt::states_after(&source.path, after, ROWS_PER_TURN, backup_rows)?.into_iter().unzip();
         let Some(last) = read.last() else { break };
         after = last.place.id();
+        for row in &mut rows {
+            row.keeps_first = policy::route::keeps_first(&operator.settings, &row.message.kind);
+        }
         import(operator, source, rows, knowledge, by)?;
     }
     import(operator, source, adopt::corrections(&source.path)?, knowledge, by)?;

@@ -140,7 +140,7 @@ impl Turn<'_> {
     }
 
     /// Handles a duplicate. The relay writes the known message's status back to the new row.
-    fn absorb(&self, known: Known, initial: &InitialStatus) -> rusqlite::Result<MessageId> {
+    pub(super) fn absorb(&self, known: Known, initial: &InitialStatus) -> rusqlite::Result<MessageId> {
         if let InitialStatus::Ended(status, reason) = initial {
             self.apply_outbox_result(known.id, *status, reason.as_deref())?;
         }

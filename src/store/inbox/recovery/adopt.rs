@@ -30,6 +30,8 @@ pub(crate) struct AdoptedRow {
     pub(crate) is_from_backup: bool,
     /// `None` if the agent has never changed the row, or if a release before 0.4.0 has.
     pub(crate) revision: Option<Revision>,
+    /// Its route has `on_conflict = "keep_first"`.
+    pub(crate) keeps_first: bool,
 }
 
 pub(crate) enum RowState {
@@ -113,7 +115,9 @@ impl Turn<'_> {
             RowState::Removed | RowState::Open { .. } => InitialStatus::Wait,
         };
         let last_known = self.last_row()?;
-        let message_id = self.take_over(source, &Arrival { message: row.message.clone(), initial })?;
+        let arrival = Arrival { message: row.message.clone(), initial };
+        let first = if row.keeps_first { self.keep_first(source, &arrival)? } else { None };
+        let message_id = first.map_or_else(|| self.take_over(source, &arrival), Ok)?;
         let Some(record) = records(self, &named(self, message_id.as_str(), None)?)?.pop() else {
             return Ok(None);
         };

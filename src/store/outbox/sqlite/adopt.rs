@@ -46,6 +46,7 @@ pub(crate) fn states_after(
             state,
             is_from_backup: row.place.id() <= backup_rows,
             revision,
+            keeps_first: false,
         };
         (row, adopted)
     };
@@ -96,6 +97,7 @@ pub(crate) fn corrections(path: &Path) -> Result<Vec<AdoptedRow>, DbError> {
             state: RowState::Open { is_ingested: true, holds },
             is_from_backup: false,
             revision: None,
+            keeps_first: false,
         }
     };
     let all = notes::corrections(&OutboxFile::open(path, Use::Application)?)

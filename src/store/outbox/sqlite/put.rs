@@ -4,8 +4,10 @@ use rusqlite::{Connection, Error, OptionalExtension, TransactionBehavior, params
 
 use super::MESSAGE;
 use crate::model::fingerprint;
+use crate::model::first::First;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
+use crate::store::db::{Lossy, from_row};
 
 /// The result of inserting a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,6 +46,19 @@ pub(crate) fn status(outbox: &Connection, key: &str) -> rusqlite::Result<Status>
         .prepare_cached("SELECT status FROM outbox WHERE dedup_key = ?1")?
         .query_row([key], |row| row.get(0))?;
     Ok(Status::parse(&status).unwrap_or(Status::Pending))
+}
+
+/// The row with this key, as far as the outbox knows its status.
+pub(crate) fn first(outbox: &Connection, key: &str) -> rusqlite::Result<First> {
+    let status = status(outbox, key)?;
+    outbox
+        .prepare_cached(
+            "SELECT kind, recipient, payload, recipient = '' AS is_wiped FROM outbox WHERE dedup_key = ?1",
+        )?
+        .query_row(
+            [key],
+            |row| from_row!(row => First { kind, recipient, payload, status: status, is_wiped }),
+        )
 }
 
 /// Makes the commit sync the write-ahead log, and with it any rows that a producer committed without a sync.
