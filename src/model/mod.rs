@@ -2,6 +2,7 @@
 
 pub(crate) mod condition;
 pub(crate) mod content;
+pub(crate) mod examples;
 pub mod fingerprint;
 pub(crate) mod first;
 pub mod lifecycle;

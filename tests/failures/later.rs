@@ -199,7 +199,11 @@ fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_
     world.write("works", "");
     let agent = world.start();
     wait("people hear of it", || !alerts().is_empty());
-    assert!(alerts().contains("ERROR at gateway, AGENT_DIED: 1 message\n"), "{}", alerts());
+    assert!(
+        alerts().contains("ERROR at gateway, AGENT_DIED: 1 message. The outcome is unknown"),
+        "{}",
+        alerts()
+    );
     agent.stop();
     let agent = world.start();
     // Its outbox has to hear again how it stands. People have not.
@@ -208,7 +212,9 @@ fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_
     wait("the event is known", || world.told(&id) == "ERROR");
     world.faults(&["status=500"]);
     world.insert("another");
-    wait("people hear of the next", || alerts().contains("ERROR at gateway, status 500: 1 message\n"));
+    wait("people hear of the next", || {
+        alerts().contains("ERROR at gateway, status 500: 1 message. The outcome is unknown")
+    });
     assert_eq!(alerts().matches("AGENT_DIED").count(), 1, "{}", alerts());
     let log = std::fs::read_to_string(world.path("log")).expect("read");
     assert_eq!(log.matches("alert: ERROR at gateway, AGENT_DIED").count(), 1);

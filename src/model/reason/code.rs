@@ -5,13 +5,13 @@ use std::fmt::Display;
 use serde::{Deserialize, Serialize};
 
 macro_rules! codes {
-    ($($(#[$attribute:meta])* $name:ident = $stored:literal,)*) => {
+    ($(#[doc = $meaning:literal] $(#[$attribute:meta])* $name:ident = $stored:literal,)*) => {
         /// The cause of a state. Only a message's status says whether it was sent.
         #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize, schemars::JsonSchema)]
         #[schemars(with = "String")] // not a closed list, because later releases add codes
         #[non_exhaustive]
         pub enum ReasonCode {
-            $($(#[$attribute])* #[serde(rename = $stored)] $name,)*
+            $(#[doc = $meaning] $(#[$attribute])* #[serde(rename = $stored)] $name,)*
         }
 
         impl ReasonCode {
@@ -22,6 +22,13 @@ macro_rules! codes {
             pub fn as_str(self) -> &'static str {
                 match self {
                     $(Self::$name => $stored,)*
+                }
+            }
+
+            /// The first line of the code's documentation, which alerts show.
+            pub(crate) fn meaning(self) -> &'static str {
+                match self {
+                    $(Self::$name => $meaning.trim_start(),)*
                 }
             }
 

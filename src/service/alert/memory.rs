@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock::ms;
+use crate::model::examples::Examples;
 
 /// Delay before "Resolved", because a problem can briefly disappear after a restart.
 const RESOLVED_AFTER: Duration = Duration::from_secs(60);
@@ -55,6 +56,11 @@ struct Known {
     told_ms: Option<i64>,
     /// The number of affected messages not reported yet.
     untold: u32,
+    /// What has happened to them, in sentences.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    meaning: String,
+    #[serde(default)]
+    examples: Examples,
     /// Reported as ongoing, and not yet as resolved.
     lasts: bool,
 }
@@ -70,8 +76,11 @@ pub struct News {
 
 impl Memory {
     /// Counts messages affected by the problem `what`.
-    pub fn add(&mut self, what: String, messages: u32) {
-        self.known.entry(what).or_default().untold += messages;
+    pub fn add(&mut self, what: String, messages: u32, meaning: String, examples: &Examples) {
+        let known = self.known.entry(what).or_default();
+        known.untold += messages;
+        known.meaning = meaning;
+        known.examples.extend(examples);
     }
 
     /// Records a problem that was reported while no agent ran, so that its end is reported too.
@@ -96,11 +105,11 @@ impl Memory {
         for (what, known) in self.known.iter().filter(|(_, known)| known.untold > 0 && is_quiet(Some(known)))
         {
             let messages = if known.untold == 1 { "message" } else { "messages" };
-            news.push(News {
-                what: what.clone(),
-                line: format!("{what}: {} {messages}", known.untold),
-                lasts: false,
-            });
+            let mut line = format!("{what}: {} {messages}", known.untold);
+            if !known.meaning.is_empty() {
+                line += &format!(". {}{}", known.meaning, known.examples);
+            }
+            news.push(News { what: what.clone(), line, lasts: false });
         }
         if is_quiet(self.known.get(OUTAGE)) {
             news.extend(self.summaries.iter().map(|line| News {
@@ -149,8 +158,8 @@ impl Memory {
             let is_over = known.lasts && !one.lasts;
             *known = Known {
                 told_ms: if is_over { known.told_ms } else { Some(now_ms) },
-                untold: 0,
                 lasts: one.lasts,
+                ..Known::default()
             };
         }
         self.known.retain(|_, known| {
@@ -194,7 +203,7 @@ mod tests {
             (88_245, 0, true, true, &[]),
         ] {
             if messages > 0 {
-                memory.add("ERROR".into(), messages);
+                memory.add("ERROR".into(), messages, String::new(), &Examples::default());
             }
             let now_ms = 1_000 * second;
             let now = begin + Duration::from_secs(second as u64);

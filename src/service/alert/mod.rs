@@ -8,6 +8,7 @@ mod heartbeat;
 mod hook;
 mod memory;
 mod ongoing;
+mod words;
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -30,7 +31,7 @@ use crate::service::last_start::Failure;
 use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
-use crate::store::inbox::{self, NewTrouble};
+use crate::store::inbox::{self, Explained};
 
 const POLL_EVERY: Duration = Duration::from_secs(5);
 const UNREADABLE: &str = "inbox.db cannot be read";
@@ -186,12 +187,17 @@ impl Notifier {
             if self.stored.is_none() {
                 self.load_memory(&inbox)?;
             }
-            let (troubles, seen) = inbox::new_trouble(&inbox, self.memory.seen)?;
+            let (troubles, seen) = inbox::explained_trouble(&inbox, self.memory.seen)?;
             self.memory.seen = seen;
             let is_wanted =
-                |trouble: &NewTrouble| trouble.status != Status::Failed || self.settings.alert.failed;
-            for trouble in troubles.into_iter().filter(is_wanted) {
-                self.memory.add(in_words(&self.settings, &trouble), trouble.count);
+                |group: &Explained| group.trouble.status != Status::Failed || self.settings.alert.failed;
+            for Explained { trouble, code, examples } in troubles.into_iter().filter(is_wanted) {
+                self.memory.add(
+                    words::headline(&self.settings, &trouble),
+                    trouble.count,
+                    words::meaning(trouble.status, code),
+                    &examples,
+                );
             }
             if let Some(outages) = &mut self.outages {
                 outages.follow(&self.settings, &inbox, &self.dispatcher)?;
@@ -273,18 +279,6 @@ impl Notifier {
             }
         }
     }
-}
-
-/// Such as `ERROR at gateway, no answer within 15 s`. Omits an unknown destination, whose name comes from an application and could contain
-/// anything.
-fn in_words(settings: &Settings, trouble: &NewTrouble) -> String {
-    let NewTrouble { status, destination, cause, .. } = trouble;
-    let is_known = settings.destination(destination).is_some();
-    let place = if is_known { format!(" at {destination}") } else { String::new() };
-    if *status == Status::Sent {
-        return format!("Undelivered{place}");
-    }
-    if cause.is_empty() { format!("{status}{place}") } else { format!("{status}{place}, {cause}") }
 }
 
 /// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A restored or copied state leaves

@@ -33,6 +33,7 @@ use std::path::{Path, PathBuf};
 use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
 pub use self::actions::manual::Move;
+pub(crate) use self::admin::alerts::{Explained, explained_trouble};
 pub use self::admin::alerts::{NewTrouble, heard, new_trouble};
 pub use self::admin::destinations::DestinationState;
 pub use self::admin::logins::{Login, StoredLogin, login};

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use rusqlite::Connection;
 
+use crate::model::examples::Examples;
 use crate::model::lifecycle::Status;
-use crate::model::reason::Reason;
+use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::Lossy;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
@@ -25,8 +26,21 @@ pub struct NewTrouble {
     pub count: u32,
 }
 
+/// A [`NewTrouble`], with what an alert needs to explain it.
+pub(crate) struct Explained {
+    pub trouble: NewTrouble,
+    pub code: Option<ReasonCode>,
+    pub examples: Examples,
+}
+
 /// Returns the problems after change number `after`, and the number to continue from. Omits problems that an operator caused.
 pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
+    let (groups, last) = explained_trouble(inbox, after)?;
+    Ok((groups.into_iter().map(|group| group.trouble).collect(), last))
+}
+
+/// Like [`new_trouble`], with each group's reason code and a few of its messages.
+pub(crate) fn explained_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<Explained>, i64)> {
     let last: Option<i64> = inbox
         .prepare_cached(&format!(
             "SELECT max(change) FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= (SELECT change FROM turn)"
@@ -35,22 +49,28 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
     let Some(last) = last else { return Ok((Vec::new(), after)) };
     let mut statement = inbox
         .prepare_cached(&format!(
-            "SELECT status, destination, reason, count(*) AS count
+            "SELECT status, destination, reason, kind, message_id, dedup_key
                FROM inbox INDEXED BY inbox_alert
               WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
                 AND (reason GLOB 'LIMIT_*' -- a limit can hold a message in the turn that releases it
                      OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'))
-              GROUP BY status, destination, reason"
+              ORDER BY change"
         ))?;
     let mut rows = statement.query([after, last])?;
     let mut found = BTreeMap::new();
     while let Some(row) = rows.next()? {
         let (status, destination): (Status, String) = (row.lossy("status")?, row.lossy("destination")?);
         let stored: Option<String> = row.lossy("reason")?;
-        let cause = stored.map(|stored| Reason::parse(&stored).alert_label()).unwrap_or_default();
+        let reason = stored.as_deref().map(Reason::parse);
+        let cause = reason.map(Reason::alert_label).unwrap_or_default();
+        let code = reason.map(|reason| reason.code);
+
         let group = found.entry((status.as_str(), destination.clone(), cause.clone()));
-        group.or_insert(NewTrouble { status, destination, cause, count: 0 }).count +=
-            row.lossy::<u32>("count")?;
+        let trouble = NewTrouble { status, destination, cause, count: 0 };
+        let group = group.or_insert(Explained { trouble, code, examples: Examples::default() });
+        group.trouble.count += 1;
+        let [kind, id, key] = ["kind", "message_id", "dedup_key"].map(|column| row.lossy::<String>(column));
+        group.examples.add(&kind?, &id?, &key?);
     }
     Ok((found.into_values().collect(), last))
 }
