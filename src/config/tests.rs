@@ -288,7 +288,8 @@ fn documented() -> BTreeSet<(String, String, String)> {
 #[test]
 fn the_documents_have_every_key_with_its_default() {
     // A rule is one row: `accepted`, and not `accepted.status`, `accepted.json` and `accepted.equals`.
-    let is_row = |key: &Key| ![".json", ".equals", ".all"].iter().any(|part| key.name.ends_with(part));
+    let is_row =
+        |key: &Key| ![".json", ".equals", ".all", ".matches"].iter().any(|part| key.name.ends_with(part));
     let known = keys().into_iter().filter(is_row).map(|Key { section, name, default }| {
         match name.strip_suffix(".status") {
             Some(rule) if default == "[]" => (section, rule.to_owned(), String::new()),

@@ -76,8 +76,8 @@ fn refkey_matches(json: &Value, reference: &str) -> bool {
 /// tables, 429 is, and 307 and 308 ask for the same request at another URL.
 fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
     // A body with a duplicate key is ambiguous, so it proves nothing.
-    let contradicts_itself =
-        json::strict(&answer.body).is_none() && serde_json::from_slice::<Value>(&answer.body).is_ok();
+    let body = answer.utf8();
+    let contradicts_itself = json::strict(&body).is_none() && serde_json::from_slice::<Value>(&body).is_ok();
     let (kind, meaning) = match answer.status {
         _ if contradicts_itself => return unknown(answer, code, "the response has a duplicate JSON key"),
         401 | 403 => (NotSentKind::Refused, "access denied"),

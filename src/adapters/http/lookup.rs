@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use toml::de::DeValue;
 
+use super::HttpSettings;
+use super::body::Body;
 use super::matching::{Match, Matched, MoreRules, RuleSet, Verdict};
-use super::rules::vendor_ref;
 use crate::model::lifecycle::Status;
 use crate::model::reports::LookedUp;
 use crate::net::client::Answer;
@@ -84,20 +85,20 @@ impl LookUpSettings {
                 && (answer.status == 204 || answer.status == 200 && answer.json().is_some())
     }
 
-    /// Reads a response, which must match exactly one outcome. `pointer` locates the vendor's id.
-    pub(super) fn judge(&self, pointer: Option<&str>, answer: &Answer) -> Option<LookedUp> {
-        let json = answer.json();
-        let mut found =
-            self.rules().into_iter().filter_map(|rules| match rules.test(answer.status, json.as_ref()) {
-                Matched::Yes { code } => Some((rules.verdict, code)),
-                Matched::No | Matched::Undecidable => None,
-            });
+    /// Reads a response, which must match exactly one outcome.
+    pub(super) fn judge(&self, destination: &HttpSettings, answer: &Answer) -> Option<LookedUp> {
+        let body = Body::of(answer);
+        let mut found = self.rules().into_iter().filter_map(|rules| match rules.test(answer.status, &body) {
+            Matched::Yes { code, captured } => Some((rules.verdict, captured.unwrap_or(code))),
+            Matched::No | Matched::Undecidable(_) => None,
+        });
         let (Some((verdict, code)), None) = (found.next(), found.next()) else { return None };
         let (status, vendor_ref) = match verdict {
-            Verdict::Accepted => (Status::Sent, vendor_ref(pointer, json.as_ref())),
+            Verdict::Accepted => (Status::Sent, body.field(destination.vendor_ref.as_deref())),
             Verdict::NeverReceived => (Status::Pending, None),
             _ => (Status::Failed, None),
         };
+        let code = body.field(destination.vendor_code.as_deref()).unwrap_or(code);
         Some(LookedUp { status, code, vendor_ref })
     }
 }

@@ -6,7 +6,7 @@ use std::slice;
 use serde_json::Value;
 use toml::de::DeValue;
 
-use crate::adapters::short_text;
+use super::body::{Body, Pattern};
 use crate::settings::reader::{Section, wrong};
 use crate::settings::values::{integer, list, text};
 
@@ -38,11 +38,15 @@ impl Verdict {
             Self::NeverReceived => "never_received",
         }
     }
+
+    fn sends_again(self) -> bool {
+        matches!(self, Self::Denied | Self::NotSent | Self::NeverReceived)
+    }
 }
 
 /// The rules that do not fit the public settings, which have one [`Match`] per outcome. All parts of a rule must match.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct MoreRules(Vec<(Verdict, Vec<Match>)>);
+pub(super) struct MoreRules(Vec<(Verdict, Vec<Match>, Option<Pattern>)>);
 
 impl MoreRules {
     /// Reads an outcome's rules. A single rule with at most one field is returned, and any others are kept here.
@@ -57,8 +61,10 @@ impl MoreRules {
         let is_list = listed.is_some();
         for table in listed.unwrap_or_else(|| vec![section.table(key)]) {
             // With the default statuses, a rule for refusals with status 200 would never match.
-            let needs_status =
-                is_list || table.has("all") || (verdict == Verdict::Denied && section.has(key));
+            let needs_status = is_list
+                || table.has("all")
+                || table.has("matches")
+                || (verdict == Verdict::Denied && section.has(key));
             if needs_status && !table.has("status") {
                 table.missing("status", "is missing; for example: status = [200]");
             }
@@ -67,10 +73,11 @@ impl MoreRules {
                 let what = "has only one of json and equals, expected both, like { json = \"/code\", equals = [1000] }";
                 section.problem(key, what);
             }
-            if !is_list && parts.len() == 1 {
+            let pattern = read_pattern(&table, verdict);
+            if !is_list && parts.len() == 1 && pattern.is_none() {
                 return parts.remove(0);
             }
-            self.0.push((verdict, parts));
+            self.0.push((verdict, parts, pattern));
         }
         Match::default()
     }
@@ -91,57 +98,83 @@ pub(super) struct RuleSet<'a> {
 
 #[derive(PartialEq, Eq)]
 pub(super) enum Matched {
-    /// With the value of the rule's first field, or else the status.
     Yes {
+        /// The value of the rule's first field, or else the status.
         code: String,
+        /// The pattern's group. Unlike `code`, it is not listed in the settings, so it could be anything.
+        captured: Option<String>,
     },
     No,
-    /// A rule for this status tests a field, and the body is not complete JSON.
-    Undecidable,
+    /// A rule for this status tests the body, and lacks what this says.
+    Undecidable(&'static str),
 }
 
+const NEEDS_JSON: &str = "JSON, but the response is truncated or is not JSON";
+const NEEDS_LENGTH: &str = "the whole text, but the response has no Content-Length and may be truncated";
+
 impl<'a> RuleSet<'a> {
-    fn rules(self) -> impl Iterator<Item = &'a [Match]> {
-        let more = self.more.0.iter().filter(move |(verdict, _)| *verdict == self.verdict);
-        [slice::from_ref(self.single)].into_iter().chain(more.map(|(_, parts)| parts.as_slice()))
+    fn rules(self) -> impl Iterator<Item = (&'a [Match], Option<&'a Pattern>)> {
+        let more = self.more.0.iter().filter(move |(verdict, ..)| *verdict == self.verdict);
+        let more = more.map(|(_, parts, pattern)| (parts.as_slice(), pattern.as_ref()));
+        [(slice::from_ref(self.single), None)].into_iter().chain(more)
     }
 
     pub(super) fn is_empty(self) -> bool {
-        self.rules().flatten().all(|part| part.status.is_empty())
+        self.rules().flat_map(|(parts, _)| parts).all(|part| part.status.is_empty())
     }
 
     /// The statuses that match whatever the body is.
     pub(super) fn bare_statuses(self) -> impl Iterator<Item = u16> {
         self.rules()
-            .flatten()
+            .filter(|(_, pattern)| pattern.is_none())
+            .flat_map(|(parts, _)| parts)
             .filter(|part| part.json.is_none())
             .flat_map(|part| part.status.clone())
             .flatten()
     }
 
-    pub(super) fn test(self, status: u16, body: Option<&Value>) -> Matched {
+    pub(super) fn test(self, status: u16, body: &Body) -> Matched {
         let has_status = |part: &Match| part.status.iter().any(|statuses| statuses.contains(&status));
-        let found = |pointer: &str| body?.pointer(pointer);
         let mut matched = Matched::No;
-        for rule in self.rules().filter(|rule| rule.iter().all(has_status)) {
-            let mut fields = rule.iter().filter_map(|part| part.json.as_ref());
-            if fields
-                .clone()
-                .all(|(pointer, wanted)| found(pointer).is_some_and(|found| is_among(found, wanted)))
-            {
-                let code = fields.next().and_then(|(pointer, _)| short_text(found(pointer)?));
-                return Matched::Yes { code: code.unwrap_or_else(|| status.to_string()) };
-            }
-            if body.is_none() {
-                matched = Matched::Undecidable;
+        for (parts, pattern) in self.rules().filter(|(parts, _)| parts.iter().all(has_status)) {
+            let found = match pattern {
+                Some(pattern) => self.test_text(pattern, status, body),
+                None => test_fields(parts, status, body),
+            };
+            match found {
+                Matched::Yes { .. } => return found,
+                Matched::Undecidable(_) => matched = found,
+                Matched::No => {}
             }
         }
         matched
     }
 
-    pub(super) fn first_pointer(self) -> Option<&'a str> {
-        self.rules().flatten().find_map(|part| Some(part.json.as_ref()?.0.as_str()))
+    fn test_text(self, pattern: &Pattern, status: u16, body: &Body) -> Matched {
+        let Some(text) = &body.text else { return Matched::Undecidable(NEEDS_LENGTH) };
+        if !pattern.matches(text) {
+            return Matched::No;
+        }
+        // `ERROR:1` may be what is left of `ERROR:14`.
+        if self.verdict.sends_again() && !body.is_certainly_complete {
+            return Matched::Undecidable(NEEDS_LENGTH);
+        }
+        Matched::Yes { code: status.to_string(), captured: pattern.code(text) }
     }
+
+    pub(super) fn first_pointer(self) -> Option<&'a str> {
+        self.rules().flat_map(|(parts, _)| parts).find_map(|part| Some(part.json.as_ref()?.0.as_str()))
+    }
+}
+
+fn test_fields(parts: &[Match], status: u16, body: &Body) -> Matched {
+    let found = |pointer: &str| body.json.as_ref()?.pointer(pointer);
+    let mut fields = parts.iter().filter_map(|part| part.json.as_ref());
+    if fields.clone().all(|(pointer, wanted)| found(pointer).is_some_and(|found| is_among(found, wanted))) {
+        let code = body.field(fields.next().map(|(pointer, _)| pointer.as_str()));
+        return Matched::Yes { code: code.unwrap_or_else(|| status.to_string()), captured: None };
+    }
+    if body.json.is_none() { Matched::Undecidable(NEEDS_JSON) } else { Matched::No }
 }
 
 pub(super) fn is_among(found: &Value, wanted: &[Value]) -> bool {
@@ -168,6 +201,19 @@ fn read_rule(rule: &Section<'_>, default_statuses: &'static str) -> Vec<Match> {
     let fields = first.into_iter().chain(rule.optional("all", "", fields).unwrap_or_default());
     let parts: Vec<Match> = fields.map(|field| Match { status: status.clone(), json: Some(field) }).collect();
     if parts.is_empty() { vec![Match { status, json: None }] } else { parts }
+}
+
+fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Pattern> {
+    let pattern = rule.optional("matches", "", Pattern::read)?;
+    if rule.has("json") || rule.has("all") {
+        rule.problem("matches", "cannot be combined with json or all; write two rules");
+    }
+    if verdict.sends_again() && ["", "<html>Bad Gateway</html>"].iter().any(|text| pattern.matches(text)) {
+        let what =
+            "also matches an empty body or a proxy's error page, so a retry could send the message twice";
+        rule.problem("matches", what);
+    }
+    Some(pattern)
 }
 
 fn fields(value: &DeValue<'_>) -> Result<Vec<(String, Vec<Value>)>, String> {

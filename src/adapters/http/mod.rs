@@ -1,6 +1,7 @@
 //! The generic HTTP adapter. The settings define the POST request and classify its responses; any other response is *unknown*.
 
 mod auth;
+mod body;
 mod encode;
 mod headers;
 mod lookup;
@@ -158,7 +159,7 @@ impl Http {
         if let (Some(session), Some(token), 401) = (&self.session, &token, answer.status) {
             session.tokens.forget(token);
         }
-        match lookup.judge(self.settings.vendor_ref.as_deref(), &answer) {
+        match lookup.judge(&self.settings, &answer) {
             None if lookup.means_not_found(&answer) => Ok(None),
             None if answer.status < 300 => Err(rest::unexpected("matches no rule of `lookup`")),
             None => Err(rest::query_failed(&answer, None)),

@@ -44,6 +44,8 @@ pub struct HttpSettings {
     pub vendor_ref: Option<String>,
     /// How to look up a message whose outcome is unknown.
     pub lookup: Option<LookUpSettings>,
+    /// JSON pointer to the receiver's result code.
+    pub(super) vendor_code: Option<String>,
     /// False if `accepted` is the default.
     pub(super) has_accepted_rule: bool,
     denied: Match,
@@ -79,6 +81,7 @@ impl HttpSettings {
             not_sent: more_rules.read(section, Verdict::NotSent, "[401, 403, 429]"),
             denied: read_denied(section, &mut more_rules),
             vendor_ref: section.get("vendor_ref", "''", unless_empty(json_pointer)),
+            vendor_code: section.get("vendor_code", "''", unless_empty(json_pointer)),
             lookup: LookUpSettings::read(section),
             auth: Scheme::read_all(&section.table("auth"), secrets),
             reports: Webhook::read(section, secrets),

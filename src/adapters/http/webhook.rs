@@ -11,6 +11,7 @@ use crate::adapters::contract::{Posted, WebhookError, WebhookRequest};
 use crate::adapters::{Reports, short_text};
 use crate::base::json;
 use crate::base::standard_webhooks::SigningKey;
+use crate::base::text::charset;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{OptOutScope, Progress, VendorReport};
@@ -98,7 +99,8 @@ impl Webhook {
         let malformed = |why: &str| WebhookError::Malformed(why.to_owned());
         // A signature does not cover the query.
         let is_query = request.method == "GET" && self.signing_secret.is_none();
-        let content = parse(if is_query { request.query.as_bytes() } else { request.body });
+        let body = charset::to_utf8(request.body, request.header("content-type"));
+        let content = parse(if is_query { request.query.as_bytes() } else { &body });
         let content =
             content.ok_or_else(|| malformed("the report is not JSON or a form, or repeats a field"))?;
         let entries = content.pointer(self.list.as_deref().unwrap_or_default());
@@ -170,7 +172,7 @@ impl Webhook {
 
 /// JSON, or a form as an object. The content decides, because vendors label their requests unreliably.
 fn parse(content: &[u8]) -> Option<Value> {
-    let content = content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(content).trim_ascii();
+    let content = content.trim_ascii();
     if matches!(content.first()?, b'{' | b'[') {
         return json::strict(content);
     }

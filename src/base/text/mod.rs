@@ -1,5 +1,6 @@
 //! Text as people type, paste and save it: encodings, line endings, invisible characters, dates and times.
 
+pub(crate) mod charset;
 pub(crate) mod encoding;
 pub mod euckr;
 pub(crate) mod format;

@@ -9,6 +9,7 @@ mod reasons;
 mod resolver;
 pub mod tls;
 
+use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -23,6 +24,7 @@ pub(crate) use self::reasons::tls_reason;
 use self::resolver::CachedResolver;
 use self::tls::Tls;
 use crate::base::json;
+use crate::base::text::charset;
 use crate::model::message::{NotSentProof, Timing};
 use crate::model::reason::ReasonCode;
 
@@ -100,7 +102,11 @@ pub struct Answer {
 impl Answer {
     /// The body as JSON. Without framing, only an object or array counts, because a number could be truncated.
     pub fn json(&self) -> Option<Value> {
-        json::strict(&self.body).filter(|json| self.framed || json.is_object() || json.is_array())
+        json::strict(&self.utf8()).filter(|json| self.framed || json.is_object() || json.is_array())
+    }
+
+    pub(crate) fn utf8(&self) -> Cow<'_, [u8]> {
+        charset::to_utf8(&self.body, self.header("content-type"))
     }
 
     /// Whether the body is an HTML document, such as a captive portal's page. The content type alone proves nothing, because PHP calls

@@ -14,3 +14,18 @@ pub(super) fn check_routes(verdicts: &mut Verdicts, settings: &Settings) {
         }
     }
 }
+
+pub(super) fn check_destinations(verdicts: &mut Verdicts, settings: &Settings) {
+    for destination in &settings.destinations {
+        let subject = format!("settings of {}", destination.name);
+        if destination.capabilities().distrusts_html {
+            let text = "`accepted` is not set, so any 2xx response means SENT, even one with an error in its body. \
+                        Set it to the vendor's sign of success; see docs/administrators/http.md";
+            verdicts.add(Grade::Warning, &subject, text);
+        }
+        if destination.url.contains("{{") {
+            let text = "`url` contains {{, which is posted as it stands. Only `body` is a template";
+            verdicts.add(Grade::Warning, &subject, text);
+        }
+    }
+}

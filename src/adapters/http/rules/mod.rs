@@ -1,11 +1,10 @@
 //! What a response means by the rules of the settings: `denied`, `not_sent`, `rejected` and `accepted` in this order, else unknown.
 
-use serde_json::Value;
-
 use super::HttpSettings;
 use super::auth::Scheme;
+use super::body::Body;
 use super::matching::{Matched, RuleSet, Verdict};
-use crate::adapters::{not_sent, refusal_code, short_text};
+use crate::adapters::{not_sent, refusal_code};
 use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
@@ -15,8 +14,10 @@ const REDIRECTED: &str = "redirected, not followed; set `url` to the new address
 
 pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     let status = answer.status;
+    let body = &Body::of(answer);
+    let named_code = body.field(settings.vendor_code.as_deref());
     let unknown = |why: &str| Outcome::Unknown {
-        code: Some(status.to_string()),
+        code: Some(named_code.clone().unwrap_or_else(|| status.to_string())),
         reason: ReasonCode::UnclearResponse.with(format_args!("status {status}: {why}")),
     };
     match status {
@@ -29,23 +30,16 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         301..=303 => return unknown(REDIRECTED),
         _ => {}
     }
-    let json = answer.json();
-    let json = json.as_ref();
     let all_rules @ [.., accepted] = settings.rules();
     for rules in all_rules {
-        return match rules.test(status, json) {
+        return match rules.test(status, body) {
             Matched::No => continue,
-            Matched::Undecidable => {
+            Matched::Undecidable(need) => unknown(&format!("the rule {} needs {need}", rules.verdict.key())),
+            Matched::Yes { .. } if contradicts(rules, accepted, status, body) => {
                 let name = rules.verdict.key();
-                unknown(&format!("the rule {name} needs JSON, but the response is truncated or is not JSON"))
+                unknown(&format!("the response matches both {name} and accepted; correct the rules"))
             }
-            // A denied message is retried without limit, so contradictory rules could send it many times.
-            Matched::Yes { .. }
-                if rules.verdict == Verdict::Denied && body_matches(accepted, status, json) =>
-            {
-                unknown("the response matches both denied and accepted; correct the rules")
-            }
-            Matched::Yes { code }
+            Matched::Yes { code, .. }
                 if rules.verdict == Verdict::Accepted && !settings.has_accepted_rule && answer.is_html() =>
             {
                 Outcome::Unknown {
@@ -54,28 +48,33 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
                         .with(format_args!("status {status} with a web page; check for a captive portal")),
                 }
             }
-            Matched::Yes { code } => outcome(settings, rules.verdict, code, answer, json),
+            Matched::Yes { code, captured } => {
+                outcome(settings, rules.verdict, &code, named_code.or(captured), answer, body)
+            }
         };
     }
-    let code = unlisted_code(accepted, json).map(|code| format!(" (code {code})")).unwrap_or_default();
+    let code = unlisted_code(accepted, body).map(|code| format!(" (code {code})")).unwrap_or_default();
     unknown(&format!("no rule in the settings matches this response{code}"))
 }
 
+/// The reason can reach logs and alerts, so it has only the code that the rule lists.
 fn outcome(
     settings: &HttpSettings,
     verdict: Verdict,
-    code: String,
+    listed: &str,
+    vendor_code: Option<String>,
     answer: &Answer,
-    json: Option<&Value>,
+    body: &Body,
 ) -> Outcome {
     let status = answer.status;
+    let code = vendor_code.unwrap_or_else(|| listed.to_owned());
     let why = || {
-        let code = if code == status.to_string() { String::new() } else { format!(" and code {code}") };
+        let code = if listed == status.to_string() { String::new() } else { format!(" and code {listed}") };
         format!("status {status}{code}, which the settings list as {}", verdict.key())
     };
     let (kind, reason) = match verdict {
         Verdict::Accepted => {
-            return Outcome::Accepted { code, vendor_ref: vendor_ref(settings.vendor_ref.as_deref(), json) };
+            return Outcome::Accepted { code, vendor_ref: body.field(settings.vendor_ref.as_deref()) };
         }
         Verdict::Rejected => {
             return Outcome::Rejected { reason: ReasonCode::VendorRejected.with(why()), code };
@@ -95,20 +94,22 @@ fn outcome(
     not_sent(kind, Some(code), reason)
 }
 
-/// Whether the rules match because of the body, and not by the status alone.
-fn body_matches(rules: RuleSet<'_>, status: u16, json: Option<&Value>) -> bool {
-    rules.test(status, None) == Matched::Undecidable
-        && matches!(rules.test(status, json), Matched::Yes { .. })
+/// Whether a refusal is in doubt, because the body also says that the message was accepted. A denied message is retried without limit,
+/// and a pattern is easily too wide. Between other rules, their order decides.
+fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
+    let is_match = |rules: RuleSet<'_>, body: &Body| matches!(rules.test(status, body), Matched::Yes { .. });
+    let is_risky = match matching.verdict {
+        Verdict::Accepted => false,
+        Verdict::Denied => true,
+        _ => !is_match(matching, &Body { json: body.json.clone(), ..Body::default() }),
+    };
+    is_risky && is_match(accepted, body) && !is_match(accepted, &Body::default())
 }
 
 /// The vendor's code, if it is a small number. Any other value could be an echo of a secret or of the recipient.
-fn unlisted_code(accepted: RuleSet<'_>, json: Option<&Value>) -> Option<i32> {
-    let code = short_text(json?.pointer(accepted.first_pointer()?)?)?;
+fn unlisted_code(accepted: RuleSet<'_>, body: &Body) -> Option<i32> {
+    let code = body.field(accepted.first_pointer())?;
     code.parse().ok().filter(|_| code.len() <= 5)
-}
-
-pub(super) fn vendor_ref(pointer: Option<&str>, json: Option<&Value>) -> Option<String> {
-    short_text(json?.pointer(pointer?)?)
 }
 
 #[cfg(test)]

@@ -91,7 +91,7 @@ fn a_look_up_is_believed_only_where_exactly_one_rule_holds() {
     let check = |status, body: &str, framed| {
         let mut answer = answer(status, body, true);
         answer.framed = framed;
-        match lookup.judge(Some("/id"), &answer) {
+        match lookup.judge(&self::settings(), &answer) {
             Some(LookedUp { status, code, vendor_ref }) => {
                 format!("{status} {code} {}", vendor_ref.unwrap_or_default())
             }
@@ -146,5 +146,74 @@ fn any_rule_of_an_outcome_matches_with_all_of_its_fields() {
         (200, r#"{"key":false,"code":0,"sent":1}"#, "unknown"),
     ] {
         check_with(&settings, status, body, wanted);
+    }
+}
+
+const TEXT_RULES: &str = r"
+    accepted = { status = [200], matches = 'OK( .*)?' }
+    not_sent = { status = [200], matches = 'ERROR:(1)|.*busy' }
+    rejected = { status = [200], matches = 'ERROR:(\d+).*' }";
+
+#[test]
+fn a_pattern_tests_the_whole_text() {
+    let settings = with_rules(TEXT_RULES);
+    for (body, wanted) in [
+        ("\u{feff}OK\r\n", "accepted 200 None"),
+        ("ERROR:14", "rejected 14"),
+        ("ERROR:14\nno such number", "rejected 14"),
+        ("ERROR:1", "not sent Refused"),
+        ("OK but busy", "unknown"),
+        ("NOT OK", "unknown"),
+        ("", "unknown"),
+    ] {
+        check_with(&settings, 200, body, wanted);
+    }
+    assert!(matches!(read(&settings, &answer(200, "ERROR:1", false)), Outcome::Unknown { .. }));
+}
+
+#[test]
+fn an_unsafe_pattern_is_refused() {
+    for (rule, wanted) in [
+        ("not_sent = { status = [502], matches = '.+' }", "twice"),
+        ("denied = { status = [200], matches = '(NO)?' }", "twice"),
+        ("accepted = { status = [200], matches = 'a)|(b' }", "not a regular expression"),
+        ("rejected = { matches = 'NO' }", "is missing"),
+        ("accepted = { status = [200], matches = 'OK', json = '/a', equals = [1] }", "two rules"),
+    ] {
+        let text = format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{rule}");
+        let error = text.parse::<Settings>().unwrap_err().to_string();
+        assert!(error.contains(wanted), "{error}");
+    }
+}
+
+#[test]
+fn the_named_code_is_kept_but_stays_out_of_the_reason() {
+    let settings = with_rules("vendor_code = '/error/code'");
+    let body = r#"{"error":{"code":"CARD_EXPIRED"}}"#;
+    let Outcome::Rejected { code, reason } = read(&settings, &answer(400, body, true)) else { panic!() };
+    assert!(code == "CARD_EXPIRED" && !reason.contains(&code), "{code} {reason}");
+    let Outcome::Unknown { code, .. } = read(&settings, &answer(500, body, true)) else { panic!() };
+    assert_eq!(code.as_deref(), Some("CARD_EXPIRED"));
+    check_with(&settings, 400, "no JSON", "rejected 400");
+}
+
+#[test]
+fn json_is_read_after_a_byte_order_mark_and_in_its_declared_charset() {
+    let settings = with_rules("accepted = { status = [200], json = '/code', equals = ['성공'] }");
+    let text = r#"{"code":"성공"}"#;
+    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    let korean = encoding_rs::EUC_KR.encode(text).0.into_owned();
+    for (charset, body, is_read) in [
+        ("utf-8", format!("\u{feff}{text}").into_bytes(), true),
+        ("utf-8", utf16(&format!("\u{feff}{text}")), true),
+        ("UTF-16LE", utf16(text), true),
+        ("\"EUC-KR\"", korean.clone(), true),
+        ("MS949", korean.clone(), true),
+        ("iso-8859-1", text.into(), true),
+        ("utf-8", korean, false),
+    ] {
+        let headers = vec![("content-type".into(), format!("application/json; Charset={charset}"))];
+        let outcome = read(&settings, &Answer { status: 200, body, framed: true, headers });
+        assert_eq!(matches!(outcome, Outcome::Accepted { .. }), is_read, "{charset}");
     }
 }

@@ -1,0 +1,61 @@
+//! A response's body as the rules see it, and the patterns that test its text.
+
+use regex_lite::Regex;
+use serde_json::Value;
+use toml::de::DeValue;
+
+use crate::adapters::short_text;
+use crate::net::client::Answer;
+use crate::settings::reader::wrong;
+
+/// The default is a body of which nothing is known.
+#[derive(Default)]
+pub(super) struct Body {
+    pub json: Option<Value>,
+    /// Without the white space around it. `None` if all of it may have been lost.
+    pub text: Option<String>,
+    pub is_certainly_complete: bool,
+}
+
+impl Body {
+    pub(super) fn of(answer: &Answer) -> Self {
+        let text = String::from_utf8_lossy(&answer.utf8()).trim().to_owned();
+        let text = Some(text).filter(|text| answer.framed || !text.is_empty());
+        Self { json: answer.json(), text, is_certainly_complete: answer.framed }
+    }
+
+    /// A code or an id.
+    pub(super) fn field(&self, pointer: Option<&str>) -> Option<String> {
+        short_text(self.json.as_ref()?.pointer(pointer?)?)
+    }
+}
+
+/// The value of `matches`. It must cover the whole text, so that `OK` does not match `NOT OK`.
+#[derive(Clone, Debug)]
+pub(super) struct Pattern(Regex);
+
+impl Pattern {
+    pub(super) fn read(value: &DeValue<'_>) -> Result<Self, String> {
+        let source =
+            value.as_str().ok_or_else(|| wrong(value, r"a regular expression, like 'ERROR:(\d+)'"))?;
+        // It is first compiled alone, because a stray bracket could end the group around it.
+        let whole = Regex::new(source).and_then(|_| Regex::new(&format!(r"(?s)\A(?:{source})\z")));
+        whole.map(Self).map_err(|error| format!("is not a regular expression: {error}"))
+    }
+
+    pub(super) fn matches(&self, text: &str) -> bool {
+        self.0.is_match(text)
+    }
+
+    /// The first group that takes part in the match.
+    pub(super) fn code(&self, text: &str) -> Option<String> {
+        let group = self.0.captures(text)?.iter().skip(1).flatten().next()?;
+        short_text(&group.as_str().into())
+    }
+}
+
+impl PartialEq for Pattern {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.as_str() == other.0.as_str()
+    }
+}
