@@ -50,3 +50,14 @@ fn the_bundle_of_each_distribution_is_found() {
         world.folder.path().display()
     ));
 }
+
+#[test]
+#[ignore = "needs openssl"]
+fn what_openssl_makes_is_used_or_refused_with_its_cause() {
+    let (world, port) = (World::new(), crate::support::ports::reserve());
+    let mut script = std::process::Command::new("bash");
+    script.args(["-c", include_str!("certificates.sh")]).current_dir(world.folder.path());
+    script.env("PROGRAM", world.program(&[]).get_program()).env("PORT", port.port().to_string());
+    let output = script.output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+}

@@ -3,6 +3,7 @@
 //! It never follows redirects, retries, or uses proxy environment variables. "Not sent" means that no request byte was handed to a
 //! connection, as counted in `guard.rs`. An error alone is no proof: the same reset or timeout can occur before or after the request.
 
+mod ca_file;
 pub(crate) mod date;
 mod guard;
 mod reasons;

@@ -97,23 +97,7 @@ fn is_closed(kind: ErrorKind) -> bool {
 pub fn tls_reason(error: &std::io::Error) -> Option<String> {
     let error = error.get_ref()?.downcast_ref::<rustls::Error>()?;
     Some(match error {
-        rustls::Error::InvalidCertificate(why) => match why {
-            CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "the certificate has expired".into()
-            }
-            CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "the certificate is not valid yet; check this machine's clock".into()
-            }
-            CertificateError::UnknownIssuer => "the certificate's issuer is unknown; check `ca_file`".into(),
-            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-                "the certificate does not match the host name".into()
-            }
-            CertificateError::BadSignature => {
-                "the certificate is not signed by the issuer that it names; check `ca_file`".into()
-            }
-            CertificateError::Revoked => "the certificate has been revoked".into(),
-            other => format!("the certificate is not accepted: {other}"),
-        },
+        rustls::Error::InvalidCertificate(why) => certificate_reason(why),
         rustls::Error::AlertReceived(AlertDescription::CertificateRequired) => {
             "the server requires a client certificate".into()
         }
@@ -123,6 +107,52 @@ pub fn tls_reason(error: &std::io::Error) -> Option<String> {
         rustls::Error::InvalidMessage(_) => "the server does not speak TLS on this port".into(),
         other => other.to_string(),
     })
+}
+
+fn certificate_reason(error: &CertificateError) -> String {
+    use CertificateError as E;
+    let reason = match error {
+        E::Expired | E::ExpiredContext { .. } => "the certificate has expired",
+        E::NotValidYet | E::NotValidYetContext { .. } => {
+            "the certificate is not valid yet; check this machine's clock"
+        }
+        E::UnknownIssuer => {
+            "the certificate's issuer is unknown; check `ca_file`, and that the server sends its intermediate certificates"
+        }
+        E::NotValidForNameContext { presented, .. } if presented.is_empty() => {
+            "the certificate has no subjectAltName, and its common name does not count; issue it again with one"
+        }
+        E::NotValidForName | E::NotValidForNameContext { .. } => {
+            "the certificate does not match the host name"
+        }
+        E::BadSignature => {
+            "the certificate is not signed by the issuer that it names, or that issuer's RSA key has fewer than 2048 bits; check `ca_file`"
+        }
+        E::UnsupportedSignatureAlgorithmContext { .. } => {
+            "the certificate is signed with an unsupported algorithm, such as SHA-1; issue it again with SHA-256"
+        }
+        E::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            "the issuer's key does not fit the certificate's signature, or is of an unsupported type such as P-521; check `ca_file`"
+        }
+        E::InvalidPurpose | E::InvalidPurposeContext { .. } => {
+            "the certificate is not for servers; issue it again with the extended key usage serverAuth"
+        }
+        E::Revoked => "the certificate has been revoked",
+        E::Other(other) => match other.0.downcast_ref() {
+            Some(webpki::Error::UnsupportedCertVersion) => {
+                "an X.509 version 1 certificate cannot be verified; issue it again with a subjectAltName"
+            }
+            Some(webpki::Error::CaUsedAsEndEntity) => {
+                "the server's certificate is marked as a CA; issue it again with CA:FALSE, or add it to `ca_file`"
+            }
+            Some(cause) => {
+                return format!("the certificate is not accepted: {}", split_camel_case(&cause.to_string()));
+            }
+            None => return other.0.to_string(),
+        },
+        other => return format!("the certificate is not accepted: {other}"),
+    };
+    reason.to_owned()
 }
 
 fn split_camel_case(name: &str) -> String {

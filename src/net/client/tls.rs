@@ -9,7 +9,6 @@ use std::time::Instant;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
-use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{
@@ -20,7 +19,7 @@ use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport, TransportAdapter,
 };
 
-use super::guard;
+use super::{ca_file, guard};
 
 const SYSTEM_STORE_HINT: &str =
     "install ca-certificates, check SSL_CERT_FILE and SSL_CERT_DIR, or set `ca_file`";
@@ -66,29 +65,17 @@ pub fn config(ca_file: Option<&Path>) -> Result<ClientConfig, String> {
 
 /// Reports a wrong host name only for a certificate that is otherwise valid.
 pub(crate) fn verifier(ca_file: Option<&Path>) -> Result<Arc<dyn ServerCertVerifier>, String> {
-    let trusted = ca_file.map_or_else(system_certificates, file_certificates)?;
+    let trusted = ca_file.map_or_else(system_certificates, ca_file::read)?;
     let mut roots = RootCertStore::empty();
     let (usable, _) = roots.add_parsable_certificates(trusted.iter().cloned());
     if usable == 0 {
-        return Err(match ca_file {
-            Some(path) => format!(
-                "CA file {} contains no usable certificate; set `ca_file` to a PEM bundle",
-                path.display()
-            ),
-            None => format!("the system's CA store contains no usable certificate; {SYSTEM_STORE_HINT}"),
-        });
+        return Err(format!("the system's CA store contains no usable certificate; {SYSTEM_STORE_HINT}"));
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let authorities = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
         .build()
         .map_err(|error| format!("the CA certificates cannot be used: {error}"))?;
     Ok(Arc::new(Verifier { authorities, trusted }))
-}
-
-fn file_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
-    let pem = std::fs::read(path)
-        .map_err(|error| format!("CA file {} cannot be read: {error}; check `ca_file`", path.display()))?;
-    Ok(CertificateDer::pem_slice_iter(&pem).flatten().collect())
 }
 
 /// The store's folders may hold files that only root can read, so an error counts only if nothing was loaded.
@@ -119,18 +106,20 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let verified = self.authorities.verify_server_cert(certificate, others, name, ocsp, now);
-        let is_self_signed = match &verified {
+        let is_marked_as_ca = match &verified {
             // webpki returns this error after it has checked the dates, but before it checks the name.
             Err(rustls::Error::InvalidCertificate(CertificateError::Other(why))) => {
                 why.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity)
             }
             _ => false,
         };
-        if !is_self_signed {
+        if !is_marked_as_ca {
             return verified;
         }
         if !self.trusted.contains(certificate) {
-            return Err(CertificateError::UnknownIssuer.into());
+            let parsed = webpki::EndEntityCert::try_from(certificate);
+            let is_self_signed = parsed.is_ok_and(|parsed| parsed.issuer() == parsed.subject());
+            return if is_self_signed { Err(CertificateError::UnknownIssuer.into()) } else { verified };
         }
         verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
         Ok(ServerCertVerified::assertion())
@@ -142,7 +131,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.authorities.verify_tls12_signature(message, certificate, signature)
+        self.authorities.verify_tls12_signature(message, certificate, signature).map_err(blame_the_key)
     }
 
     fn verify_tls13_signature(
@@ -151,13 +140,27 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.authorities.verify_tls13_signature(message, certificate, signature)
+        self.authorities.verify_tls13_signature(message, certificate, signature).map_err(blame_the_key)
     }
 
     fn supported_verify_schemes(&self) -> Vec<rustls::SignatureScheme> {
         self.authorities.supported_verify_schemes()
     }
 }
+
+/// rustls has one error for a bad signature in the handshake and for one in the chain.
+fn blame_the_key(error: rustls::Error) -> rustls::Error {
+    match error {
+        rustls::Error::InvalidCertificate(CertificateError::BadSignature) => {
+            CertificateError::Other(rustls::OtherError(Arc::new(UnusableKey))).into()
+        }
+        other => other,
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("the server's key is RSA with fewer than 2048 bits, or does not belong to its certificate")]
+struct UnusableKey;
 
 impl<In: Transport> Connector<In> for Tls {
     type Out = Either<In, Encrypted>;

@@ -72,11 +72,6 @@ fn certificate_advice(error: &io::Error) -> Option<&'static str> {
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => Some(
             "the certificate does not match the host name; use the name in the certificate, or sslmode=verify-ca with a private CA",
         ),
-        CertificateError::Other(other)
-            if other.0.downcast_ref() == Some(&webpki::Error::UnsupportedCertVersion) =>
-        {
-            Some("an X.509 version 1 certificate cannot be verified; issue it again with a subjectAltName")
-        }
         _ => None,
     }
 }
