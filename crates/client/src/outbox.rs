@@ -8,6 +8,9 @@ use serde_json::Value;
 
 use crate::table::{TableName, prepare};
 
+/// The default.
+pub(crate) const PRIORITY: u8 = 5;
+
 /// The outbox in an application's own database.
 pub struct Outbox;
 
@@ -155,7 +158,7 @@ impl Message {
             class: Class::default(),
             destination: None,
             ordering_key: None,
-            priority: 5,
+            priority: PRIORITY,
             not_before: None,
             expires_at: None,
             traceparent: None,

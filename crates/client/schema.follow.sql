@@ -1,0 +1,1 @@
+../../schema.follow.sql
