@@ -1,8 +1,38 @@
 //! **Once, but never lost.** Keeps customer messages in local SQLite, and forwards each to a vendor's HTTP API at most once. A message
 //! whose outcome is unknown is reported to an operator instead of being retried.
 //!
-//! To follow a message from the INSERT to the vendor and back, read [`relay`], [`dispatcher`] and [`worker`] in `src/engine/`, then
-//! [`outbox`] and [`inbox`] in `src/store/` for the SQL. ARCHITECTURE.md lists the files on that path.
+//! # The agent inside your program
+//!
+//! Write a settings file, or let `onceward init --dir DIR` write one. Then:
+//!
+//! ```no_run
+//! use onceward::{Embedded, NewMessage, Refusal};
+//! use serde_json::json;
+//!
+//! fn run(settings: &std::path::Path, serve_customers: impl FnOnce()) -> Result<(), Refusal> {
+//!     Embedded::init(settings)?; // creates the state, unless it exists
+//!     let agent = Embedded::start(settings)?;
+//!
+//!     let payload = json!({"text": "Order 1842 is ready."});
+//!     let message = NewMessage::new("ORDER_READY:1842", "ORDER_READY", "010-0000-1234", &payload);
+//!     println!("{:?}", agent.enqueue(message)?); // it is on the disk, and its key is used
+//!
+//!     serve_customers(); // meanwhile, the agent sends
+//!
+//!     agent.stop(); // or drop it; what is still queued goes after the next start
+//!     Ok(())
+//! }
+//! ```
+//!
+//! `cargo run --example embedded` runs this against a mock vendor.
+//!
+//! - The agent listens on the socket of its settings, so `onceward --config FILE status` and the other commands work.
+//! - It installs no logger or signal handler, and changes no user. It logs through the `log` crate.
+//! - If the program exits without [`Embedded::stop`], the requests in flight have an unknown outcome.
+//! - Open the state's files and the sources only through `rusqlite`. Closing one in any other way releases this process's locks on it.
+//!
+//! To queue a message in your own transaction, use the crate `onceward-client`.
+//! The hidden modules keep working for programs that use them. ARCHITECTURE.md is the guide to the code.
 #![forbid(unsafe_code)]
 // Much of the code for shared outboxes is unused without a database that implements them.
 #![cfg_attr(not(feature = "postgres"), allow(unused))]
@@ -25,9 +55,11 @@ mod net;
 mod adapters;
 
 // The complete settings, and how they are loaded.
+#[doc(hidden)]
 pub mod config;
 
 // Sending hours, routes, consent and retries.
+#[doc(hidden)]
 pub mod policy;
 
 // Parses and validates messages and spreadsheets.
@@ -46,21 +78,39 @@ mod service;
 mod operations;
 
 // The HTTP API and the page.
+#[doc(hidden)]
 pub mod web;
 
+// The agent with its socket.
+mod embedded;
+
 // The command line.
+#[doc(hidden)]
 pub mod cli;
 
 // Rust paths and methods that only callers of earlier releases use.
 mod compat;
 
-// The public paths, which do not change when a module moves.
+pub use self::embedded::Embedded;
+#[doc(inline)]
+pub use self::ingest::new_message::NewMessage;
+#[doc(inline)]
+pub use self::operations::{Kind, Refusal, messages::enqueue::Put};
+
+// The other public paths, which do not change when a module moves.
+#[doc(hidden)]
 pub use self::base::{clock, disk, json, kill, user};
 #[doc(hidden)]
 pub use self::compat::adapter as vendor;
+#[doc(hidden)]
 pub use self::compat::store::{inbox, outbox};
+#[doc(hidden)]
 pub use self::compat::{adapter, operator};
+#[doc(hidden)]
 pub use self::engine::{destination, dispatcher, relay, worker};
+#[doc(hidden)]
 pub use self::model::{lifecycle, message, problem, reason, recipient, reports, wait};
+#[doc(hidden)]
 pub use self::service::{agent, alert};
+#[doc(hidden)]
 pub use self::store::{db, lock};

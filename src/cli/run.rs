@@ -4,7 +4,7 @@ use std::io::{ErrorKind, Read};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use sd_notify::NotifyState;
@@ -13,11 +13,9 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use super::logging;
 use crate::base::user;
 use crate::config::{Settings, SettingsError};
-use crate::operations::{GetStatus, Kind, Operator, Refusal, Request};
-use crate::service::agent::Agent;
-use crate::service::last_crash::Run;
-use crate::service::{alert, last_start};
-use crate::web::Server;
+use crate::embedded::Embedded;
+use crate::operations::{GetStatus, Kind, Refusal, Request};
+use crate::service::alert;
 
 /// The interval of status updates to systemd, unless its watchdog sets one.
 const STATUS_INTERVAL: Duration = Duration::from_secs(20);
@@ -28,12 +26,7 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         let is_retried = matches!(error, SettingsError::Unreadable(..));
         alert::report_failed_start(path, &error.outline(), is_retried);
     })?;
-    let settings = Arc::new(settings);
-    let mut run = None;
-    let (agent, mut operator, server) = start(&settings, &mut run).inspect_err(|refusal| {
-        if let Some(run) = run.take() {
-            run.end(); // a failed start is no crash, and has its own alert
-        }
+    let agent = start(settings).inspect_err(|refusal| {
         // The unit's RestartPreventExitStatus.
         alert::report_failed_start(
             path,
@@ -41,7 +34,6 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
             !matches!(refusal.kind, Kind::Settings | Kind::NotFound),
         );
     })?;
-    last_start::record_success(&settings);
     log::info!("onceward {} is ready. Settings: {}", env!("CARGO_PKG_VERSION"), path.display());
     notify_systemd(&[NotifyState::Ready, NotifyState::Status("Started.")]);
 
@@ -50,9 +42,9 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
     let mut died = false;
     while !died && !signal.wait(tick)? {
         // A response proves that the dispatcher is alive. Without one, the watchdog restarts the agent.
-        died = agent.dispatcher().write(|_| Ok(())).is_err() && agent.has_died();
+        died = !agent.is_alive();
         notify_systemd(&[NotifyState::Watchdog]);
-        operator = operator.successor().map_or(operator.clone(), Arc::new);
+        let operator = agent.operator();
         if std::env::var_os("NOTIFY_SOCKET").is_some()
             && let Ok(overview) = GetStatus::default().answer(&operator, "")
         {
@@ -60,36 +52,22 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         }
     }
     log::info!("stopping: waiting for requests in flight");
-    operator.is_stopping.store(true, Ordering::Relaxed);
     notify_systemd(&[NotifyState::Stopping]);
     agent.stop();
-    server.stop(); // last, so that webhooks and commands are served until the end
     if died {
         return Err(Refusal::new(
             Kind::Io,
             "the dispatcher has crashed. This is a bug: please report it with the log lines above",
         ));
     }
-    if let Some(run) = run {
-        run.end();
-    }
     log::info!("stopped");
     Ok(())
 }
 
-fn start(settings: &Arc<Settings>, run: &mut Option<Run>) -> Result<(Agent, Arc<Operator>, Server), Refusal> {
+fn start(settings: Settings) -> Result<Embedded, Refusal> {
     let _ = logging::ZONE.set(settings.agent.timezone.clone());
     user::become_owner_of(&settings.agent.state_dir)?;
-    *run = Run::begin(&settings.agent.state_dir);
-    let agent = Agent::start(settings, true)?;
-    let operator = Arc::new(Operator::of_agent(settings.clone(), &agent));
-    match Server::start(&settings.listen, operator.clone()) {
-        Ok(server) => Ok((agent, operator, server)),
-        Err(error) => {
-            agent.stop();
-            Err(error.into())
-        }
-    }
+    Embedded::start_with(&Arc::new(settings))
 }
 
 /// SIGTERM, SIGINT and SIGHUP (the terminal is gone), as bytes in a socket that can be read with a timeout.

@@ -66,6 +66,23 @@ pub(crate) struct Accepted {
 }
 
 impl NewMessage {
+    /// A transactional message that is due at once.
+    pub fn new(dedup_key: &str, kind: &str, recipient: &str, payload: &Value) -> Self {
+        Self {
+            dedup_key: dedup_key.to_owned(),
+            kind: kind.to_owned(),
+            recipient: recipient.to_owned(),
+            payload: serde_json::value::to_raw_value(payload).expect("a Value is valid JSON"),
+            class: None,
+            destination: None,
+            ordering_key: None,
+            priority: None,
+            not_before_ms: None,
+            expires_at_ms: None,
+            traceparent: None,
+        }
+    }
+
     /// The payload as an outbox stores it.
     pub fn payload_text(&self) -> String {
         match serde_json::from_str(self.payload.get()) {

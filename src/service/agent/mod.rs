@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
-use crossbeam_channel::{Sender, bounded};
+use crossbeam_channel::{Receiver, Sender, bounded};
 
 use self::parts::Parts;
 use self::relays::Relays;
@@ -32,16 +32,16 @@ use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::sqlite;
 use crate::store::outbox::waker::Wakers;
 
-/// A running agent.
+/// A running agent. Dropping it stops it, as [`Agent::stop`] does.
 pub struct Agent {
     to_dispatcher: ToDispatcher,
-    dispatcher: JoinHandle<()>,
+    dispatcher: Option<JoinHandle<()>>,
     /// The threads for relays, maintenance and secrets.
     background: Vec<JoinHandle<()>>,
     /// Dropping it stops the `background` threads.
-    background_runs: Sender<()>,
+    background_runs: Option<Sender<()>>,
     reloader: Reloader,
-    readers: Arc<Pool>,
+    readers: Option<Arc<Pool>>,
     guards: Vec<Arc<Guard>>,
     /// Declared last, so that it is released last.
     _lock: Lock,
@@ -102,47 +102,65 @@ impl Agent {
         let queues = std::mem::take(&mut parts.queues);
         let (dispatcher, to_dispatcher) =
             Dispatcher::start(inbox, settings, rules, queues, sends, wakers.clone())?;
-        let workers = if sends { parts.start_workers(&to_dispatcher, &opt_outs)? } else { Vec::new() };
-        let mut services =
-            Services { settings: Arc::new(settings.clone()), workers, alerts: None, event_webhook: None };
-        services.set_event_endpoint(parts.endpoint.take(), &to_dispatcher)?;
         let relay_context = Current::new(parts.relay_context(&to_dispatcher, &opt_outs));
         let relays = Relays::new(settings, relay_context.clone(), wakers)?;
-        let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
-        let (background_runs, stop) = bounded(0);
-        let (maintenance, stop_maintenance, stop_relays) =
-            (Maintenance::new(files, to_dispatcher.clone())?, stop.clone(), stop.clone());
-        let mut background = vec![
-            spawn("maintenance", move || maintenance.run(&stop_maintenance))?,
-            spawn("relays", move || relays.run(&stop_relays))?,
-        ];
-        let dispatcher = spawn("dispatcher", move || {
-            gate.wait_for_first_reports(&outbox_files);
-            dispatcher.run();
-        })?;
-        services.alerts = sends
-            .then(|| Alerts::start(settings, &to_dispatcher))
-            .transpose()
-            .map_err(StartError::Settings)?;
+        let maintenance = Maintenance::new(files, to_dispatcher.clone())?;
+        let services = Services {
+            settings: Arc::new(settings.clone()),
+            workers: Vec::new(),
+            alerts: None,
+            event_webhook: None,
+        };
         let reloader = Reloader {
             dispatcher: to_dispatcher.clone(),
             relay_context,
             services: Arc::new(Mutex::new(services)),
         };
-        if sends {
-            let (reloader, readers) = (reloader.clone(), readers.clone());
-            background.push(spawn("secrets", move || reloader.watch_secrets(&readers, &stop))?);
-        }
-        Ok(Self {
+
+        // The agent owns each thread from its start, so an error below stops them all before the lock is released.
+        let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
+        let (background_runs, stop) = bounded(0);
+        let mut agent = Self {
+            dispatcher: Some(spawn("dispatcher", move || {
+                gate.wait_for_first_reports(&outbox_files);
+                dispatcher.run();
+            })?),
             to_dispatcher,
-            dispatcher,
-            background,
-            background_runs,
+            background: Vec::new(),
+            background_runs: Some(background_runs),
             reloader,
-            readers,
+            readers: Some(readers),
             guards,
             _lock: lock,
-        })
+        };
+        if sends {
+            agent.start_services(parts, &opt_outs, stop.clone())?;
+        }
+        let stop_relays = stop.clone();
+        agent.background.push(spawn("maintenance", move || maintenance.run(&stop))?);
+        agent.background.push(spawn("relays", move || relays.run(&stop_relays))?);
+        if sends {
+            let alerts = Alerts::start(settings, &agent.to_dispatcher).map_err(StartError::Settings)?;
+            agent.reloader.services().alerts = Some(alerts);
+        }
+        Ok(agent)
+    }
+
+    fn start_services(
+        &mut self,
+        mut parts: Parts,
+        opt_outs: &Arc<OptOutList>,
+        stop: Receiver<()>,
+    ) -> Result<(), StartError> {
+        let mut services = self.reloader.services();
+        parts.start_workers(&self.to_dispatcher, opt_outs, &mut services.workers)?;
+        services.set_event_endpoint(parts.endpoint.take(), &self.to_dispatcher)?;
+
+        if let Some(readers) = self.readers.clone() {
+            let reloader = self.reloader.clone();
+            self.background.push(spawn("secrets", move || reloader.watch_secrets(&readers, &stop))?);
+        }
+        Ok(())
     }
 
     pub(crate) fn reloader(&self) -> &Reloader {
@@ -156,11 +174,17 @@ impl Agent {
 
     /// Whether the dispatcher has crashed, which leaves the agent unusable.
     pub fn has_died(&self) -> bool {
-        self.dispatcher.is_finished()
+        self.dispatcher.as_ref().is_none_or(JoinHandle::is_finished)
     }
 
     /// Starts no new requests, waits for those in flight, and records their outcomes.
-    pub fn stop(mut self) {
+    pub fn stop(self) {
+        drop(self);
+    }
+}
+
+impl Drop for Agent {
+    fn drop(&mut self) {
         // From here on every reload is refused, so the lock below is soon free.
         self.to_dispatcher.send(Event::Stop);
         let mut services = self.reloader.services();
@@ -171,20 +195,22 @@ impl Agent {
         workers.into_iter().for_each(|worker| drop(worker.join()));
         // Commits the last outcomes before the relays' final write-back.
         let _ = self.to_dispatcher.write(|_| Ok(()));
-        drop(self.background_runs);
-        self.background.into_iter().for_each(|thread| drop(thread.join()));
+        self.background_runs = None;
+        self.background.drain(..).for_each(|thread| drop(thread.join()));
         drop(alerts);
         if let Some(webhook) = event_webhook {
             webhook.stop();
         }
-        if let Err(error) = Recorder::record_stop(&settings, &self.readers, &self.to_dispatcher) {
+        if let Some(readers) = &self.readers
+            && let Err(error) = Recorder::record_stop(&settings, readers, &self.to_dispatcher)
+        {
             log::debug!("v_problem is not up to date: {error}");
         }
         self.guards.retain(|guard| guard.must_close_last());
-        drop(self.readers); // the dispatcher's connection must close last, to checkpoint the WAL
+        self.readers = None; // the dispatcher's connection must close last, to checkpoint the WAL
         self.to_dispatcher.feed.close();
         self.to_dispatcher.send(Event::End);
-        let _ = self.dispatcher.join();
+        let _ = self.dispatcher.take().map(JoinHandle::join);
     }
 }
 

@@ -54,13 +54,13 @@ impl Parts {
         Ok(Self { policy: Arc::new(Policy::new(settings)), queues, endpoint, destinations })
     }
 
-    /// The workers run until their queue is dropped.
+    /// The workers run until their queue is dropped. Those that have started are in `threads` even after an error.
     pub(super) fn start_workers(
         &self,
         dispatcher: &ToDispatcher,
         opt_outs: &Arc<OptOutList>,
-    ) -> Result<Vec<JoinHandle<()>>, StartError> {
-        let mut threads = Vec::new();
+        threads: &mut Vec<JoinHandle<()>>,
+    ) -> Result<(), StartError> {
         for (at, (settings, parts)) in
             self.policy.settings().destinations.iter().zip(&self.destinations).enumerate()
         {
@@ -77,7 +77,7 @@ impl Parts {
                 threads.push(spawn(&settings.name, || worker.run())?);
             }
         }
-        Ok(threads)
+        Ok(())
     }
 
     pub(super) fn relay_context(

@@ -136,8 +136,9 @@ impl Reloader {
         let (settings, dispatcher) = (Arc::new(settings), &self.dispatcher);
         let parts = Parts::new(&settings, true).map_err(ReloadError::Unusable)?;
         let opt_outs = self.relay_context.get().intake.opt_outs.clone();
-        let workers = parts
-            .start_workers(dispatcher, &opt_outs)
+        let mut workers = Vec::new();
+        parts
+            .start_workers(dispatcher, &opt_outs, &mut workers)
             .map_err(|error| ReloadError::NotNow(error.to_string()))?;
         let (current, context) = (self.relay_context.clone(), parts.relay_context(dispatcher, &opt_outs));
         let on_switch = Box::new(move || current.set(context));
