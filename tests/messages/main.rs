@@ -8,6 +8,7 @@ mod support;
 mod content;
 mod events;
 mod inputs;
+mod keep_first;
 mod keys;
 mod limits;
 mod opt_outs;

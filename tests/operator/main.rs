@@ -11,6 +11,7 @@ mod alert_webhook;
 mod backups;
 mod cli_and_api;
 mod counters;
+mod doubtful_settings;
 mod embedded;
 mod lists;
 mod logging;

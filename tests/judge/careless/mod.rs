@@ -110,7 +110,8 @@ impl Branch {
         let world =
             World::with(&(solapi("first", "VENDOR") + &solapi("second", &fallback.address().to_string())));
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
-        let route = "[[route]]\nkind = 'ORDER'\ndestination = 'first'\nfallback = 'second'\nfallback_after = '1s'\n[[route]]";
+        let route = "[[route]]\nkind = 'ORDER'\ndestination = 'first'\nfallback = 'second'\nfallback_after = '1s'
+                     [[route]]\nkind = 'NOTICE'\ndestination = 'gateway'\non_conflict = 'keep_first'\n[[route]]";
         world.write("onceward.toml", &settings.replace("[[route]]", route));
         world.faults(FAULTS);
         let clinic = followed::Clinic::new(&world);
@@ -186,7 +187,13 @@ impl Branch {
             };
             let event = self.books.add_event(source, fate);
             self.insert(&event, Version::Original);
+            if fate == Fate::Unverifiable {
+                self.insert(&event, Version::Correction);
+                self.stopped(&event, Version::Correction, "recomputed under a route that keeps the first");
+            }
         }
+        let held = "SELECT count(*) FROM inbox WHERE kind = 'NOTICE' AND reason GLOB 'OTHER_CONTENT*'";
+        assert_eq!(self.world.ask("inbox", held), Some(0), "a recomputed notice is held");
     }
 
     /// Returns once the agent has the message. A source that it no longer serves is found in the end.
