@@ -11,17 +11,20 @@ use super::init;
 use super::print::{self, outln};
 use crate::base::clock;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
+use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::operations::maintenance::init::{Owner, init_for};
 use crate::operations::messages::enqueue::Put;
 use crate::operations::messages::lines;
 use crate::operations::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show};
 use crate::service::agent::Agent;
+use crate::store::inbox;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The scenario, the recipient (whose last digits select the vendor's fault), and the expected status.
-const MESSAGES: [(&str, &str, Status); 8] = [
+/// The scenario, the recipient (whose last digits select the vendor's fault), and the expected status. The first meets the outage.
+const MESSAGES: [(&str, &str, Status); 9] = [
+    ("the vendor was down: it waited", "01000003333", Status::Sent),
     ("accepted", "01000001234", Status::Sent),
     ("rate limited, then retried", "01000000429", Status::Sent),
     ("token expired, then retried", "01000000401", Status::Sent),
@@ -55,14 +58,18 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
             folder.join("onceward.toml").display()
         );
     }
+    if done.is_ok() {
+        outln!("\nNext, send a message of your own: docs/tutorial.md");
+    }
     done
 }
 
 fn demo(folder: &Path) -> Result<(), Refusal> {
     let vendor = Sandbox::start(Options { faults: magic_faults(), ..Options::default() })?;
     let settings = Arc::new(settings(folder, &vendor)?);
+    vendor.refuse(true)?;
     let agent = Agent::start(&settings, true)?;
-    let result = send(&Operator::new(settings, Some(agent.dispatcher().clone())));
+    let result = send(&Operator::new(settings, Some(agent.dispatcher().clone())), &vendor);
     agent.stop();
     let rows = result?;
 
@@ -110,7 +117,7 @@ fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
 }
 
 /// Enqueues the messages and waits for their expected statuses. Returns each index, id and status.
-fn send(operator: &Operator) -> Result<Vec<(usize, String, Status)>, Refusal> {
+fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<(usize, String, Status)>, Refusal> {
     let who = "demo";
     let opt_out = AddOptOuts { recipients: vec!["010-0000-5678".into()], ..AddOptOuts::default() };
     opt_out.answer(operator, who)?;
@@ -121,6 +128,9 @@ fn send(operator: &Operator) -> Result<Vec<(usize, String, Status)>, Refusal> {
         ))
     };
     let messages = MESSAGES.iter().enumerate().map(message).collect::<Result<Vec<_>, _>>()?;
+    Enqueue { messages: messages[..1].to_vec() }.answer(operator, who)?;
+    end_outage_once_noticed(operator, vendor)?;
+
     // Enqueue twice, as if the application had run twice.
     Enqueue { messages: messages.clone() }.answer(operator, who)?;
     let put = Enqueue { messages }.answer(operator, who)?.messages;
@@ -144,4 +154,22 @@ fn send(operator: &Operator) -> Result<Vec<(usize, String, Status)>, Refusal> {
         }
         std::thread::sleep(Duration::from_millis(50));
     }
+}
+
+fn end_outage_once_noticed(operator: &Operator, vendor: &Sandbox) -> Result<(), Refusal> {
+    let end = clock::mono() + TIMEOUT;
+    while clock::mono() < end {
+        let destinations = inbox::destinations(&*operator.read()?)?;
+        if destinations
+            .iter()
+            .any(|destination| destination.condition() == Some(DestinationCondition::Closed))
+        {
+            outln!(
+                "The vendor is down, so the first message waits on the disk. Now the vendor comes back.\n"
+            );
+            return Ok(vendor.refuse(false)?);
+        }
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    Err(Refusal::new(Kind::No, "the agent did not notice that the vendor is down"))
 }

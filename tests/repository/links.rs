@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::support::manual;
 
 /// The Markdown files outside `docs/`.
-const OTHER_PAGES: [&str; 9] = [
+const OTHER_PAGES: [&str; 10] = [
     "ARCHITECTURE.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
@@ -14,6 +14,7 @@ const OTHER_PAGES: [&str; 9] = [
     "README.ko.md",
     "SECURITY.md",
     "crates/client/README.md",
+    "examples/README.md",
     "examples/gateway/README.md",
     "examples/shop/README.md",
 ];

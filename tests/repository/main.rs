@@ -5,6 +5,7 @@ mod support;
 
 mod api;
 mod documents;
+mod examples;
 mod layers;
 mod links;
 mod releases;

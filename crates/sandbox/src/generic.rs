@@ -10,7 +10,8 @@ pub(crate) fn read(head: &Head, body: &[u8]) -> Message {
     let fields: Value = serde_json::from_slice(body).unwrap_or_default();
     let text =
         |names: &[&str]| names.iter().find_map(|name| fields[name].as_str()).unwrap_or_default().to_owned();
-    let id = head.header("X-Reference").map(str::to_owned);
+    let in_body = Some(text(&["reference", "message_id"])).filter(|id| !id.is_empty());
+    let id = head.header("X-Reference").or(in_body.as_deref()).or(head.header("Idempotency-Key"));
     let recipient = match head.path() {
         "/sandbox/sens" => fields["messages"][0]["to"].as_str().unwrap_or_default().to_owned(),
         "/sandbox/aligo" => {
@@ -18,7 +19,7 @@ pub(crate) fn read(head: &Head, body: &[u8]) -> Message {
         }
         _ => text(&["recipient", "to", "phone"]),
     };
-    Message { id: id.unwrap_or_else(|| text(&["reference", "message_id"])), recipient, ..Message::default() }
+    Message { id: id.unwrap_or_default().to_owned(), recipient, ..Message::default() }
 }
 
 pub(crate) fn accepted(path: &str, id: &str) -> Answer {

@@ -1,0 +1,54 @@
+# shellcheck shell=bash
+# Sourced by an example's `run`. It moves into a temporary copy of the example, and cleans up at the end.
+set -euo pipefail
+
+example=$(realpath "$(dirname "$0")")
+program=${1:-$(PATH=$example/../../target/debug:$example/../../target/release:$PATH command -v onceward || true)}
+[ -x "$program" ] || { echo "Cannot find onceward. Run \`cargo build\`, or name it: $0 /path/to/onceward" >&2 && exit 64; }
+program=$(realpath "$program")
+onceward() { "$program" "$@"; }
+
+folder=$(mktemp -d)
+trap 'jobs -p | xargs --no-run-if-empty kill 2> /dev/null || true; wait; rm -rf "$folder"' EXIT
+cp "$example"/*.{py,toml} "$folder"
+cd "$folder"
+export ONCEWARD_CONFIG=$folder/onceward.toml VENDOR_SECRET=practice
+
+# Advertising waits for ten minutes on an unsynchronised clock, as in many containers. A debug build can skip that.
+echo 1 > steady-ms
+export ONCEWARD_CLOCK_STEADY_FILE=$folder/steady-ms
+
+step() { printf '\n== %s\n' "$1"; }
+
+wait_until() {
+  local end=$((SECONDS + 120))
+  until "$@"; do
+    [ $SECONDS -lt $end ] || { echo "Gave up waiting for: $*" >&2 && cat ./*.log >&2 && exit 1; }
+    sleep 0.1
+  done
+}
+
+# start SANDBOX-OPTION...: the mock vendor on a free port, and the agent in a time zone where it is noon.
+start() {
+  "$program" sandbox --listen 127.0.0.1:0 "$@" > vendor.log &
+  wait_until grep --quiet --no-messages http: vendor.log
+  vendor=$(grep --only-matching --max-count=1 'http://[0-9.]*:[0-9]*' vendor.log)
+
+  local zone
+  zone=$(printf 'Etc/GMT%+d' $(($(date -u +%-H) - 12)))
+  sed -i "s|http://127.0.0.1:7790|$vendor|; s|Asia/Seoul|$zone|" onceward.toml
+
+  onceward init > /dev/null
+  "$program" run 2> agent.log &
+  wait_until test -S onceward.sock
+}
+
+# The mock vendor's own count of the requests for each id.
+arrivals() {
+  python3 - "$vendor" <<'END'
+import json, sys, urllib.request
+direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+for name, count in json.load(direct.open(sys.argv[1] + "/sandbox/arrivals"))["messages"].items():
+    print(f"{name}  requests: {count['arrived']}, accepted: {count['accepted']}")
+END
+}
