@@ -15,19 +15,36 @@ pub(super) struct Body {
     /// Without the white space around it. `None` if all of it may have been lost.
     pub text: Option<String>,
     pub is_certainly_complete: bool,
+    /// No character of `text` had to be replaced.
+    pub is_decoded: bool,
 }
 
 impl Body {
     pub(super) fn of(answer: &Answer) -> Self {
         let text = String::from_utf8_lossy(&answer.utf8()).trim().to_owned();
+        let is_decoded = !text.contains([char::REPLACEMENT_CHARACTER, '\0']);
         let text = Some(text).filter(|text| answer.framed || !text.is_empty());
-        Self { json: answer.json(), text, is_certainly_complete: answer.framed }
+        Self { json: answer.json(), text, is_certainly_complete: answer.framed, is_decoded }
     }
 
-    /// A code or an id.
+    pub(super) fn without_text(&self) -> Self {
+        Self { json: self.json.clone(), ..Self::default() }
+    }
+
+    pub(super) fn code(&self, pointer: Option<&str>) -> Option<String> {
+        self.field(pointer).filter(|code| is_code(code))
+    }
+
     pub(super) fn field(&self, pointer: Option<&str>) -> Option<String> {
         short_text(self.json.as_ref()?.pointer(pointer?)?)
     }
+}
+
+/// A code is in events and outlives an erasure, so it must not be a sentence or a phone number.
+fn is_code(text: &str) -> bool {
+    text.chars().count() <= 64
+        && text.chars().all(|character| character.is_alphanumeric() || "_-.:/".contains(character))
+        && text.matches(char::is_numeric).count() <= 8
 }
 
 /// The value of `matches`. It must cover the whole text, so that `OK` does not match `NOT OK`.
@@ -50,7 +67,7 @@ impl Pattern {
     /// The first group that takes part in the match.
     pub(super) fn code(&self, text: &str) -> Option<String> {
         let group = self.0.captures(text)?.iter().skip(1).flatten().next()?;
-        short_text(&group.as_str().into())
+        short_text(&group.as_str().into()).filter(|code| is_code(code))
     }
 }
 

@@ -98,7 +98,7 @@ impl LookUpSettings {
             Verdict::NeverReceived => (Status::Pending, None),
             _ => (Status::Failed, None),
         };
-        let code = body.field(destination.vendor_code.as_deref()).unwrap_or(code);
+        let code = body.code(destination.vendor_code.as_deref()).unwrap_or(code);
         Some(LookedUp { status, code, vendor_ref })
     }
 }

@@ -101,7 +101,7 @@ pub(super) enum Matched {
     Yes {
         /// The value of the rule's first field, or else the status.
         code: String,
-        /// The pattern's group. Unlike `code`, it is not listed in the settings, so it could be anything.
+        /// The pattern's group.
         captured: Option<String>,
     },
     No,
@@ -155,11 +155,19 @@ impl<'a> RuleSet<'a> {
         if !pattern.matches(text) {
             return Matched::No;
         }
-        // `ERROR:1` may be what is left of `ERROR:14`.
-        if self.verdict.sends_again() && !body.is_certainly_complete {
+        // A refusal permits another send, and `10` may be what is left of `1000`.
+        if self.verdict != Verdict::Accepted && !body.is_certainly_complete {
             return Matched::Undecidable(NEEDS_LENGTH);
         }
         Matched::Yes { code: status.to_string(), captured: pattern.code(text) }
+    }
+
+    pub(super) fn tests_text(self, status: u16) -> bool {
+        let with_pattern = self.rules().filter(|(_, pattern)| pattern.is_some());
+        with_pattern
+            .flat_map(|(parts, _)| parts)
+            .flat_map(|part| &part.status)
+            .any(|statuses| statuses.contains(&status))
     }
 
     pub(super) fn first_pointer(self) -> Option<&'a str> {

@@ -14,7 +14,8 @@ pub(crate) fn to_utf8<'a>(body: &'a [u8], content_type: Option<&str>) -> Cow<'a,
     let decoded = found.and_then(|(encoding, mark_bytes)| {
         encoding.decode_without_bom_handling_and_without_replacement(&body[mark_bytes..])
     });
-    decoded.map_or(body.into(), |text| text.into_owned().into_bytes().into())
+    let unchanged = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    decoded.map_or(unchanged.into(), |text| text.into_owned().into_bytes().into())
 }
 
 fn declared(content_type: &str) -> Option<&'static Encoding> {

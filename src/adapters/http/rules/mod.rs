@@ -5,6 +5,7 @@ use super::auth::Scheme;
 use super::body::Body;
 use super::matching::{Matched, RuleSet, Verdict};
 use crate::adapters::{not_sent, refusal_code};
+use crate::base::text::identifier;
 use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
@@ -15,7 +16,7 @@ const REDIRECTED: &str = "redirected, not followed; set `url` to the new address
 pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     let status = answer.status;
     let body = &Body::of(answer);
-    let named_code = body.field(settings.vendor_code.as_deref());
+    let named_code = body.code(settings.vendor_code.as_deref());
     let unknown = |why: &str| Outcome::Unknown {
         code: Some(named_code.clone().unwrap_or_else(|| status.to_string())),
         reason: ReasonCode::UnclearResponse.with(format_args!("status {status}: {why}")),
@@ -33,6 +34,9 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     let all_rules @ [.., accepted] = settings.rules();
     for rules in all_rules {
         return match rules.test(status, body) {
+            Matched::No if may_hide_refusal(rules, accepted, status, body) => {
+                unknown("the text may be truncated, or is not in its declared charset")
+            }
             Matched::No => continue,
             Matched::Undecidable(need) => unknown(&format!("the rule {} needs {need}", rules.verdict.key())),
             Matched::Yes { .. } if contradicts(rules, accepted, status, body) => {
@@ -57,7 +61,6 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     unknown(&format!("no rule in the settings matches this response{code}"))
 }
 
-/// The reason can reach logs and alerts, so it has only the code that the rule lists.
 fn outcome(
     settings: &HttpSettings,
     verdict: Verdict,
@@ -69,8 +72,14 @@ fn outcome(
     let status = answer.status;
     let code = vendor_code.unwrap_or_else(|| listed.to_owned());
     let why = || {
-        let code = if listed == status.to_string() { String::new() } else { format!(" and code {listed}") };
-        format!("status {status}{code}, which the settings list as {}", verdict.key())
+        let rule = if listed == status.to_string() { String::new() } else { format!(" and code {listed}") };
+        // The reason can reach logs and alerts.
+        let own = if code != listed && identifier::is_plain(&code) {
+            format!(" (code {code})")
+        } else {
+            String::new()
+        };
+        format!("status {status}{rule}{own}, which the settings list as {}", verdict.key())
     };
     let (kind, reason) = match verdict {
         Verdict::Accepted => {
@@ -94,6 +103,13 @@ fn outcome(
     not_sent(kind, Some(code), reason)
 }
 
+/// Whether only a damaged text may have kept these rules from matching, while the status alone would mean success.
+fn may_hide_refusal(rules: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
+    !(body.is_certainly_complete && body.is_decoded)
+        && rules.tests_text(status)
+        && accepted.bare_statuses().any(|bare| bare == status)
+}
+
 /// Whether a refusal is in doubt, because the body also says that the message was accepted. A denied message is retried without limit,
 /// and a pattern is easily too wide. Between other rules, their order decides.
 fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
@@ -101,7 +117,7 @@ fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: 
     let is_risky = match matching.verdict {
         Verdict::Accepted => false,
         Verdict::Denied => true,
-        _ => !is_match(matching, &Body { json: body.json.clone(), ..Body::default() }),
+        _ => !is_match(matching, &body.without_text()),
     };
     is_risky && is_match(accepted, body) && !is_match(accepted, &Body::default())
 }

@@ -168,7 +168,21 @@ fn a_pattern_tests_the_whole_text() {
     ] {
         check_with(&settings, 200, body, wanted);
     }
-    assert!(matches!(read(&settings, &answer(200, "ERROR:1", false)), Outcome::Unknown { .. }));
+}
+
+#[test]
+fn a_text_that_may_be_damaged_neither_proves_nor_rules_out_a_refusal() {
+    let only_refusals = "rejected = { status = [200], matches = 'ERROR.*|실패' }";
+    for (rules, body, framed) in [
+        (TEXT_RULES, &b"ERROR:1"[..], false),
+        (TEXT_RULES, b"ERROR:14", false),
+        (only_refusals, b"ERR", false),
+        (only_refusals, &encoding_rs::EUC_KR.encode("실패").0, true),
+    ] {
+        let outcome = read(&with_rules(rules), &Answer { body: body.into(), ..answer(200, "", framed) });
+        assert!(matches!(outcome, Outcome::Unknown { .. }), "{body:?}");
+    }
+    check_with(&with_rules(only_refusals), 200, "fine", "accepted 200 None");
 }
 
 #[test]
@@ -187,14 +201,18 @@ fn an_unsafe_pattern_is_refused() {
 }
 
 #[test]
-fn the_named_code_is_kept_but_stays_out_of_the_reason() {
+fn the_named_code_is_kept_unless_it_may_be_personal() {
     let settings = with_rules("vendor_code = '/error/code'");
     let body = r#"{"error":{"code":"CARD_EXPIRED"}}"#;
     let Outcome::Rejected { code, reason } = read(&settings, &answer(400, body, true)) else { panic!() };
-    assert!(code == "CARD_EXPIRED" && !reason.contains(&code), "{code} {reason}");
+    assert!(code == "CARD_EXPIRED" && reason.contains(&code), "{code} {reason}");
     let Outcome::Unknown { code, .. } = read(&settings, &answer(500, body, true)) else { panic!() };
     assert_eq!(code.as_deref(), Some("CARD_EXPIRED"));
-    check_with(&settings, 400, "no JSON", "rejected 400");
+    for body in
+        ["no JSON", r#"{"error":{"code":"010-1234-5678"}}"#, r#"{"error":{"code":"Kim has no funds"}}"#]
+    {
+        check_with(&settings, 400, body, "rejected 400");
+    }
 }
 
 #[test]
