@@ -87,7 +87,7 @@ fn a_recomputed_text_is_a_repeat_also_after_a_wipe() {
             r#"{"won":1}"#
         );
 
-        job.world.exits(0, &["erase", PHONE, "--yes"]);
+        job.world.exits(0, &["erase", "--to", PHONE, "--yes"]);
         assert_eq!(job.run(&[grade("a", 4)]), "SENT");
         assert_eq!(job.run(&[Message { kind: "GRADE_2".into(), ..grade("a", 5) }]), "HELD SENT");
     });
@@ -121,7 +121,46 @@ fn enqueue_reports_a_repeat() {
         );
         assert!(said.contains(&format!("\"{result}\"")), "{said}");
     }
-    assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox_conflict"), Some(0));
+    let _agent = world.start();
+    wait("it is ingested", || world.ask("outbox", "SELECT count(*) FROM outbox_conflict") == Some(0));
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox"), Some(1));
+    assert_eq!(world.rows("outbox", "SELECT key FROM outbox_meta WHERE key GLOB 'correction:*'"), "");
+}
+
+#[test]
+fn a_correction_survives_a_restore() {
+    side_by_side([false, true], |is_followed| {
+        let job = Job::new(is_followed);
+        let (world, backup) = (&job.world, job.world.path("backup").display().to_string());
+        world.exits(0, &["backup", &backup]);
+        let agent = world.start();
+        job.run(&[Message { payload: json!({}), ..grade("a", 0) }]);
+        assert_eq!(job.run(&[grade("a", 1)]), "HELD PARKED");
+        agent.stop();
+
+        world.lose_disk();
+        world.exits(0, &["restore", &backup]);
+        world.exits(0, &["adopt"]);
+        let _agent = world.start();
+        wait("it is held", || {
+            world.rows("inbox", "SELECT status FROM inbox WHERE dedup_key GLOB 'a#*'") == "HELD"
+        });
+    });
+}
+
+#[test]
+fn a_released_correction_takes_the_place_of_the_first() {
+    let job = Job::new(false);
+    let _agent = job.world.start();
+    job.world.faults(&["recipient=0001,first=1,status=400"]);
+    job.run(&[grade("a", 1)]);
+    assert_eq!(job.run(&[grade("a", 2)]), "FAILED HELD");
+
+    job.world.exits(
+        0,
+        &["release", &job.world.rows("inbox", "SELECT message_id FROM inbox WHERE status = 'HELD'")],
+    );
+    assert_eq!(job.run(&[grade("a", 3), grade("a", 2)]), "FAILED SENT");
 }
 
 #[test]

@@ -67,12 +67,15 @@ pub(super) fn keep_first(
         }
 
         let key = &message.dedup_key;
-        let in_inbox = operator.read().ok().and_then(|reader| keep_first::first(&reader, OWN, key).ok()?);
+        let in_inbox = operator
+            .read()
+            .ok()
+            .and_then(|reader| keep_first::is_repeat(&reader, OWN, message, false).ok()?);
         // A dry run has stored nothing of its request.
         let in_request = || messages.iter().find(|one| one.dedup_key == *key).map(First::waiting);
-        let first = in_inbox.or_else(|| put::first(outbox, key).ok()).or_else(in_request);
+        let not_ingested = || put::first(outbox, key).ok().or_else(in_request);
 
-        if first.is_some_and(|first| first.is_repeated_by(message)) {
+        if in_inbox.unwrap_or_else(|| not_ingested().is_some_and(|first| first.is_repeated_by(message))) {
             *result = Inserted::Same(id.clone());
         }
     }

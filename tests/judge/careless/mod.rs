@@ -190,10 +190,11 @@ impl Branch {
             if fate == Fate::Unverifiable {
                 self.insert(&event, Version::Correction);
                 self.stopped(&event, Version::Correction, "recomputed under a route that keeps the first");
+                let conflicts =
+                    format!("SELECT count(*) FROM inbox WHERE dedup_key GLOB '{}#*'", event.key());
+                assert_eq!(self.world.ask("inbox", &conflicts), Some(0), "a recomputed notice is held");
             }
         }
-        let held = "SELECT count(*) FROM inbox WHERE kind = 'NOTICE' AND reason GLOB 'OTHER_CONTENT*'";
-        assert_eq!(self.world.ask("inbox", held), Some(0), "a recomputed notice is held");
     }
 
     /// Returns once the agent has the message. A source that it no longer serves is found in the end.
