@@ -81,7 +81,7 @@ fn nor_does_one_who_restores_off_site_copies() {
 fn play_rounds(round: fn(Rng)) {
     let number = |name| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let time = Duration::from_secs(60 * number("JUDGE_MINUTES").unwrap_or(0));
-    let mut seed = load::seed("JUDGE_SEED", 2);
+    let mut seed = load::seed("JUDGE_SEED", 3);
     let begun = Instant::now();
     loop {
         round(Rng::with_seed(seed));
