@@ -12,9 +12,8 @@ use crate::settings::reader::wrong;
 #[derive(Default)]
 pub(super) struct Body {
     pub json: Option<Value>,
-    /// Without the white space around it. `None` if all of it may have been lost.
+    /// Without the white space around it. `None` if it may be truncated: `1` can be what is left of `14`.
     pub text: Option<String>,
-    pub is_certainly_complete: bool,
     /// No character of `text` had to be replaced.
     pub is_decoded: bool,
 }
@@ -23,8 +22,7 @@ impl Body {
     pub(super) fn of(answer: &Answer) -> Self {
         let text = String::from_utf8_lossy(&answer.utf8()).trim().to_owned();
         let is_decoded = !text.contains([char::REPLACEMENT_CHARACTER, '\0']);
-        let text = Some(text).filter(|text| answer.framed || !text.is_empty());
-        Self { json: answer.json(), text, is_certainly_complete: answer.framed, is_decoded }
+        Self { json: answer.json(), text: answer.framed.then_some(text), is_decoded }
     }
 
     pub(super) fn without_text(&self) -> Self {

@@ -6,7 +6,7 @@ use toml::de::DeValue;
 
 use super::HttpSettings;
 use super::body::Body;
-use super::matching::{Match, Matched, MoreRules, RuleSet, Verdict};
+use super::matching::{Match, Matched, MoreRules, RuleSet, Verdict, may_hide_refusal};
 use crate::model::lifecycle::Status;
 use crate::model::reports::LookedUp;
 use crate::net::client::Answer;
@@ -88,6 +88,11 @@ impl LookUpSettings {
     /// Reads a response, which must match exactly one outcome.
     pub(super) fn judge(&self, destination: &HttpSettings, answer: &Answer) -> Option<LookedUp> {
         let body = Body::of(answer);
+        let [accepted, refusals @ ..] = self.rules();
+        if refusals.into_iter().any(|rules| may_hide_refusal(rules, accepted, answer.status, &body)) {
+            return None;
+        }
+
         let mut found = self.rules().into_iter().filter_map(|rules| match rules.test(answer.status, &body) {
             Matched::Yes { code, captured } => Some((rules.verdict, captured.unwrap_or(code))),
             Matched::No | Matched::Undecidable(_) => None,

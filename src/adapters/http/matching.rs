@@ -138,7 +138,7 @@ impl<'a> RuleSet<'a> {
         let mut matched = Matched::No;
         for (parts, pattern) in self.rules().filter(|(parts, _)| parts.iter().all(has_status)) {
             let found = match pattern {
-                Some(pattern) => self.test_text(pattern, status, body),
+                Some(pattern) => test_text(pattern, status, body),
                 None => test_fields(parts, status, body),
             };
             match found {
@@ -150,19 +150,11 @@ impl<'a> RuleSet<'a> {
         matched
     }
 
-    fn test_text(self, pattern: &Pattern, status: u16, body: &Body) -> Matched {
-        let Some(text) = &body.text else { return Matched::Undecidable(NEEDS_LENGTH) };
-        if !pattern.matches(text) {
-            return Matched::No;
+    /// Whether a pattern may have failed to match only because the text is damaged.
+    fn cannot_read(self, status: u16, body: &Body) -> bool {
+        if body.text.is_some() && body.is_decoded {
+            return false;
         }
-        // A refusal permits another send, and `10` may be what is left of `1000`.
-        if self.verdict != Verdict::Accepted && !body.is_certainly_complete {
-            return Matched::Undecidable(NEEDS_LENGTH);
-        }
-        Matched::Yes { code: status.to_string(), captured: pattern.code(text) }
-    }
-
-    pub(super) fn tests_text(self, status: u16) -> bool {
         let with_pattern = self.rules().filter(|(_, pattern)| pattern.is_some());
         with_pattern
             .flat_map(|(parts, _)| parts)
@@ -173,6 +165,21 @@ impl<'a> RuleSet<'a> {
     pub(super) fn first_pointer(self) -> Option<&'a str> {
         self.rules().flat_map(|(parts, _)| parts).find_map(|part| Some(part.json.as_ref()?.0.as_str()))
     }
+}
+
+fn test_text(pattern: &Pattern, status: u16, body: &Body) -> Matched {
+    match &body.text {
+        Some(text) if pattern.matches(text) => {
+            Matched::Yes { code: status.to_string(), captured: pattern.code(text) }
+        }
+        Some(_) => Matched::No,
+        None => Matched::Undecidable(NEEDS_LENGTH),
+    }
+}
+
+/// Whether a damaged text may hide a refusal, while the status alone would mean success.
+pub(super) fn may_hide_refusal(rules: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
+    rules.cannot_read(status, body) && accepted.bare_statuses().any(|bare| bare == status)
 }
 
 fn test_fields(parts: &[Match], status: u16, body: &Body) -> Matched {

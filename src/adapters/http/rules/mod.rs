@@ -3,7 +3,7 @@
 use super::HttpSettings;
 use super::auth::Scheme;
 use super::body::Body;
-use super::matching::{Matched, RuleSet, Verdict};
+use super::matching::{Matched, RuleSet, Verdict, may_hide_refusal};
 use crate::adapters::{not_sent, refusal_code};
 use crate::base::text::identifier;
 use crate::model::message::{NotSentKind, Outcome};
@@ -35,7 +35,7 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     for rules in all_rules {
         return match rules.test(status, body) {
             Matched::No if may_hide_refusal(rules, accepted, status, body) => {
-                unknown("the text may be truncated, or is not in its declared charset")
+                unknown("the text is neither in UTF-8 nor in its declared charset")
             }
             Matched::No => continue,
             Matched::Undecidable(need) => unknown(&format!("the rule {} needs {need}", rules.verdict.key())),
@@ -101,13 +101,6 @@ fn outcome(
         _ => (NotSentKind::Refused, refusal_code(status).with(why())),
     };
     not_sent(kind, Some(code), reason)
-}
-
-/// Whether only a damaged text may have kept these rules from matching, while the status alone would mean success.
-fn may_hide_refusal(rules: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
-    !(body.is_certainly_complete && body.is_decoded)
-        && rules.tests_text(status)
-        && accepted.bare_statuses().any(|bare| bare == status)
 }
 
 /// Whether a refusal is in doubt, because the body also says that the message was accepted. A denied message is retried without limit,

@@ -176,6 +176,7 @@ fn a_text_that_may_be_damaged_neither_proves_nor_rules_out_a_refusal() {
     for (rules, body, framed) in [
         (TEXT_RULES, &b"ERROR:1"[..], false),
         (TEXT_RULES, b"ERROR:14", false),
+        ("accepted = { status = [200], matches = '1' }", b"1", false),
         (only_refusals, b"ERR", false),
         (only_refusals, &encoding_rs::EUC_KR.encode("실패").0, true),
     ] {
@@ -234,4 +235,17 @@ fn json_is_read_after_a_byte_order_mark_and_in_its_declared_charset() {
         let outcome = read(&settings, &Answer { status: 200, body, framed: true, headers });
         assert_eq!(matches!(outcome, Outcome::Accepted { .. }), is_read, "{charset}");
     }
+}
+
+#[test]
+fn a_lookup_settles_nothing_by_a_text_that_may_be_truncated() {
+    let settings = with_rules(
+        "[destination.lookup]
+         url = 'https://d.example/{message_id}'
+         accepted = { status = [200] }
+         rejected = { status = [200], matches = 'FAILED' }",
+    );
+    let judge = |body, framed| settings.lookup.as_ref().unwrap().judge(&settings, &answer(200, body, framed));
+    assert!(judge("FAI", false).is_none());
+    assert!(judge("SENT", true).is_some());
 }
