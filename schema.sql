@@ -653,9 +653,21 @@ CREATE TABLE opt_out_key (key TEXT NOT NULL, entry INTEGER NOT NULL, PRIMARY KEY
 CREATE TABLE opt_out_cursor (seq INTEGER NOT NULL, token INTEGER NOT NULL);
 INSERT INTO opt_out_cursor VALUES (0, 0);
 
+-- Input that was refused or partly ignored: the latest 1,000 of the last seven days.
+CREATE TABLE unused_input (
+  id        INTEGER PRIMARY KEY,
+  at_ms     INTEGER NOT NULL,
+  source    TEXT NOT NULL,
+  dedup_key TEXT,                             -- NULL if it had none, and after `erase`
+  origin    TEXT NOT NULL,                    -- API, enqueue, send, job NAME or source NAME
+  field     TEXT NOT NULL,
+  cause     TEXT NOT NULL,
+  UNIQUE (source, dedup_key)
+) STRICT;
+
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '20');
+INSERT INTO meta (key, value) VALUES ('schema', '21');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

@@ -11,18 +11,23 @@ use super::input::{Input, unreadable};
 use super::payload::PayloadArgs;
 use super::print::{errln, outln};
 use super::reach::Context;
+use super::unused::Unused;
 use crate::base::clock;
 use crate::base::text::limits;
 use crate::base::text::lines::Lines;
 use crate::ingest;
+use crate::ingest::json::Invalid;
 use crate::model::lifecycle::Status;
 use crate::model::message::Class;
+use crate::model::unused::UnusedInput;
 use crate::model::{fingerprint, first};
 use crate::operations::messages::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
 use crate::operations::text::moment::{future, send_time};
 use crate::operations::{Enqueue, Kind, Refusal, Show};
 use crate::policy::route;
 
+/// Of unused input.
+const ORIGIN: &str = "enqueue";
 const BATCH_MESSAGES: usize = 256;
 /// Maximum bytes per request, unless one line alone has more. Both fit into the API's body limit.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 2;
@@ -143,8 +148,12 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         previewed: args.dry_run.then(HashMap::new),
         ..Tally::default()
     };
+    let mut unused = Unused::new(context, dry_run);
     if let Some(input) = input {
-        let result = from_file(context, input?, json, &mut tally);
+        let input = input.inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, None)))?;
+        let result = from_file(context, input, json, &mut tally, &mut unused).inspect_err(|_| {
+            unused.add_if_first(UnusedInput::new(ORIGIN, None, "", "the file could not be read to its end"))
+        });
         if args.dry_run {
             errln!("Dry run: nothing was queued.");
         }
@@ -152,10 +161,11 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
             outln!("{}", tally.summary());
         }
         result?;
-    } else if args.key.is_some() {
-        let message = from_flags(context, args)?;
+    } else if let Some(key) = args.key.clone() {
+        let message = from_flags(context, args)
+            .inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, Some(&key))))?;
         let due = message.not_before_ms.filter(|_| !dry_run).map(|ms| due(context, &message, ms));
-        put(context, vec![(0, message)], json, &mut tally)?;
+        put(context, vec![(0, message)], json, &mut tally, &mut unused)?;
         if dry_run {
             errln!("Dry run: nothing was queued. {}.", tally.summary());
         } else if !json {
@@ -226,7 +236,13 @@ fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
     format!("Scheduled for {}.", send_time(&context.settings, class, ms))
 }
 
-fn from_file(context: &Context, input: Input, json: bool, tally: &mut Tally) -> Result<(), Refusal> {
+fn from_file(
+    context: &Context,
+    input: Input,
+    json: bool,
+    tally: &mut Tally,
+    unused: &mut Unused<'_>,
+) -> Result<(), Refusal> {
     let io = |error| unreadable(&input.name, &error);
     limits::MESSAGE_FILE.check("the file", input.length.unwrap_or(0)).map_err(io)?;
     let bar = progress(input.length);
@@ -234,25 +250,26 @@ fn from_file(context: &Context, input: Input, json: bool, tally: &mut Tally) -> 
     for line in Lines::new(bar.wrap_read(input.reader), limits::MESSAGE_FILE).map_err(io)? {
         let line = match line {
             Ok(line) => line,
-            Err(error) => return put(context, batch, json, tally).and(Err(io(error))),
+            Err(error) => return put(context, batch, json, tally, unused).and(Err(io(error))),
         };
         let length = line.text.as_ref().map_or(0, String::len);
         if batch.len() == BATCH_MESSAGES || bytes + length > BATCH_BYTES {
             bytes = 0;
-            bar.suspend(|| put(context, std::mem::take(&mut batch), json, tally))?;
+            bar.suspend(|| put(context, std::mem::take(&mut batch), json, tally, unused))?;
         }
         bytes += length;
         match ingest::json::line(&line) {
             None => {}
             Some(Ok(message)) => batch.push((line.number, message)),
-            Some(Err(error)) => {
+            Some(Err(Invalid { key, error })) => {
+                unused.add(UnusedInput::new(ORIGIN, key.as_deref(), &error.field, &error.problem));
                 tally.bad += 1;
                 bar.suspend(|| errln!("{}", Refusal { line: Some(line.number), ..error.into() }));
             }
         }
     }
     bar.finish_and_clear();
-    put(context, batch, json, tally)
+    put(context, batch, json, tally, unused)
 }
 
 /// Shown only on a terminal, and only for large files.
@@ -271,6 +288,7 @@ fn put(
     batch: Vec<(u64, NewMessage)>,
     json: bool,
     tally: &mut Tally,
+    unused: &mut Unused<'_>,
 ) -> Result<(), Refusal> {
     if batch.is_empty() {
         return Ok(());
@@ -278,8 +296,13 @@ fn put(
     let (numbers, messages): (Vec<u64>, Vec<NewMessage>) = batch.into_iter().unzip();
     let request = Enqueue { messages };
     let is_dry_run = tally.previewed.is_some();
-    let done =
-        if is_dry_run { context.ask(&PreviewEnqueue(request.clone())) } else { context.ask(&request) }?;
+    let done = if is_dry_run { context.ask(&PreviewEnqueue(request.clone())) } else { context.ask(&request) };
+    let done = done.inspect_err(|refusal| {
+        request
+            .messages
+            .iter()
+            .for_each(|message| unused.add(refusal.as_unused(ORIGIN, Some(&message.dedup_key))));
+    })?;
     let mut previews = done.previews.iter().cloned();
     for ((line, message), put) in numbers.into_iter().zip(&request.messages).zip(done.messages.clone()) {
         let line = Some(line).filter(|line| *line > 0);
@@ -329,6 +352,7 @@ fn put(
                 errln!("{}", Refusal { line, ..Refusal::new(Kind::No, text) });
             }
             Put::Bad { field, why } => {
+                unused.add(UnusedInput::new(ORIGIN, Some(&message.dedup_key), &field, &why));
                 tally.bad += 1;
                 errln!("{}", Refusal { line, ..Refusal::in_field(Kind::BadData, &field, why) });
             }

@@ -7,6 +7,7 @@ use super::reach::Context;
 use crate::base::clock;
 use crate::config::parse_duration;
 use crate::model::problem::Severity;
+use crate::model::unused::UnusedInput;
 use crate::operations::destinations::flow::Flow;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
 use crate::operations::health::status::Overview;
@@ -56,7 +57,19 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
             overview.sources.iter().map(source_row),
         );
     }
+    if !overview.unused_input.is_empty() {
+        outln!();
+        print::table(
+            &["UNUSED INPUT", "FROM", "AGE", "FIELD", "CAUSE"],
+            overview.unused_input.iter().map(unused_row),
+        );
+    }
     Ok(())
+}
+
+fn unused_row(input: &UnusedInput) -> Vec<String> {
+    let UnusedInput { at_ms, dedup_key, origin, field, cause } = input.clone();
+    vec![dedup_key.unwrap_or_else(|| "(no key)".into()), origin, ago(at_ms), field, cause]
 }
 
 const HEADS: [&str; 8] =

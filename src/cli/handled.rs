@@ -3,11 +3,12 @@
 use super::filter::Filters;
 use super::ids;
 use super::reach::Context;
+use crate::model::problem::ProblemKind;
 use crate::operations::{Filter, Kind, MarkHandled, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
-This applies to messages that failed, expired, were not delivered or have no result, and to customers who must be
+This applies to messages that failed, expired, were not delivered or have no result, to unused input, and to customers who must be
 called after an update of a list. It changes no status. An unknown outcome needs `onceward settle` instead.
 
 Examples:
@@ -20,6 +21,9 @@ pub(super) struct Args {
     /// Apply to all such messages that match the filters; implied by any filter
     #[arg(long)]
     all: bool,
+    /// Apply to all input that `status` lists as unused
+    #[arg(long, conflicts_with_all = ["all", "messages", "Filters"])]
+    unused: bool,
     #[command(flatten)]
     filters: Filters,
     /// Filter by source (the name of an outbox)
@@ -40,7 +44,8 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
     let has_filter = filter != Filter { source: args.source.clone(), ..Filter::default() }.into();
     let request = MarkHandled {
-        all: (args.all || has_filter).then_some(filter),
+        all: (args.all || args.unused || has_filter).then_some(filter),
+        problems: Vec::from_iter(args.unused.then_some(ProblemKind::InputUnused)),
         source: args.source,
         dry_run: args.dry_run,
         note: args.note,

@@ -9,6 +9,7 @@ use super::input;
 use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
+use super::unused::Unused;
 use crate::base::clock;
 use crate::base::text::limits;
 use crate::model::lifecycle::Status;
@@ -19,6 +20,9 @@ use crate::operations::lists::{
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
+
+/// Of unused input.
+const ORIGIN: &str = "send";
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -49,13 +53,39 @@ pub(super) struct SendArgs {
 }
 
 pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
-    let Input { reader, name, .. } = Input::open(&args.file)?;
-    let file = FileBytes(limits::UPLOAD.read(reader).map_err(|error| unreadable(&name, &error))?);
-    let (context, mut list) = (Context::load(path)?, PreviewList { file, options: args.options.clone() });
+    let file = read(&args.file);
+    let context = match Context::load(path) {
+        Ok(context) => context,
+        Err(refusal) => return file.and(Err(refusal)),
+    };
+
+    let mut unused = Unused::new(&context, !args.yes && args.confirm.is_none());
+    file.and_then(|file| upload(&context, file, args, &mut unused))
+        .inspect_err(|refusal| unused.add_if_first(refusal.as_unused(ORIGIN, Some(&args.options.key()))))
+}
+
+fn read(path: &Path) -> Result<FileBytes, Refusal> {
+    let Input { reader, name, .. } = Input::open(path)?;
+    limits::UPLOAD.read(reader).map(FileBytes).map_err(|error| unreadable(&name, &error))
+}
+
+fn upload(
+    context: &Context,
+    file: FileBytes,
+    args: &SendArgs,
+    unused: &mut Unused<'_>,
+) -> Result<(), Refusal> {
+    let mut list = PreviewList { file, options: args.options.clone() };
     let zone = &context.settings.agent.timezone;
     let confirmation = match &args.confirm {
         Some(code) => Some(code.clone()),
-        None => review(&context.ask(&list)?, args, &mut list.options, zone)?,
+        None => {
+            let preview = context.ask(&list)?;
+            if let Some(problem) = preview.problems.first().filter(|_| preview.is_stopped_by_rows()) {
+                unused.add(problem.as_unused(ORIGIN, &args.options.key()));
+            }
+            review(&preview, args, &mut list.options, zone)?
+        }
     };
     let Some(confirmation) = confirmation else { return Ok(()) };
     let report = context.ask(&SendList { list, confirmation })?;

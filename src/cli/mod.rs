@@ -36,6 +36,7 @@ mod run;
 mod sandbox;
 mod schema;
 mod sql;
+mod unused;
 mod vendor_list;
 
 use std::path::{Path, PathBuf};

@@ -1,6 +1,7 @@
 //! Parses messages from JSON. Errors name the field and what to write there, and never repeat a value.
 
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::new_message::NewMessage;
@@ -15,17 +16,36 @@ pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
     })
 }
 
+/// A message that cannot be parsed.
+#[derive(Debug)]
+pub(crate) struct Invalid {
+    pub(crate) key: Option<String>,
+    pub(crate) error: FieldError,
+}
+
+fn message_or_key(text: &str) -> Result<NewMessage, Invalid> {
+    message(text).map_err(|error| Invalid { key: key_in(text), error })
+}
+
+fn key_in(text: &str) -> Option<String> {
+    match serde_json::from_str::<Value>(text).ok()?.get("dedup_key")? {
+        Value::String(key) => Some(key.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        _ => None,
+    }
+}
+
 /// The message in a line of a file, or `None` if the line is blank.
-pub(crate) fn line(line: &Line) -> Option<Result<NewMessage, FieldError>> {
+pub(crate) fn line(line: &Line) -> Option<Result<NewMessage, Invalid>> {
     match line.text.as_deref().map(str::trim) {
         Ok("") => None,
-        Ok(text) => Some(message(text)),
-        Err(error) => Some(Err(FieldError::new("", error.to_string()))),
+        Ok(text) => Some(message_or_key(text)),
+        Err(error) => Some(Err(Invalid { key: None, error: FieldError::new("", error.to_string()) })),
     }
 }
 
 /// The messages in a request body: JSON objects in any layout, or JSON lines of which some are unreadable.
-pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, FieldError>>, String> {
+pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, Invalid>>, String> {
     let error = match objects(bytes) {
         Ok(messages) => return Ok(messages),
         Err(error) => format!("not JSON: {error}"),
@@ -40,10 +60,10 @@ pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, FieldError>>, 
     if messages.iter().any(Result::is_ok) { Ok(messages) } else { Err(error) }
 }
 
-fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, FieldError>>> {
+fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, Invalid>>> {
     serde_json::Deserializer::from_slice(bytes)
         .into_iter::<&RawValue>()
-        .map(|value| Ok(message(value?.get())))
+        .map(|value| Ok(message_or_key(value?.get())))
         .collect()
 }
 

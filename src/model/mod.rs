@@ -12,4 +12,5 @@ pub mod reason;
 pub mod recipient;
 pub mod reports;
 pub(crate) mod revision;
+pub(crate) mod unused;
 pub mod wait;

@@ -50,6 +50,8 @@ named_enum! {
         SourceWarning = "SOURCE_WARNING",
         /// Rows of a followed table were missed, within the last seven days.
         RowsMissed = "ROWS_MISSED",
+        /// Input was refused or partly ignored, within the last seven days.
+        InputUnused = "INPUT_UNUSED",
         /// Some opt-outs cannot match any message.
         OptOutsInvalid = "OPT_OUTS_INVALID",
         /// Messages are in ERROR.

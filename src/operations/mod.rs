@@ -55,6 +55,7 @@ pub(crate) use self::messages::reschedule::Reschedule;
 pub(crate) use self::messages::resend::Resend;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
+pub(crate) use self::messages::unused::NoteUnused;
 pub(crate) use self::messages::usage::MonthlyReport;
 pub(crate) use self::messages::vendor_list::SettleFromList;
 pub(crate) use self::opt_outs::ImportOptOuts;
@@ -140,7 +141,7 @@ requests! {
     Reassign ImportKeys SwitchAllServers FollowSource
     AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
-    MarkHandled
+    MarkHandled NoteUnused
 }
 
 impl Operator {

@@ -92,6 +92,7 @@ impl Verdicts {
             UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => {
                 (Grade::Warning, "messages".into(), whole)
             }
+            InputUnused => (Grade::Warning, "input".into(), whole),
             AlertHookFailing => (Grade::Warning, format!("alert {subject}"), explanation),
             EventWebhookFailing => (Grade::Warning, "event webhook".into(), explanation),
             OffsiteFailing | OffsiteOverdue => (Grade::Warning, "off-site copy".into(), whole),

@@ -9,3 +9,4 @@ pub(crate) mod last_start;
 pub(crate) mod maintenance;
 pub(crate) mod offsite;
 pub(crate) mod problems;
+pub(crate) mod unused;

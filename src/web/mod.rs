@@ -184,7 +184,12 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
             let is_upload = uploads::is_upload(&operator, &head);
             let slot = match shared.uploads.admit(&head, is_upload) {
                 Ok(slot) => slot,
-                Err(answer) => return connection.refuse(&answer),
+                Err(answer) => {
+                    if admit(&operator, &head, token.as_ref()).is_ok() {
+                        api::note_unread_body(&operator, &head);
+                    }
+                    return connection.refuse(&answer);
+                }
             };
             if let Err(answer) = admit(&operator, &head, token.as_ref()) {
                 drop(slot);
@@ -197,7 +202,7 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
             if is_upload {
                 connection.extend_deadline(uploads::TIMEOUT);
             }
-            let Ok(body) = connection.body(&head) else { return };
+            let Ok(body) = connection.body(&head) else { return api::note_unread_body(&operator, &head) };
             let answer = operator
                 .health()
                 .guard(Thread::Api, || answer(&operator, &head, body, &who, token.is_none()));

@@ -16,6 +16,7 @@ const INNER_ORDERS: &[(&str, &[&str])] = &[
             "last_start",
             "last_crash",
             "offsite",
+            "unused",
             "problems",
             "alert",
             "event_webhook",

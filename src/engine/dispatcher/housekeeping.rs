@@ -93,6 +93,9 @@ impl Housekeeping {
                 planner.attempt("look for overdue results", |turn| turn.mark_overdue_results(has_reports))?;
             }
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
+            if self.is_heartbeat_due(planner.mono) {
+                planner.attempt("delete old unused input", |turn| turn.delete_ended_unused())?;
+            }
             planner.attempt("delete old events", |turn| turn.expire_events(self.event_retention))?;
         }
         if self.last_run.is_some_and(|last| has_jumped(last, (planner.mono, planner.now))) {

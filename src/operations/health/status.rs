@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::count::Count;
 use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
 use crate::operations::sources::adopt::unfinished_steps;
@@ -12,6 +13,7 @@ use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
+use crate::service::unused;
 use crate::store::inbox::queries::views;
 use crate::store::inbox::{self, EventWebhookStatus, Load, SourceKind};
 
@@ -70,8 +72,12 @@ pub struct Overview {
     /// The state of `[events] webhook`, if it is set.
     #[serde(default)]
     pub event_webhook: Option<EventWebhookStatus>,
+    /// The latest 20 inputs that were refused or partly ignored.
+    #[serde(default)]
+    pub(crate) unused_input: Vec<UnusedInput>,
 }
 
+const UNUSED_SHOWN: usize = 20;
 const DAY_MS: i64 = 86_400_000;
 
 impl Request for GetStatus {
@@ -135,7 +141,10 @@ impl Request for GetStatus {
             !self.destination.as_ref().is_some_and(|wanted| is_about_others(problem, wanted))
         });
         let failed_threads = problems.iter().filter(|problem| problem.kind == ProblemKind::ThreadFailed);
+        let mut unused_input = unused::all(&reader, &settings.agent.state_dir, operator.dispatcher.as_ref())?;
+        unused_input.truncate(if self.destination.is_none() { UNUSED_SHOWN } else { 0 });
         let mut overview = Overview {
+            unused_input,
             agent: inbox::agent_id(&reader)?,
             text: String::new(),
             remarks: Vec::new(),

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::BatchName;
 use super::compose::Composer;
 use super::schedule::{self, NO_DEADLINE, SENDING_DAY};
 use crate::base::text::time;
 use crate::ingest::list::filter::Condition;
 use crate::ingest::list::mailing::{Choices, Mailing};
+use crate::store::inbox::admin::batches::PREFIX;
 use crate::store::outbox::batches::{Definition, Written};
 
 #[derive(Clone, Default, Serialize, Deserialize, clap::Args)]
@@ -127,6 +129,12 @@ impl ListOptions {
             sheet,
             ..Self::default()
         }
+    }
+
+    /// Stands for the list among unused input.
+    pub(crate) fn key(&self) -> String {
+        let name = BatchName::parse(&self.batch).map_or_else(|_| self.batch.clone(), |name| name.as_str().to_owned());
+        format!("{PREFIX}{name}")
     }
 
     pub(super) fn choices(&self) -> Choices<'_> {

@@ -9,6 +9,7 @@ use crate::base::text::remark::Remark;
 use crate::model::content::FinalText;
 use crate::model::lifecycle::Status;
 use crate::model::reason::Reason;
+use crate::model::unused::UnusedInput;
 use crate::store::inbox::admin::sheet_rows::SheetRow;
 
 const LISTED_MAX: usize = 200;
@@ -315,6 +316,17 @@ pub(crate) struct RowRemark {
 }
 
 impl RowRemark {
+    /// With the code instead of the text, which can quote the cell.
+    pub(crate) fn as_unused(&self, origin: &str, key: &str) -> UnusedInput {
+        let letter = self.column.as_ref().and_then(|column| column.split(' ').next());
+        let field = format!(
+            "row {}{}",
+            self.row,
+            letter.map(|letter| format!(", column {letter}")).unwrap_or_default()
+        );
+        UnusedInput::new(origin, Some(key), &field, &self.remark.code.to_lowercase().replace('_', " "))
+    }
+
     pub(super) fn new(row: u32, remark: Remark) -> Self {
         Self { row, column: None, name: None, remark }
     }

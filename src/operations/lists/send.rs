@@ -143,6 +143,8 @@ impl ListOptions {
         }
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
+            // The list is queued, whether or not an earlier refusal can be ended.
+            let _ = operator.collect_unused().and_then(|()| operator.accept_unused(self.key()));
         }
         Ok(plan.report)
     }

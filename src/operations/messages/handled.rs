@@ -11,8 +11,9 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::operations::text::words;
-use crate::operations::{Kind, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
 use crate::store::inbox::actions::event_group;
+use crate::store::inbox::admin::unused::Handled;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::{self, By, Did, Fact, Record};
 
@@ -23,7 +24,7 @@ pub(crate) struct MarkHandled {
     pub(crate) messages: Vec<String>,
     /// Instead of `messages`: all matches that have a problem.
     pub(crate) all: Option<Selection>,
-    /// Only these problems. Empty means all of [`ProblemKind::TO_HANDLE`].
+    /// Only these problems. Empty means all of [`ProblemKind::TO_HANDLE`], and unused input.
     pub(crate) problems: Vec<ProblemKind>,
     /// Only problems that had begun by then. A call has no change number for `Filter::as_of`.
     pub(crate) until_ms: Option<i64>,
@@ -55,12 +56,20 @@ impl MarkHandled {
 
     fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
         let (open, mut changed) = (self.open_problems(operator)?, Changed::default());
+        let by = By::new(who, Did::Handled, self.note.clone());
+        // An unusable outbox is no reason to refuse the rest.
+        let _ = operator.collect_unused();
         let mut ids = match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
+                let has_filter =
+                    *filter != Filter { source: self.source.clone(), ..Filter::default() }.into();
+                if !has_filter || self.problems == [ProblemKind::InputUnused] {
+                    changed.changed += self.unused_input(operator, None, &by)?;
+                }
                 let ids = Vec::from_iter(open.keys().copied());
                 filter.among(operator.settings.agent.region, &*operator.read()?, &ids)?
             }
-            (None, [_, ..]) => self.named(operator, &open, reasons, &mut changed)?,
+            (None, [_, ..]) => self.named(operator, &open, reasons, &by, &mut changed)?,
             _ => {
                 return Err(Refusal::new(
                     Kind::Usage,
@@ -70,7 +79,7 @@ impl MarkHandled {
         };
         ids.sort_unstable();
         ids.dedup();
-        let (by, mut unknown) = (By::new(who, Did::Handled, self.note.clone()), 0);
+        let mut unknown = 0;
         for ids in ids.chunks(BATCH) {
             let records = inbox::records(&*operator.read()?, ids)?;
             unknown += records.iter().filter(|record| record.status == Status::Error).count() as u32;
@@ -96,6 +105,20 @@ impl MarkHandled {
         Ok(changed)
     }
 
+    /// Returns the number of entries with this key, or of all.
+    fn unused_input(&self, operator: &Operator, key: Option<&String>, by: &By) -> Result<u32, Refusal> {
+        if !self.problems.is_empty() && !self.problems.contains(&ProblemKind::InputUnused) {
+            return Ok(0);
+        }
+        let handled = Handled {
+            key: key.cloned(),
+            source: self.source.clone(),
+            until_ms: self.until_ms.unwrap_or(i64::MAX),
+        };
+        let count = operator.count_unused(&handled)?;
+        if count == 0 || self.dry_run { Ok(count) } else { operator.handle_unused(handled, by.clone()) }
+    }
+
     fn open_problems(&self, operator: &Operator) -> Result<Problems, Refusal> {
         let mut kinds = ProblemKind::TO_HANDLE.to_vec();
         kinds.retain(|kind| self.problems.is_empty() || self.problems.contains(kind));
@@ -113,12 +136,18 @@ impl MarkHandled {
         operator: &Operator,
         open: &Problems,
         reasons: &Reasons,
+        by: &By,
         changed: &mut Changed,
     ) -> Result<Vec<i64>, Refusal> {
-        let (reader, mut ids) = (operator.read()?, Vec::new());
+        let mut ids = Vec::new();
         for name in &self.messages {
+            let inputs = self.unused_input(operator, Some(name), by)?;
+            changed.changed += inputs;
+
+            let reader = operator.read()?;
             let record = match operator.find_event(&reader, name, self.source.as_deref()) {
                 Ok(record) => record,
+                Err(_) if inputs > 0 => continue,
                 Err(refusal) => {
                     changed.refuse(name, refusal.kind == Kind::NotFound, refusal.text);
                     continue;
@@ -133,7 +162,7 @@ impl MarkHandled {
             }
             // Repeating the command is no error.
             let undecided = event.iter().map(|member| member.status).find(|status| status.needs_a_person());
-            if ids.len() == before && (undecided.is_some() || !was_handled) {
+            if ids.len() == before && inputs == 0 && (undecided.is_some() || !was_handled) {
                 changed.refuse(name, false, reasons.note(nothing_to_handle(undecided)));
             }
         }

@@ -22,6 +22,7 @@ pub(crate) mod settle;
 pub(crate) mod show;
 mod stop_batch;
 pub(crate) mod story;
+pub(crate) mod unused;
 pub(crate) mod usage;
 pub(crate) mod vendor_check;
 pub(crate) mod vendor_list;

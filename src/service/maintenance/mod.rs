@@ -22,6 +22,8 @@ use crate::store::outbox::follow::files as mirrors;
 use crate::store::outbox::{OWN, Source, sqlite};
 
 const ROUND_EVERY: Duration = Duration::from_secs(2);
+/// A command can leave a refusal in `outbox.db` while the agent starts, or if it cannot reach the socket.
+const COLLECT_EVERY: Duration = Duration::from_secs(60);
 const SCRUB_RETRY: Duration = Duration::from_secs(60);
 /// At least twice the size at which our WALs are checkpointed. Only a long reader or a huge transaction leaves a larger one.
 const WAL_BYTES_MAX: u64 = 16 << 20;
@@ -160,12 +162,21 @@ pub(crate) struct Maintenance {
     /// The state in which all WALs were last truncated.
     truncated: Option<Erasure>,
     next_scrub: Instant,
+    next_collection: Instant,
 }
 
 impl Maintenance {
     pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
         let (places, inbox) = (files.both().map(FilePlace::of), Inbox::open_reader(&files.inbox)?);
-        Ok(Self { files, places, inbox, dispatcher, truncated: None, next_scrub: clock::mono() })
+        Ok(Self {
+            files,
+            places,
+            inbox,
+            dispatcher,
+            truncated: None,
+            next_scrub: clock::mono(),
+            next_collection: clock::mono(),
+        })
     }
 
     pub(crate) fn run(mut self, stop: &Receiver<()>) {
@@ -184,6 +195,11 @@ impl Maintenance {
             return Ok(());
         }
         opt_outs::copy_reported(&self.files, &self.inbox, &self.dispatcher)?;
+        if self.next_collection <= clock::mono() {
+            self.next_collection = clock::mono() + COLLECT_EVERY;
+            // The relay reports an unusable outbox.
+            let _ = super::unused::collect(&self.files.state_dir, &self.dispatcher);
+        }
         // Relays do not run before `adopt`. `check` reports a sync that fails.
         if self.dispatcher.sync_opt_outs().is_ok() {
             self.dispatcher.opt_outs.trim_log()?;

@@ -5,7 +5,9 @@ use crate::base::text::format;
 use crate::model::problem::ProblemKind::{self, *};
 use crate::model::problem::Severity::{Critical, Warning};
 use crate::model::reason::ReasonCode;
+use crate::model::unused::KEPT_MAX;
 use crate::policy::opt_out_validity::Defect;
+use crate::service::unused;
 use crate::store::inbox::actions::resend::eligibility;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::{self, COUNT_MAX};
@@ -47,6 +49,22 @@ impl Survey<'_> {
                 .advise(action)
                 .reason_code = source.reason_code;
         }
+    }
+
+    /// Only the count, because a key can contain a phone number.
+    pub(super) fn unused_input(&mut self) -> rusqlite::Result<()> {
+        let inputs = unused::all(self.inbox, &self.settings.agent.state_dir, self.dispatcher)?;
+        let Some(oldest) = inputs.last() else { return Ok(()) };
+
+        let count = inputs.len() as u32;
+        let at_least = if inputs.len() == KEPT_MAX { "at least " } else { "" };
+        let amount = format::count(count, "message or list was", "messages or lists were");
+        self.add(InputUnused, Warning, "", "Input was not used")
+            .because(format!("{at_least}{amount} refused or partly ignored"))
+            .since(Some(oldest.at_ms))
+            .advise("`onceward status` has the keys. Correct and repeat the input, or use `onceward handled --unused`")
+            .count = Some(count);
+        Ok(())
     }
 
     pub(super) fn messages(&mut self) -> rusqlite::Result<()> {

@@ -62,6 +62,7 @@ impl<'a> Survey<'a> {
         self.vendor_accounts()?;
         self.routes()?;
         self.sources(sources);
+        self.unused_input()?;
         self.messages()?;
         self.missing_period()?;
         self.opt_outs()?;

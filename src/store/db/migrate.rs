@@ -34,6 +34,7 @@ pub(crate) const INBOX: Store = Store {
         DECLARED_STATE,
         include_str!("migrations/inbox/0019_appointments.sql"),
         include_str!("migrations/inbox/0020_former_rows.sql"),
+        include_str!("migrations/inbox/0021_unused_input.sql"),
     ]),
 };
 

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::call::{number, unknown_parameter};
 use super::route::{Content, Handler};
-use super::{Call, Route};
+use super::{Call, ORIGIN, Route};
 use crate::operations::lists::{
     BatchName, Batches, ListBatches, ListOptions, ListReport, Progress, ShowBatch,
 };
@@ -128,7 +128,12 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
             _ => return Err(unknown_parameter(&name)),
         }
     }
-    let report = options.upload(call.operator, call.body, confirmation.as_deref(), call.who)?;
+    let report =
+        options.upload(call.operator, call.body, confirmation.as_deref(), call.who).map_err(Refusal::from);
+    if let (Err(refusal), Some(_)) = (&report, confirmation) {
+        call.note_unused(vec![refusal.as_unused(ORIGIN, Some(&options.key()))]);
+    }
+    let report = report?;
     Ok(json(if report.is_stopped_by_rows() { 422 } else { 200 }, &report))
 }
 

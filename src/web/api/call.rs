@@ -6,7 +6,8 @@ use onceward_wire::{Answer, Head};
 use serde::de::DeserializeOwned;
 
 use crate::ingest;
-use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::model::unused::UnusedInput;
+use crate::operations::{Kind, NoteUnused, Operator, Refusal, Request};
 use crate::web::Language;
 use crate::web::ask::json;
 
@@ -61,6 +62,10 @@ impl Call<'_> {
 
     pub fn ask<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
         request.answer(self.operator, self.who)
+    }
+
+    pub fn note_unused(&self, inputs: Vec<UnusedInput>) {
+        let _ = self.ask(&NoteUnused(inputs));
     }
 
     pub fn reply<R: Request>(&self, request: &R) -> Result<Answer, Refusal> {

@@ -5,14 +5,19 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::route::Content;
-use super::{Call, Route};
+use super::{Call, ORIGIN, Route};
 use crate::ingest;
+use crate::ingest::json::Invalid;
 use crate::ingest::new_message::NewMessage;
+use crate::model::unused::UnusedInput;
 use crate::operations::messages::enqueue::Put;
 use crate::operations::messages::known::PutWithStatus;
 use crate::operations::messages::show::Story;
 use crate::operations::{Enqueue, Kind, Refusal, Show};
 use crate::web::ask::json;
+
+/// More than fit into a body, unless it consists of junk.
+const BATCH_NOTED_MAX: usize = 20_000;
 
 /// The response to a batch.
 #[derive(Serialize, JsonSchema)]
@@ -52,21 +57,40 @@ fn show(call: &Call<'_>) -> Result<Answer, Refusal> {
 
 /// For a single message, its result determines the HTTP status. A batch gets 200 and a list of results.
 fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
-    let parsed = ingest::json::body(call.body).map_err(|error| Refusal::new(Kind::BadData, error))?;
+    let parsed = ingest::json::body(call.body)
+        .map_err(|error| Refusal::new(Kind::BadData, error))
+        .inspect_err(|refusal| call.note_unused(vec![refusal.as_unused(ORIGIN, None)]))?;
+
     let mut results: Vec<Option<Put>> = Vec::new();
-    let mut messages = Vec::new();
+    let (mut messages, mut keys) = (Vec::new(), Vec::new());
     for message in parsed {
-        results.push(match message {
+        match message {
             Ok(message) => {
+                keys.push(Some(message.dedup_key.clone()));
                 messages.push(message);
-                None
+                results.push(None);
             }
-            Err(error) => Some(error.into()),
-        });
+            Err(Invalid { key, error }) => {
+                keys.push(key);
+                results.push(Some(error.into()));
+            }
+        }
     }
-    let done = call.ask(&Enqueue { messages })?;
+
+    let done = call.ask(&Enqueue { messages }).inspect_err(|refusal| {
+        call.note_unused(
+            keys.iter().take(BATCH_NOTED_MAX).map(|key| refusal.as_unused(ORIGIN, key.as_deref())).collect(),
+        );
+    })?;
     let mut put = done.messages.iter().cloned();
     let results: Vec<Put> = results.into_iter().filter_map(|bad| bad.or_else(|| put.next())).collect();
+
+    let refused = results.iter().zip(&keys).filter_map(|(put, key)| match put {
+        Put::Bad { field, why } => Some(UnusedInput::new(ORIGIN, key.as_deref(), field, why)),
+        _ => None,
+    });
+    call.note_unused(refused.take(BATCH_NOTED_MAX).collect());
+
     let [one] = results.as_slice() else {
         let results: Vec<_> = results.iter().map(|put| done.with_status(put)).collect();
         return Ok(json(200, &BatchResult { messages: results }));

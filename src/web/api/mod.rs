@@ -27,7 +27,11 @@ use percent_encoding::percent_decode_str;
 use self::call::Call;
 use self::route::Route;
 use super::ask::{json, refused};
-use crate::operations::{Operator, Refusal};
+use crate::model::unused::UnusedInput;
+use crate::operations::{NoteUnused, Operator, Refusal, Request};
+
+/// Of unused input.
+const ORIGIN: &str = "API";
 
 static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
     let subjects = [
@@ -69,5 +73,13 @@ pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -
         refused(&refusal)
     } else {
         json(405, &refusal).header("Allow", &allowed.join(", "))
+    }
+}
+
+/// For an authenticated request whose body was too large, malformed or cut short.
+pub(super) fn note_unread_body(operator: &Operator, head: &Head) {
+    if head.method == "POST" && head.path() == "/v1/messages" {
+        let input = UnusedInput::new(ORIGIN, None, "", "the request's body is too large or incomplete");
+        let _ = NoteUnused(vec![input]).answer(operator, "");
     }
 }

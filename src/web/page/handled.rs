@@ -22,6 +22,12 @@ impl Visit<'_> {
             .filter(|kind| ProblemKind::TO_HANDLE.contains(kind))
     }
 
+    /// Unused input has no messages to list.
+    fn problem_to_handle(&self) -> Option<ProblemKind> {
+        let is_input = self.field("problem") == Some(ProblemKind::InputUnused.as_str());
+        is_input.then_some(ProblemKind::InputUnused).or_else(|| self.listed_problem())
+    }
+
     /// The values of `inbox.id` of the matching messages that have this problem, newest first.
     pub(super) fn with_problem(&self, kind: ProblemKind, filter: Filter) -> Result<Vec<i64>, Refusal> {
         let reader = self.operator.read()?;
@@ -60,7 +66,7 @@ impl Visit<'_> {
         let (words, who) = (self.words, &self.login.who);
         // The action covers only what was wrong when the question was asked.
         let Some(id) = self.field("id") else {
-            let Some(kind) = self.listed_problem() else { return self.nothing() };
+            let Some(kind) = self.problem_to_handle() else { return self.nothing() };
             let as_of = inbox::last_change(&*self.operator.read()?)?;
             let plan = MarkHandled { dry_run: true, ..self.all_handled(kind, as_of, words.now_ms) };
             let values = context! {
@@ -98,7 +104,7 @@ impl Visit<'_> {
         }
         let number = |name| self.field(name).and_then(|value| value.parse().ok());
         let (Some(kind), Some(as_of), Some(until_ms)) =
-            (self.listed_problem(), number("as_of"), number("until_ms"))
+            (self.problem_to_handle(), number("as_of"), number("until_ms"))
         else {
             return Err(self.unconfirmed());
         };

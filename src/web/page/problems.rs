@@ -27,6 +27,7 @@ impl Words {
             ProblemKind::Rejected => self.say("Refused", "거절"),
             ProblemKind::Undelivered => self.say("Not delivered", "미도착"),
             ProblemKind::Expired => self.say("Expired", "기한 지남"),
+            ProblemKind::InputUnused => self.say("Input that was not used", "반영되지 않은 요청"),
             _ => self.say("No delivery result", "도착 결과 없음"),
         }
     }
@@ -150,6 +151,11 @@ impl Words {
                 self,
                 "Some messages of {name} may not have been sent",
                 "{name}의 일부 메시지가 발송되지 않았을 수 있습니다"
+            )),
+            InputUnused => ask_admin(say!(
+                self,
+                "Input from another program was not used: {count}",
+                "다른 프로그램의 요청 {count}건이 반영되지 않았습니다"
             )),
             SourceWarning => ask_admin(say!(
                 self,

@@ -2,6 +2,7 @@
 
 mod problems;
 mod sql;
+mod unused;
 mod waiting;
 
 use std::any::Any;

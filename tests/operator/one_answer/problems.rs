@@ -142,6 +142,14 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             world.exits(0, &["adopt"]);
             Scene::start(world)
         }
+        InputUnused => {
+            let scene = start("");
+            scene.world.exits(
+                65,
+                &["enqueue", "--key", "a", "--kind", "K", "--to", "1", "--text", "x", "--class", "NONE"],
+            );
+            scene
+        }
         OffsiteFailing => {
             let scene = start("");
             scene.world.exits(78, &["backup", "--offsite"]);

@@ -46,7 +46,7 @@ impl Request for Erase {
             return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
         }
         let by = By::new(who, Did::Erase, None);
-        let mut sweep = Sweep::new(operator, customer, by.clone(), self.confirm);
+        let mut sweep = Sweep::new(operator, customer.clone(), by.clone(), self.confirm);
         let found = sweep.pass()?;
         // Searches accept the last digits. Here they must not pass for a customer without messages.
         if found == 0 && matches!(self.to.trim().parse::<u32>(), Ok(..1_000_000)) {
@@ -60,7 +60,11 @@ impl Request for Erase {
         if self.confirm {
             repeat_until_clean(operator, &mut sweep)?;
             let target = words::masked(&self.to);
+            if let Err(refusal) = operator.collect_unused() {
+                sweep.leave(Remainder::FileBytes, &refusal.text);
+            }
             operator.write(move |turn| {
+                turn.erase_unused(&customer)?;
                 turn.audit(&by, &target, None, None).and_then(|()| turn.request_rebuild())
             })?;
             let _ = kill::point("erase-before-rebuild");

@@ -234,6 +234,8 @@ pub(super) const INBOX: &[Table] = &[
          UPDATE main.meta SET value = json_set(r.value, '$.former', json_patch(meta.value -> 'former', r.value -> 'former'))
            FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names'",
     )),
+    // The newer file knows what was handled or erased since.
+    table("unused_input", Rule::Newer("DELETE FROM main.unused_input; INSERT INTO main.unused_input SELECT * FROM replaced.unused_input")),
     table("event", Rule::Nothing),      // each merged result is a new event
     table("day", Rule::Nothing),        // retention counts merged messages from the restore on
     table("calendar", Rule::Nothing),   // derived from the time zone
@@ -356,7 +358,7 @@ pub(super) const OUTBOX: &[Table] = &[
         batches!("outbox_meta"),
         "INSERT INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'revision:*'
          ON CONFLICT DO UPDATE SET value = merged_revision(value, excluded.value);
-         INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*'",
+         INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*' OR key GLOB 'unused:*'",
     ))),
 ];
 

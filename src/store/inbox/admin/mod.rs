@@ -11,3 +11,4 @@ pub(crate) mod names;
 pub(crate) mod outages;
 pub(crate) mod sheet_rows;
 pub(crate) mod sources;
+pub(crate) mod unused;

@@ -23,6 +23,7 @@ mod retention;
 pub(crate) mod retirement;
 mod row;
 mod shape;
+pub(crate) mod unused;
 pub mod waiting;
 mod watch;
 mod write_back;

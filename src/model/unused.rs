@@ -1,0 +1,53 @@
+//! Input that was refused, or that is partly ignored. Nothing else would show that a message is missing.
+
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+
+/// How many are kept. Newer ones replace the oldest.
+pub(crate) const KEPT_MAX: usize = 1_000;
+const TEXT_CHARS_MAX: usize = 200;
+
+/// Input that was not used. Apart from the key, it quotes no value.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct UnusedInput {
+    /// UTC milliseconds.
+    pub(crate) at_ms: i64,
+    /// Null if the input had no key, and after `erase`.
+    pub(crate) dedup_key: Option<String>,
+    /// `API`, `enqueue`, `send`, `job NAME` or `source NAME`.
+    pub(crate) origin: String,
+    /// Empty if the cause concerns the whole input.
+    pub(crate) field: String,
+    pub(crate) cause: String,
+}
+
+impl UnusedInput {
+    pub(crate) fn new(origin: &str, key: Option<&str>, field: &str, error: &str) -> Self {
+        Self {
+            at_ms: clock::wall_ms(),
+            dedup_key: key.filter(|key| !key.is_empty()).map(shortened),
+            origin: origin.to_owned(),
+            field: shortened(field),
+            cause: without_values(error),
+        }
+    }
+}
+
+/// The first clause of an error. Errors show values after a colon, in quotes or in brackets.
+pub(crate) fn without_values(error: &str) -> String {
+    static VALUE: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#""(?:[^"\\]|\\.)*"|\([^)]*\)|\+?\d[\d -]{5,}\d"#).expect("a valid pattern")
+    });
+
+    let masked = VALUE.replace_all(error, "\u{2026}");
+    let end = [": ", ". ", "; ", ", like "].iter().filter_map(|mark| masked.find(mark)).min();
+    shortened(&masked[..end.unwrap_or(masked.len())])
+}
+
+fn shortened(text: &str) -> String {
+    text.chars().take(TEXT_CHARS_MAX).collect()
+}
