@@ -12,6 +12,7 @@ use super::reach::Context;
 use super::{input, offsite};
 use crate::base::user;
 use crate::config::Settings;
+use crate::operations::jobs::RemoveJob;
 use crate::operations::maintenance::{backup, moving, restore, rotation};
 use crate::operations::sources::follow::Followed;
 use crate::operations::text::words;
@@ -53,8 +54,14 @@ pub enum Source {
     Reassign(Reassign),
     /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves there
     ImportKeys(ImportKeys),
-    /// Stop reading an outbox; its database file is not changed
-    Remove(RemoveSource),
+    /// Stop reading an outbox, whose database file is not changed; or stop watching a job
+    Remove {
+        #[command(flatten)]
+        source: RemoveSource,
+        /// NAME is a retired job of `enqueue --job` or `send --job`
+        #[arg(long)]
+        job: bool,
+    },
 }
 
 pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
@@ -68,7 +75,8 @@ pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
                 false => outln!("{}", context.ask(&AddSourceTable { name, path, table })?),
             }
         }
-        Source::Remove(request) => outln!("{}", context.ask(&request)?),
+        Source::Remove { source, job: false } => outln!("{}", context.ask(&source)?),
+        Source::Remove { source, job: true } => outln!("{}", context.ask(&RemoveJob { name: source.name })?),
         Source::Reassign(request) => outln!("{}", context.ask(&request)?),
         Source::ImportKeys(request) => outln!("{}", context.ask(&request)?),
         Source::List { json } => list(context, json)?,
@@ -154,7 +162,7 @@ pub struct AdoptArgs {
     /// State that the data is from `backup --final`, and that no server has run from that backup. Nothing is put on hold
     #[arg(long)]
     moved: bool,
-    /// State that nothing of the period that a restore has lost is left to repeat. New rows of lists are then no longer held
+    /// State that nothing of the period that a restore has lost is left to repeat. New messages of lists and jobs are then no longer held
     #[arg(long, conflicts_with = "moved")]
     accounted: bool,
     /// Confirm --accounted
@@ -264,12 +272,13 @@ fn account_for_period(context: &Context, yes: bool) -> Result<(), Refusal> {
         return Ok(());
     };
     let warning = format!(
-        "A list that was sent {period}, and is uploaded again after this, reaches its customers twice."
+        "A list that was sent {period}, and is uploaded again after this, reaches its customers twice. \
+         So does a --job that has not run since the restore."
     );
     input::confirm(&warning, yes)?;
     context.ask(&AccountForPeriod { dry_run: false })?;
     outln!(
-        "The period is accounted for. New rows of lists are no longer held. Rows that are on hold stay on hold."
+        "The period is accounted for. New messages of lists and jobs are no longer held. Those that are on hold stay on hold."
     );
     Ok(())
 }

@@ -1,13 +1,15 @@
 //! `enqueue`: one message by flags, or many as JSON lines.
 
 use std::collections::HashMap;
+use std::ffi::OsString;
 use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::input::{Input, unreadable};
+use super::job::{self, Job, JobArgs};
 use super::payload::PayloadArgs;
 use super::print::{errln, outln};
 use super::reach::Context;
@@ -45,15 +47,18 @@ Examples:
   onceward enqueue --key ORDER_READY:1843 --kind ORDER_READY --to 01012345678 \\
       --template order_ready --var name=Kim --var no=1843 --dry-run
   onceward enqueue messages.jsonl --wait
+  onceward enqueue --job shipped --overdue 15m -- sqlite3 -readonly shop.db '.read shipped.sql'
 
 Each line of a file is a JSON object with the outbox columns: dedup_key, kind, recipient, payload, and optionally class, \
 destination, ordering_key, priority, not_before_ms, expires_at_ms, traceparent.")]
 pub struct Args {
-    /// A file with one JSON object per line; - reads standard input
-    #[arg(conflicts_with = "key")]
-    file: Option<PathBuf>,
+    /// A file with one JSON object per line; - reads standard input. With --job: -- PROGRAM [ARGUMENT]..., which prints such lines
+    #[arg(value_name = "FILE", conflicts_with = "key")]
+    input: Vec<OsString>,
+    #[command(flatten)]
+    job: JobArgs,
     /// Deduplication key that identifies the event, such as ORDER_READY:1842
-    #[arg(long, requires_all = ["kind", "to", "content"])]
+    #[arg(long, conflicts_with = "job", requires_all = ["kind", "to", "content"])]
     key: Option<String>,
     /// Message kind, used for routing, such as ORDER_READY
     #[arg(long, requires = "key")]
@@ -85,7 +90,7 @@ pub struct Args {
     #[arg(long, requires = "key")]
     traceparent: Option<String>,
     /// Wait until each message is finished or needs attention; exit 1 if any was not sent
-    #[arg(long)]
+    #[arg(long, conflicts_with = "job")]
     wait: bool,
     /// Print the result for each message as JSON lines
     #[arg(long)]
@@ -129,18 +134,27 @@ impl Tally {
     }
 
     fn summary(&self) -> String {
-        let conflicts = match self.other {
-            0 => String::new(),
-            count => format!(
-                ", {count} HELD for reusing a key with different content (`onceward queue --state HELD`)"
-            ),
-        };
-        format!("{} new, {} already known{conflicts}, {} rejected", self.new, self.same, self.bad)
+        summary(self.new, self.same, self.other, self.bad)
     }
 }
 
+pub(super) fn summary(new: usize, known: usize, conflicts: usize, rejected: usize) -> String {
+    let conflicts = match conflicts {
+        0 => String::new(),
+        count => {
+            format!(", {count} HELD for reusing a key with different content (`onceward queue --state HELD`)")
+        }
+    };
+    format!("{new} new, {known} already known{conflicts}, {rejected} rejected")
+}
+
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
-    let input = args.file.as_deref().map(Input::open);
+    if args.job.job.is_some() {
+        return Job { args: &args.job, program: &args.input, dry_run: args.dry_run, json: args.json }
+            .enqueue(settings);
+    }
+
+    let input = job::only_file(&args.input)?.map(Input::open);
     let context = &Context::load(settings)?;
     let (wait, json, dry_run) = (args.wait, args.json, args.dry_run);
     let mut tally = Tally {
@@ -225,7 +239,7 @@ fn check_can_render(context: &Context, args: &Args) -> Result<(), Refusal> {
     }
 }
 
-fn print_preview(key: &str, preview: &Preview) {
+pub(super) fn print_preview(key: &str, preview: &Preview) {
     outln!("{key}: {} through {}", preview.class, preview.destination);
     preview.texts.iter().for_each(|text| outln!("{text}"));
 }

@@ -11,6 +11,7 @@ use crate::model::unused::UnusedInput;
 use crate::operations::destinations::flow::Flow;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
 use crate::operations::health::status::Overview;
+use crate::operations::jobs::status::JobStatus;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::text::words;
 use crate::operations::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers};
@@ -57,6 +58,13 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
             overview.sources.iter().map(source_row),
         );
     }
+    if !overview.jobs.is_empty() {
+        outln!();
+        print::table(
+            &["JOB", "STATE", "LAST SUCCESS", "LAST NEW MESSAGE", "LAST GAP"],
+            overview.jobs.iter().map(job_row),
+        );
+    }
     if !overview.unused_input.is_empty() {
         outln!();
         print::table(
@@ -65,6 +73,21 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
         );
     }
     Ok(())
+}
+
+fn job_row(job: &JobStatus) -> Vec<String> {
+    let since = |at_ms: Option<i64>| at_ms.map_or("never".to_owned(), |at_ms| format!("{} ago", ago(at_ms)));
+    let gap = job.gap_from_ms.zip(job.gap_until_ms);
+    let gap = gap.map(|(from_ms, until_ms)| {
+        format!("{}, until {} ago", words::span(until_ms - from_ms), ago(until_ms))
+    });
+    vec![
+        job.name.clone(),
+        job.state.clone(),
+        since(job.last_success_ms),
+        since(job.last_new_message_ms),
+        gap.unwrap_or_default(),
+    ]
 }
 
 fn unused_row(input: &UnusedInput) -> Vec<String> {

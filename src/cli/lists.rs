@@ -1,12 +1,14 @@
 //! `send` and `batch`.
 
+use std::ffi::OsString;
 use std::io::{IsTerminal, stdin, stdout};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use jiff::tz::TimeZone;
 
 use super::input;
 use super::input::{Input, unreadable};
+use super::job::{self, Job, JobArgs};
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::unused::Unused;
@@ -34,15 +36,18 @@ Examples:
 
 To queue a single message, use `onceward enqueue`.")]
 pub(super) struct SendArgs {
-    /// CSV, xlsx or xls file with one row per message; - reads standard input
-    file: PathBuf,
+    /// CSV, xlsx or xls file with one row per message; - reads standard input. With --job: -- PROGRAM [ARGUMENT]..., which prints CSV or TSV
+    #[arg(value_name = "FILE", required = true)]
+    input: Vec<OsString>,
+    #[command(flatten)]
+    job: JobArgs,
     #[command(flatten)]
     options: ListOptions,
     /// Queue the new rows without asking
     #[arg(long)]
     yes: bool,
     /// Queue the new rows only if they match the preview that printed this code
-    #[arg(long, value_name = "CODE")]
+    #[arg(long, value_name = "CODE", conflicts_with = "job")]
     confirm: Option<String>,
     /// Only show the preview
     #[arg(long, conflicts_with_all = ["yes", "confirm"])]
@@ -53,7 +58,18 @@ pub(super) struct SendArgs {
 }
 
 pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
-    let file = read(&args.file);
+    if args.job.job.is_some() {
+        if !args.yes && !args.dry_run {
+            return Err(Refusal::new(
+                Kind::Usage,
+                "--job needs --yes, because nobody confirms its runs. To preview one, use --dry-run",
+            ));
+        }
+        return Job { args: &args.job, program: &args.input, dry_run: args.dry_run, json: args.json }
+            .send(path, &args.options);
+    }
+
+    let file = read(job::only_file(&args.input)?.expect("the argument is required"));
     let context = match Context::load(path) {
         Ok(context) => context,
         Err(refusal) => return file.and(Err(refusal)),
@@ -188,7 +204,7 @@ fn agrees(report: &ListReport) -> Result<bool, Refusal> {
     input::reads_yes()
 }
 
-fn print_preview(report: &ListReport, zone: &TimeZone) {
+pub(super) fn print_preview(report: &ListReport, zone: &TimeZone) {
     let types: Vec<_> = report.types.iter().map(|(name, count)| format!("{count} {name}")).collect();
     let has_row_times = report.columns.iter().any(|column| column.roles.iter().any(|role| role == "time"));
     print::facts(&[
@@ -333,7 +349,7 @@ fn print_rows(title: &str, rows: &[RowRemark]) {
     }
 }
 
-fn summary(report: &ListReport) -> String {
+pub(super) fn summary(report: &ListReport) -> String {
     let counts = [
         (report.known.sent, "already sent"),
         (report.known.waiting, "already queued"),

@@ -21,8 +21,8 @@ use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::messages::show::Story;
 use crate::operations::text::words;
 use crate::operations::{
-    Action, Change, ChangeOverLimit, ChangeSelection, Fate, Filter, Kind, Limit, Queue, QueueSelection,
-    Refusal, ReleaseRestored, Selection, Settle, Show,
+    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Fate, Filter, Kind, Limit, Queue,
+    QueueSelection, Refusal, ReleaseRestored, Selection, Settle, Show,
 };
 
 /// On a terminal, a longer key is cut to its end, which usually has the order number.
@@ -250,11 +250,14 @@ pub struct ReleaseArgs {
     /// Apply to all messages that this limit has held
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
+    /// Apply to the messages that this job has held because it was new
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit"])]
+    job: Option<String>,
     /// Lift the hold that `adopt` has put on messages, and no other
-    #[arg(long, conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "now"])]
+    #[arg(long, conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "job", "now"])]
     restored: bool,
     /// With --restored: only messages that are not yet due
-    #[arg(long, requires = "restored", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "now"])]
+    #[arg(long, requires = "restored", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "job", "now"])]
     scheduled: bool,
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
@@ -271,6 +274,9 @@ pub struct CancelArgs {
     /// Apply to all messages that this limit has held
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
+    /// Apply to the messages that this job has held because it was new
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit"])]
+    job: Option<String>,
     /// Confirm that --all without a filter cancels every unsent message
     #[arg(long)]
     yes: bool,
@@ -284,6 +290,9 @@ pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
 
 pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
     let action = if args.now { Action::ReleaseNow } else { Action::Release };
+    if let Some(job) = args.job {
+        return change_new_job(context, action, job, args.change, args.yes);
+    }
     match args.over_limit {
         _ if args.restored => release_restored(context, args),
         Some(limit) => change_over_limit(context, action, limit, args.change, args.yes),
@@ -336,10 +345,27 @@ fn confirm_unverified(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result
 }
 
 pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
+    if let Some(job) = args.job {
+        return change_new_job(context, Action::Cancel, job, args.change, true);
+    }
     match args.over_limit {
         Some(limit) => change_over_limit(context, Action::Cancel, limit, args.change, true),
         None => change(context, Action::Cancel, args.change, args.yes),
     }
+}
+
+fn change_new_job(
+    context: &Context,
+    action: Action,
+    job: String,
+    args: ChangeArgs,
+    is_sure: bool,
+) -> Result<(), Refusal> {
+    let request = ChangeNewJob { job, action, dry_run: args.dry_run, note: args.note };
+    if !is_sure && !args.dry_run {
+        confirm_unverified(|| context.ask(&ChangeNewJob { dry_run: true, ..request.clone() }))?;
+    }
+    ids::report(context.ask(&request)?)
 }
 
 fn change_over_limit(

@@ -17,6 +17,7 @@ mod ids;
 mod import;
 mod init;
 mod input;
+mod job;
 mod lists;
 mod logging;
 mod logins;

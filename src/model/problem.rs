@@ -50,6 +50,14 @@ named_enum! {
         SourceWarning = "SOURCE_WARNING",
         /// Rows of a followed table were missed, within the last seven days.
         RowsMissed = "ROWS_MISSED",
+        /// The last run of a job has failed.
+        JobFailed = "JOB_FAILED",
+        /// A job has not succeeded within its `--overdue`.
+        JobOverdue = "JOB_OVERDUE",
+        /// A job has caught up, within the last day, after a gap of over a day.
+        JobGap = "JOB_GAP",
+        /// A job has cancelled most of its list within the last day.
+        JobCancelledMost = "JOB_CANCELLED_MOST",
         /// Input was refused or partly ignored, within the last seven days.
         InputUnused = "INPUT_UNUSED",
         /// Some opt-outs cannot match any message.
@@ -88,7 +96,7 @@ named_enum! {
         OffsiteFailing = "OFFSITE_FAILING",
         /// An off-site copy, its proof or the expiry of old snapshots is overdue.
         OffsiteOverdue = "OFFSITE_OVERDUE",
-        /// A restore has lost a period that no operator has accounted for, so new rows of lists are held.
+        /// A restore has lost a period that no operator has accounted for, so new messages of lists and jobs are held.
         PeriodMissing = "PERIOD_MISSING",
         /// Less than `[alert] disk_free` is free.
         DiskLow = "DISK_LOW",

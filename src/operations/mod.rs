@@ -7,6 +7,7 @@
 pub(crate) mod access;
 pub(crate) mod destinations;
 pub(crate) mod health;
+pub(crate) mod jobs;
 pub(crate) mod lists;
 pub(crate) mod maintenance;
 pub(crate) mod messages;
@@ -36,6 +37,7 @@ use self::health::first_contact::{BeginContact, FollowContact};
 pub use self::health::ledger::Ledger;
 pub use self::health::metrics::Metrics;
 pub use self::health::status::GetStatus;
+use self::jobs::{EnqueueJob, PreviewJob, RemoveJob, SendJob};
 use self::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 pub(crate) use self::maintenance::erase::Erase;
 pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
@@ -48,7 +50,7 @@ use self::messages::enqueue::PreviewEnqueue;
 pub(crate) use self::messages::events::ReadEvents;
 pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
 pub(crate) use self::messages::handled::MarkHandled;
-pub(crate) use self::messages::held::{ChangeOverLimit, Limit, ReleaseRestored};
+pub(crate) use self::messages::held::{ChangeNewJob, ChangeOverLimit, Limit, ReleaseRestored};
 pub use self::messages::queue::Queue;
 pub(crate) use self::messages::queue::QueueSelection;
 pub(crate) use self::messages::reschedule::Reschedule;
@@ -142,6 +144,7 @@ requests! {
     AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused
+    EnqueueJob PreviewJob SendJob RemoveJob ChangeNewJob
 }
 
 impl Operator {

@@ -8,6 +8,7 @@ mod support;
 mod content;
 mod events;
 mod inputs;
+mod jobs;
 mod keep_first;
 mod keys;
 mod limits;

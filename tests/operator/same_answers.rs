@@ -120,7 +120,13 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 16] = [
+const COMMANDS_ALONE: [&str; 22] = [
+    "note_unused",
+    "enqueue_job",
+    "preview_job",
+    "send_job",
+    "remove_job",
+    "change_new_job",
     "account_for_period",
     "begin_contact",
     "follow_contact",

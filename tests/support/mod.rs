@@ -282,7 +282,9 @@ impl World {
     /// The program with these settings and clocks.
     pub fn program(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(programs::onceward());
-        command.args(arguments).arg("--config").arg(self.path("onceward.toml")).stdin(Stdio::null());
+        let (ours, program) =
+            arguments.split_at(arguments.iter().position(|word| *word == "--").unwrap_or(arguments.len()));
+        command.args(ours).arg("--config").arg(self.path("onceward.toml")).args(program).stdin(Stdio::null());
         // A developer's own repository must never get a test's snapshots.
         command.env_remove("RESTIC_REPOSITORY").env_remove("RESTIC_REPOSITORY_FILE");
         for (variable, file) in [

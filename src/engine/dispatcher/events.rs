@@ -15,8 +15,8 @@ use super::pause_gate::PauseReads;
 use super::reload::Reloads;
 use super::request_gate::RequestGate;
 use crate::adapters::NoReports;
-use crate::base::channel;
 use crate::base::health::Health;
+use crate::base::{channel, clock};
 use crate::model::message::{Finished, MessageId, Outcome};
 use crate::model::reports::LookedUp;
 use crate::store::db;
@@ -114,6 +114,7 @@ pub struct ToDispatcher {
     pub(crate) pause_reads: PauseReads,
     pub(crate) requests: RequestGate,
     pub(crate) reloads: Reloads,
+    pub(crate) started: Instant,
     suspension: Arc<Mutex<Option<Suspension>>>,
 }
 
@@ -127,6 +128,7 @@ impl ToDispatcher {
             pause_reads: PauseReads::default(),
             requests: RequestGate::default(),
             reloads: Reloads::default(),
+            started: clock::mono(),
             feed: Arc::default(),
             suspension: Arc::default(),
         }
@@ -157,7 +159,7 @@ impl ToDispatcher {
         let (reply, answer) = crossbeam_channel::bounded(1);
         self.send(Event::Write(Box::new(Work { work, done: None, reply })));
         #[cfg(debug_assertions)]
-        while crate::base::clock::simulated::wait() {
+        while clock::simulated::wait() {
             match answer.try_recv() {
                 Ok(answer) => return answer,
                 Err(TryRecvError::Empty) => {}

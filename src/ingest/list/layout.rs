@@ -89,8 +89,22 @@ impl<'a> Layout<'a> {
     }
 
     pub(super) fn of_first_rows(sheet: &'a Sheet, region: Region, count: usize) -> Self {
+        Self::with_headings(
+            sheet,
+            heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region)),
+            region,
+            count,
+        )
+    }
+
+    pub(super) fn with_headings(
+        sheet: &'a Sheet,
+        headings: Option<Row<'a>>,
+        region: Region,
+        count: usize,
+    ) -> Self {
         let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new(), ignored: BTreeSet::new() };
-        if let Some(row) = heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region)) {
+        if let Some(row) = headings {
             layout.heading_row = row.number;
             for cell in row.cells {
                 let column =
@@ -140,6 +154,8 @@ impl<'a> Layout<'a> {
     pub(super) fn only_column(&self, name: &str, found: &[u32]) -> Result<u32, Remark> {
         match found {
             [only] => Ok(*only),
+            // A blank sheet has no row that could lack the column.
+            [] if self.columns.is_empty() => Ok(0),
             [] => {
                 let names = self.describe_all(&Vec::from_iter(self.columns.keys().copied()));
                 Err(remark!(

@@ -21,6 +21,9 @@ pub(crate) struct Choices<'a> {
     pub(crate) column: Option<&'a str>,
     pub(crate) conditions: &'a [String],
     pub(crate) ignored: &'a [String],
+    pub(crate) allows_only_headings: bool,
+    /// Many programs print no headings for an empty result.
+    pub(crate) allows_nothing: bool,
 }
 
 pub(crate) struct Mailing<'a> {
@@ -42,7 +45,31 @@ struct Customers {
 
 impl<'a> Mailing<'a> {
     pub(crate) fn new(sheets: &'a [Sheet], choices: &Choices<'_>, region: Region) -> Result<Self, Remark> {
-        let mut layout = phone_column::choose_sheet(sheets, choices.sheet, region)?;
+        let blank = sheets.first().filter(|_| {
+            choices.allows_nothing
+                && sheets.iter().all(|sheet| sheet.rows().chain(sheet.hidden_rows()).next().is_none())
+        });
+        if let Some(sheet) = blank {
+            let layout = Layout::of(sheet, region);
+            return Ok(Self {
+                layout,
+                phone_column: 0,
+                filter: RowFilter::default(),
+                region,
+                customers: OnceCell::new(),
+            });
+        }
+
+        let chosen = phone_column::choose_sheet(sheets, choices.sheet, region);
+        let (mut layout, only_heading) = match chosen {
+            Ok(layout) => (layout, None),
+            Err(remark) => {
+                let is_empty =
+                    choices.allows_only_headings && (remark.code == "NO_NUMBERS" || choices.sheet.is_some());
+                let found = phone_column::only_headings(sheets, choices, region).filter(|_| is_empty);
+                found.map(|(layout, column)| (layout, Some(column))).ok_or(remark)?
+            }
+        };
         let named = |layout: &Layout<'_>, name: &str| layout.only_column(name, &layout.resolve(name));
         layout.ignored = choices.ignored.iter().map(|name| named(&layout, name)).collect::<Result<_, _>>()?;
         let mut filter = RowFilter::default();
@@ -50,8 +77,11 @@ impl<'a> Mailing<'a> {
             let condition = Condition::parse(condition)?;
             filter.add(named(&layout, condition.column)?, &condition);
         }
-        let phone_column =
-            choices.column.map_or_else(|| phone_column::detect(&layout), |name| named(&layout, name))?;
+        let phone_column = match (only_heading, choices.column) {
+            (Some(column), _) => column,
+            (None, Some(name)) => named(&layout, name)?,
+            (None, None) => phone_column::detect(&layout)?,
+        };
         Ok(Self { layout, phone_column, filter, region, customers: OnceCell::new() })
     }
 

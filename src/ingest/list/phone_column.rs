@@ -2,6 +2,7 @@
 
 use super::heading::{Heading, comparable};
 use super::layout::{Column, Layout};
+use super::mailing::Choices;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::Sheet;
@@ -41,6 +42,33 @@ pub(super) fn choose_sheet<'a>(
             "choose one of the sheets that have phone numbers: {names}",
             "전화번호가 있는 시트 중 하나를 지정해 주세요: {names}"
         )
+    })
+}
+
+/// A sheet whose last row has the headings, and its phone column. Without that column, the row could be an error message.
+pub(super) fn only_headings<'a>(
+    sheets: &'a [Sheet],
+    choices: &Choices<'_>,
+    region: Region,
+) -> Option<(Layout<'a>, u32)> {
+    let is_chosen = |sheet: &&Sheet| {
+        sheet.name.is_empty() || choices.sheet.is_none_or(|name| comparable(name) == comparable(&sheet.name))
+    };
+    let is_phone = |column: &Column<'_>| {
+        let is_known = matches!(column.heading, Some(Heading::Phone | Heading::Recipient));
+        column.title.is_some_and(|title| {
+            // An error message can mention a phone too.
+            is_known && title.split_whitespace().count() <= 3 && !title.contains(':')
+                || is_vague_phone_heading(title)
+                || choices.column.is_some_and(|name| comparable(name) == comparable(title))
+        })
+    };
+
+    sheets.iter().filter(is_chosen).find_map(|sheet| {
+        let layout = Layout::with_headings(sheet, sheet.rows().last(), region, 0);
+        let (column, _) = layout.columns.iter().find(|(_, column)| is_phone(column))?;
+        let column = *column;
+        Some((layout, column))
     })
 }
 

@@ -80,6 +80,8 @@ codes! {
     LimitPerRecipient = "LIMIT_PER_RECIPIENT",
     /// The server's quota of messages is used up.
     LimitTotal = "LIMIT_TOTAL",
+    /// The job is new, so a person must decide whether its first messages are sent.
+    NewJob = "NEW_JOB",
     /// No route matches the message's kind.
     NoRoute = "NO_ROUTE",
     /// The destination is not in the settings.

@@ -22,6 +22,7 @@ impl ReasonCode {
                 self,
                 Hold | RowChanged
                     | RowInvalid
+                    | NewJob
                     | OtherContent
                     | LimitSameText
                     | LimitPerRecipient

@@ -20,6 +20,7 @@ use crate::model::problem::Problem;
 use crate::model::problem::ProblemKind;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::DestinationStatus;
+use crate::operations::jobs::status::JobStatus;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::{GetStatus, Operator, Refusal, Request};
 use crate::service::{last_backup, offsite, problems};
@@ -137,6 +138,20 @@ impl Figures {
             (vec![("thread", name)], flag(is_ok))
         });
         gauge("thread_ok", "0 if a thread of this kind failed within the last two minutes.", threads.into());
+        let job_ages = |time_ms: fn(&JobStatus) -> Option<i64>| -> Vec<Series> {
+            let one = |job: &JobStatus| Some((vec![("name", job.name.clone())], age(Some(time_ms(job)?))));
+            overview.jobs.iter().filter_map(one).collect()
+        };
+        gauge(
+            "job_success_age_seconds",
+            "Time since this job's last successful run.",
+            job_ages(|job| job.last_success_ms),
+        );
+        gauge(
+            "job_new_message_age_seconds",
+            "Time since this job's last new message.",
+            job_ages(|job| job.last_new_message_ms),
+        );
         gauge("messages", "Messages that are unfinished or need attention.", unfinished);
         gauge("messages_due", "Queued messages that are due.", each(&|one| one.load.waiting.into()));
         let help = "Time for which the oldest due message has been waiting; 0 if none is due.";

@@ -8,6 +8,7 @@ use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
+use crate::operations::jobs::{self, status::JobStatus};
 use crate::operations::sources::adopt::unfinished_steps;
 use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
 use crate::operations::text::words;
@@ -72,6 +73,9 @@ pub struct Overview {
     /// The state of `[events] webhook`, if it is set.
     #[serde(default)]
     pub event_webhook: Option<EventWebhookStatus>,
+    /// The watched jobs.
+    #[serde(default)]
+    pub(crate) jobs: Vec<JobStatus>,
     /// The latest 20 inputs that were refused or partly ignored.
     #[serde(default)]
     pub(crate) unused_input: Vec<UnusedInput>,
@@ -144,6 +148,7 @@ impl Request for GetStatus {
         let mut unused_input = unused::all(&reader, &settings.agent.state_dir, operator.dispatcher.as_ref())?;
         unused_input.truncate(if self.destination.is_none() { UNUSED_SHOWN } else { 0 });
         let mut overview = Overview {
+            jobs: jobs::status::all(&reader, &problems)?,
             unused_input,
             agent: inbox::agent_id(&reader)?,
             text: String::new(),

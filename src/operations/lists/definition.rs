@@ -21,6 +21,10 @@ pub(super) fn key_names(composer: &Composer<'_>) -> Vec<String> {
 pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     let (mut definition, options) = (batch.definition.clone(), plan.options);
     definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
+    // An empty list cannot show that its options fit the batch's columns.
+    if plan.composer.mailing.rows().chain(plan.composer.mailing.sheet().hidden_rows()).next().is_none() {
+        return definition;
+    }
     if batch.is_new {
         let mut names = key_names(plan.composer).into_iter();
         (definition.key_column, definition.further_key_columns) = (names.next(), names.collect());

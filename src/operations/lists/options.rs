@@ -54,10 +54,14 @@ pub(crate) struct ListOptions {
     #[arg(long)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) skip_invalid: bool,
-    /// Refuse the file unless it has this many rows below its headings
+    /// Refuse the file unless it has this many rows below its headings; 0 allows an empty list
     #[arg(long, value_name = "COUNT")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) expect_rows: Option<u32>,
+    /// The file is the output of a job, so it may be empty.
+    #[arg(skip)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_job: bool,
     /// A person has seen every value of the conditions' columns, and ticked those to leave out. An update then removes their rows.
     #[arg(skip)]
     #[serde(skip)]
@@ -133,7 +137,8 @@ impl ListOptions {
 
     /// Stands for the list among unused input.
     pub(crate) fn key(&self) -> String {
-        let name = BatchName::parse(&self.batch).map_or_else(|_| self.batch.clone(), |name| name.as_str().to_owned());
+        let name = BatchName::parse(&self.batch)
+            .map_or_else(|_| self.batch.clone(), |name| name.as_str().to_owned());
         format!("{PREFIX}{name}")
     }
 
@@ -143,6 +148,8 @@ impl ListOptions {
             column: self.column.as_deref(),
             conditions: &self.conditions,
             ignored: &self.ignored,
+            allows_only_headings: self.is_job || self.expect_rows == Some(0),
+            allows_nothing: self.is_job,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Acts on all messages that have one kind of hold: that of a limit, or that of a restore. A release lifts only that hold.
+//! Acts on all messages that have one kind of hold: that of a limit, a new job or a restore. A release lifts only that hold.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,8 @@ use super::batch::Changed;
 use super::change::{Action, Change, Lift, Run};
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
-use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::operations::{self, Kind, Operator, Refusal, Request};
+use crate::store::inbox::admin::jobs;
 use crate::store::inbox::{self, Record};
 
 /// A key of `[limits]`.
@@ -59,6 +60,37 @@ impl Request for ChangeOverLimit {
             ..Change::default()
         };
         change_held(&change, self.limit.reason_code(), |_| true, operator, who)
+    }
+}
+
+/// A [`Change`] of the messages that a job has held because it was new.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ChangeNewJob {
+    pub(crate) job: String,
+    pub(crate) action: Action,
+    pub(crate) dry_run: bool,
+    pub(crate) note: Option<String>,
+}
+
+impl Request for ChangeNewJob {
+    const NAME: &'static str = "change_new_job";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        let held = jobs::held_by(&*operator.read()?, &self.job)?;
+        if held.is_empty() && jobs::named(&*operator.read()?, &self.job)?.is_none() {
+            return Err(operations::jobs::unknown(&self.job));
+        }
+
+        let change = Change {
+            action: self.action,
+            dry_run: self.dry_run,
+            note: self.note.clone(),
+            ..Change::default()
+        };
+        change_held(&change, ReasonCode::NewJob, |record| held.contains(&record.id), operator, who)
     }
 }
 

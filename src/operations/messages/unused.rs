@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 use crate::model::problem::ProblemKind;
-use crate::model::unused::UnusedInput;
+use crate::model::unused::{UnusedInput, without_values};
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service;
 use crate::store::db::migrate::OUTBOX;
@@ -48,6 +48,11 @@ impl Request for NoteUnused {
 
 impl Refusal {
     pub(crate) fn as_unused(&self, origin: &str, key: Option<&str>) -> UnusedInput {
+        UnusedInput::new(origin, key, self.field.as_deref().unwrap_or_default(), &self.cause())
+    }
+
+    /// What may be stored of it.
+    pub(crate) fn cause(&self) -> String {
         let cause = match self.kind {
             Kind::BadData | Kind::Usage | Kind::Conflict | Kind::No => &self.text,
             Kind::NotFound => "a file or a name was not found",
@@ -57,7 +62,7 @@ impl Refusal {
                 "it could not be read or stored"
             }
         };
-        UnusedInput::new(origin, key, self.field.as_deref().unwrap_or_default(), cause)
+        without_values(cause)
     }
 }
 

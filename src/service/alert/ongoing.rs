@@ -30,7 +30,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,
         ErasureIncomplete | PeriodMissing => REPEAT_EVERY,
-        OffsiteFailing | InputUnused => Duration::ZERO,
+        OffsiteFailing | InputUnused | JobFailed | JobOverdue | JobGap | JobCancelledMost => Duration::ZERO,
         // After a boot, the timer catches up by then.
         OffsiteOverdue => SLOW,
         InboxUnwritable | OutboxMoved => POLL_EVERY,

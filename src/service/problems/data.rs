@@ -143,9 +143,11 @@ impl Survey<'_> {
         let Some(period) = MissingPeriod::read(self.inbox)? else { return Ok(()) };
         let words = period.in_words(&self.settings.agent.timezone);
         self.add(PeriodMissing, Warning, "", "New rows of lists are put on hold")
-            .because(format!("the period {words} is missing"))
+            .because(format!("the period {words} is missing. New messages of jobs are held too"))
             .since(Some(period.until_ms))
-            .advise("When its uploads have been repeated, run `onceward adopt --accounted`");
+            .advise(
+                "When its uploads have been repeated and each job has run, run `onceward adopt --accounted`",
+            );
         Ok(())
     }
 

@@ -6,6 +6,7 @@
 mod agent;
 mod data;
 mod destinations;
+mod jobs;
 mod offsite;
 mod outages;
 mod recorder;
@@ -15,6 +16,7 @@ use rusqlite::Connection;
 pub(crate) use self::agent::hook_names;
 pub use self::destinations::PRACTICE;
 pub(crate) use self::destinations::is_paused_everywhere;
+pub(crate) use self::jobs::shows_gap;
 pub(crate) use self::outages::OutageTracker;
 pub(crate) use self::recorder::Recorder;
 use crate::base::clock;
@@ -62,6 +64,7 @@ impl<'a> Survey<'a> {
         self.vendor_accounts()?;
         self.routes()?;
         self.sources(sources);
+        self.jobs()?;
         self.unused_input()?;
         self.messages()?;
         self.missing_period()?;

@@ -35,6 +35,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0019_appointments.sql"),
         include_str!("migrations/inbox/0020_former_rows.sql"),
         include_str!("migrations/inbox/0021_unused_input.sql"),
+        include_str!("migrations/inbox/0022_jobs.sql"),
     ]),
 };
 

@@ -152,6 +152,26 @@ impl Words {
                 "Some messages of {name} may not have been sent",
                 "{name}의 일부 메시지가 발송되지 않았을 수 있습니다"
             )),
+            JobFailed => ask_admin(say!(
+                self,
+                "The automatic job {name} has failed",
+                "자동 작업 {name}에 오류가 났습니다"
+            )),
+            JobOverdue => ask_admin(say!(
+                self,
+                "The automatic job {name} has stopped",
+                "자동 작업 {name}이(가) 실행되지 않고 있습니다"
+            )),
+            JobGap => ask_admin(say!(
+                self,
+                "The automatic job {name} did not run for a long time, and may have missed messages",
+                "자동 작업 {name}이(가) 오래 멈춰 있어 빠진 메시지가 있을 수 있습니다"
+            )),
+            JobCancelledMost => ask_admin(say!(
+                self,
+                "The automatic job {name} has cancelled most of its waiting messages",
+                "자동 작업 {name}이(가) 대기 중인 메시지 대부분을 취소했습니다"
+            )),
             InputUnused => ask_admin(say!(
                 self,
                 "Input from another program was not used: {count}",
@@ -322,8 +342,8 @@ impl Words {
             BackupMissing => ask_admin(say!(self, "There is no recent backup", "최근 백업이 없습니다")),
             PeriodMissing => ask_admin(say!(
                 self,
-                "Lists are put on hold, because the data was restored",
-                "데이터를 복원하여 명단 발송이 확인 대기로 등록됩니다"
+                "Lists and automatic jobs are put on hold, because the data was restored",
+                "데이터를 복원하여 명단 발송과 자동 작업이 확인 대기로 등록됩니다"
             )),
             OffsiteFailing | OffsiteOverdue => {
                 ask_admin(say!(self, "The off-site backup needs attention", "외부 백업에 문제가 있습니다"))

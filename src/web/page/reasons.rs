@@ -125,6 +125,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         SourceUnusable => ("Its database cannot be used", "데이터베이스를 사용할 수 없습니다"),
         SourceDrift => ("Its database was altered and needs repair", "데이터베이스 구조가 변경되어 복구가 필요합니다"),
         RowChanged => ("The application may have changed or deleted it", "프로그램에서 변경하거나 삭제했을 수 있습니다"),
+        NewJob => ("It is among the first messages of a new automatic job, and may be about an old event", "새 자동 작업의 첫 메시지로, 이미 지난 일에 대한 알림일 수 있습니다"),
         RowsMissed => ("Some of its messages could not be taken", "일부 메시지를 가져오지 못했습니다"),
         RowsUnread => ("The application stores messages where they are not read", "프로그램이 메시지를 읽지 않는 위치에 저장하고 있습니다"),
         SourceRemoved => ("It is no longer in the settings", "설정에서 삭제된 데이터베이스입니다"),

@@ -142,6 +142,22 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             world.exits(0, &["adopt"]);
             Scene::start(world)
         }
+        JobFailed => {
+            let scene = start("");
+            scene.world.exits(1, &["enqueue", "--job", "shipped", "--overdue", "15m", "--", "false"]);
+            scene
+        }
+        JobOverdue | JobGap => {
+            let run = ["enqueue", "--job", "shipped", "--overdue", "15m", "--", "true"];
+            let scene = start("").after(&run);
+            scene.world.skip(Duration::from_secs(25 * 3_600));
+            if kind == JobGap { scene.after(&run) } else { scene }
+        }
+        JobCancelledMost => {
+            let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --update --cancel-most --yes -- printf";
+            let run = |list| Vec::from_iter(job.split(' ').chain([list]));
+            start(SOLAPI).after(&run("phone\n010-2000-0001\n")).after(&run(""))
+        }
         InputUnused => {
             let scene = start("");
             scene.world.exits(

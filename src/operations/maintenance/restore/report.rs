@@ -56,8 +56,8 @@ impl Restored {
                 "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 4.\n  \
                  1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
                  2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
-                 3. Rerun any job that would insert that period's messages again. They are held now, but would be sent twice after step 4.\n  \
-                 4. Run `onceward adopt`. It prints the remaining steps, also for lists.",
+                 3. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after step 4.\n  \
+                 4. Run `onceward adopt`. It prints the remaining steps, also for lists and for --job.",
                 period.in_words(zone)
             ),
             None if self.called_off.is_some() => {

@@ -236,6 +236,11 @@ pub(super) const INBOX: &[Table] = &[
     )),
     // The newer file knows what was handled or erased since.
     table("unused_input", Rule::Newer("DELETE FROM main.unused_input; INSERT INTO main.unused_input SELECT * FROM replaced.unused_input")),
+    // A job without a record is new again.
+    table("job", Rule::UnionAndNewer(
+        "INSERT OR IGNORE INTO main.job SELECT * FROM replaced.job",
+        "DELETE FROM main.job; INSERT INTO main.job SELECT * FROM replaced.job",
+    )),
     table("event", Rule::Nothing),      // each merged result is a new event
     table("day", Rule::Nothing),        // retention counts merged messages from the restore on
     table("calendar", Rule::Nothing),   // derived from the time zone

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::operations::lists::{UPLOAD, witness};
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::admin::jobs;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::sqlite::batches;
@@ -30,6 +31,9 @@ impl Request for AccountForPeriod {
         }
         let period = MissingPeriod::read(&*operator.read()?)?
             .map(|period| period.in_words(&operator.settings.agent.timezone));
+        if period.is_some() {
+            check_jobs_have_run(operator)?;
+        }
         if period.is_none() || self.dry_run {
             return Ok(period);
         }
@@ -46,4 +50,20 @@ impl Request for AccountForPeriod {
         })?;
         Ok(period)
     }
+}
+
+/// The next run of any other job would select the lost period's events, and send them again.
+fn check_jobs_have_run(operator: &Operator) -> Result<(), Refusal> {
+    let reader = operator.read()?;
+    let agent = inbox::agent_id(&reader)?;
+    let Some(job) = jobs::all(&reader)?.into_iter().find(|job| job.agent.as_ref() != Some(&agent)) else {
+        return Ok(());
+    };
+
+    let text = format!(
+        "the job {0} has not succeeded since the restore, and would send the missing period's messages again. \
+         Run it first. If it is retired, run `onceward source remove --job {0}`",
+        job.name
+    );
+    Err(Refusal::new(Kind::Conflict, text))
 }

@@ -103,7 +103,7 @@ impl Review {
             format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
         }));
         steps.extend(self.period.iter().map(|period| {
-            format!("Repeat the opt-outs, cancellations, erasures and list uploads of the missing period, {period}, in their order. New rows of lists are held.")
+            format!("Repeat the opt-outs, cancellations, erasures and list uploads of the missing period, {period}, in their order. Run every --job once, also one that is newer than the backup. New rows of lists and jobs are held.")
         }));
         if self.unverifiable > 0 {
             steps.push(format!(

@@ -85,7 +85,7 @@ pub(in crate::store::inbox) fn conflict_id(original: &MessageId, fingerprint: &s
     derived_id(CONFLICT_ID_PREFIX, &format!("{original} {fingerprint}"))
 }
 
-fn derived_id(prefix: &str, text: &str) -> MessageId {
+pub(in crate::store::inbox) fn derived_id(prefix: &str, text: &str) -> MessageId {
     let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
     MessageId::new(format!("{prefix}{}", fingerprint::hex(&digest.as_ref()[..13])))
 }

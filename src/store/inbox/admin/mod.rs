@@ -6,6 +6,7 @@ pub(super) mod destinations;
 pub(crate) mod drift;
 pub(crate) mod former_rows;
 pub(crate) mod inspection;
+pub(crate) mod jobs;
 pub(crate) mod logins;
 pub(crate) mod names;
 pub(crate) mod outages;

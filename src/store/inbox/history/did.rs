@@ -30,6 +30,7 @@ crate::base::named::named_enum! {
         Reload = "RELOAD",
         AddSource = "ADD_SOURCE",
         RemoveSource = "REMOVE_SOURCE",
+        RemoveJob = "REMOVE_JOB",
         Reassign = "REASSIGN",
         ImportKeys = "IMPORT_KEYS",
         Migrate = "MIGRATE",

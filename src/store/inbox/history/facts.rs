@@ -27,6 +27,8 @@ crate::base::named::named_enum! {
         FailedOver = "FAILED_OVER",
         /// Its producer, and not a route, has chosen the destination in the value.
         NamedDestination = "NAMED_DESTINATION",
+        /// The job in the value has held it, because that job was new.
+        HeldByJob = "HELD_BY_JOB",
         /// A vendor may know it by the id in the value.
         FormerId = "FORMER_ID",
         /// It had a hold other than a restore's when an update last removed it from its list.

@@ -9,6 +9,7 @@ pub(super) mod epoch;
 pub(crate) mod failover;
 pub(super) mod holds;
 pub(super) mod intake;
+pub(crate) mod job_lines;
 pub(crate) mod keep_first;
 pub(super) mod keys;
 pub(crate) mod limits;

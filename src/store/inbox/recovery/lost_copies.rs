@@ -55,7 +55,7 @@ impl Turn<'_> {
         self.store_copy_search(&search)
     }
 
-    pub(super) fn recover_copies_of(&self, id: i64) -> rusqlite::Result<()> {
+    pub(in crate::store::inbox) fn recover_copies_of(&self, id: i64) -> rusqlite::Result<()> {
         let Some(mut parent) = records(self, &[id])?.pop() else { return Ok(()) };
         for _ in 0..Lineage::of(self, &parent)?.reported_copies(self)? {
             let copy = copy_id(&parent.message.message_id);

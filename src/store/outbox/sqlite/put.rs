@@ -34,6 +34,18 @@ pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Ve
     Ok(done)
 }
 
+/// Inserts rows for messages that the inbox has already, under their ids. The relay then writes their results back.
+pub(crate) fn put_ingested(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<()> {
+    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    for message in messages {
+        if let Inserted::New(_) = put_one(&tx, message)? {
+            tx.prepare_cached("UPDATE outbox SET message_id = ?2 WHERE dedup_key = ?1")?
+                .execute(params![message.dedup_key, message.message_id])?;
+        }
+    }
+    tx.commit()
+}
+
 /// Like [`put`], but rolls the transaction back.
 pub(crate) fn preview(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;

@@ -167,6 +167,7 @@ impl Visit<'_> {
             cancel_related: field("cancel_related").is_some(),
             skip_invalid: field("skip_invalid").is_some(),
             expect_rows: None,
+            is_job: false,
             is_trial: false,
             has_picked_values: field("picked").is_some()
                 && conditions.iter().all(|condition| condition.contains("!=")),

@@ -1,0 +1,193 @@
+//! `enqueue --job` and `send --job`. A journal keeps what a run prints, so only a dry run and `--json` show texts or names.
+
+mod program;
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::time::Duration;
+
+use super::print::{self, errln, outln};
+use super::reach::Context;
+use super::{enqueue, lists};
+use crate::base::clock;
+use crate::config::parse_duration;
+use crate::operations::jobs::{EnqueueJob, JobRun, LinesReport, PreviewJob, SendJob, Succeeded};
+use crate::operations::lists::{ListOptions, ListReport, PreviewList};
+use crate::operations::text::file::FileBytes;
+use crate::operations::text::words;
+use crate::operations::{Kind, Refusal, Request};
+
+const TIMEOUT_MAX: Duration = Duration::from_secs(600);
+const OVERDUE_MAX: Duration = Duration::from_secs(400 * 86_400);
+
+#[derive(clap::Args)]
+pub(super) struct JobArgs {
+    /// Take the input from the program after --, and watch its runs under this name
+    #[arg(long, value_name = "NAME", value_parser = name)]
+    pub(super) job: Option<String>,
+    /// Raise an alert if no run of the job succeeds for this long, such as 15m. A run may take as long, but at most 10m
+    #[arg(long, value_name = "SPAN", requires = "job", value_parser = overdue)]
+    overdue: Option<Duration>,
+}
+
+fn name(text: &str) -> Result<String, &'static str> {
+    let is_allowed = |character: char| character.is_alphanumeric() || "-_.".contains(character);
+    let is_valid =
+        text.starts_with(char::is_alphanumeric) && text.chars().count() <= 40 && text.chars().all(is_allowed);
+    is_valid
+        .then(|| text.to_owned())
+        .ok_or("use up to 40 letters, digits, -, _ and ., and start with a letter or digit")
+}
+
+fn overdue(text: &str) -> Result<Duration, &'static str> {
+    let span = parse_duration(text).filter(|span| (Duration::from_secs(1)..=OVERDUE_MAX).contains(span));
+    span.ok_or("must be a duration from 1s to 400d, such as 15m")
+}
+
+/// The file of a command without `--job`.
+pub(super) fn only_file(input: &[OsString]) -> Result<Option<&Path>, Refusal> {
+    match input {
+        [] | [_] => Ok(input.first().map(Path::new)),
+        _ => Err(Refusal::new(Kind::Usage, "specify only one file. A program needs --job and --overdue")),
+    }
+}
+
+/// What both commands have.
+pub(super) struct Job<'a> {
+    pub(super) args: &'a JobArgs,
+    pub(super) program: &'a [OsString],
+    pub(super) dry_run: bool,
+    pub(super) json: bool,
+}
+
+impl Job<'_> {
+    pub(super) fn enqueue(&self, settings: &Path) -> Result<(), Refusal> {
+        let run = self.run_program()?;
+        let context = Context::load(settings)?;
+        let name = run.name.clone();
+
+        let report = if self.dry_run {
+            context.ask(&PreviewJob { name: name.clone(), output: output_of(run)? })?
+        } else {
+            submit(&context, &EnqueueJob(run))?
+        };
+        if self.json {
+            print::json(&report)?;
+        } else {
+            print_lines(&report);
+        }
+        self.explain_holds(&name, &report);
+        Ok(())
+    }
+
+    pub(super) fn send(&self, settings: &Path, options: &ListOptions) -> Result<(), Refusal> {
+        let run = self.run_program()?;
+        let context = Context::load(settings)?;
+        let options = ListOptions { skip_invalid: true, is_job: true, ..options.clone() };
+
+        let report = if self.dry_run {
+            Some(context.ask(&PreviewList { file: output_of(run)?, options })?)
+        } else {
+            submit(&context, &SendJob { run, options })?
+        };
+        match report {
+            _ if self.json => print::json(&report)?,
+            Some(report) if self.dry_run => lists::print_preview(&report, &context.settings.agent.timezone),
+            Some(report) => print_list(&report),
+            None => outln!("A later run has finished first, so this one has changed nothing."),
+        }
+        Ok(())
+    }
+
+    /// Call this before loading the settings, when root switches to the agent's user.
+    fn run_program(&self) -> Result<JobRun, Refusal> {
+        // A file that somebody meant as the input must not be executed.
+        let after_dashes = std::env::args_os().skip_while(|word| word != "--").skip(1).count();
+        if self.program.is_empty() || self.program.len() != after_dashes {
+            return Err(Refusal::new(Kind::Usage, "--job needs a program after --, and takes no file"));
+        }
+        let Some(overdue) = self.args.overdue.or(self.dry_run.then_some(TIMEOUT_MAX)) else {
+            return Err(Refusal::new(
+                Kind::Usage,
+                "--job needs --overdue, such as 15m for a job that runs every 5 minutes",
+            ));
+        };
+
+        let started_ms = clock::uptime_ms(clock::mono());
+        let output = program::run(self.program, overdue.min(TIMEOUT_MAX));
+        Ok(JobRun {
+            name: self.args.job.clone().unwrap_or_default(),
+            overdue_ms: clock::ms(overdue),
+            started_ms,
+            output: output.map(FileBytes).map_err(|failure| failure.to_string()),
+        })
+    }
+
+    fn explain_holds(&self, name: &str, report: &LinesReport) {
+        if self.dry_run {
+            let holds = report.new > 0 && (report.is_new_job || report.is_in_doubt);
+            return errln!(
+                "Dry run: nothing was queued.{}",
+                if holds { " A run would put the new messages on hold." } else { "" }
+            );
+        }
+
+        let say = if self.json { print::error_line } else { print::line };
+        let held = words::count(report.new, "message is", "messages are");
+        if report.is_new_job && report.new == 0 {
+            say(&format!("The job {name} is new, so its first messages will be held for a review."));
+        } else if report.is_new_job {
+            say(&format!("The job {name} is new, so {held} HELD. Later runs need no review."));
+            say(&format!("  To send them:       onceward release --job {name}"));
+            say(&format!("  Never to send them: onceward cancel --job {name}"));
+        }
+        if report.is_in_doubt && report.new > 0 {
+            say(&format!(
+                "{held} HELD in doubt, because a restore has lost a period. See `onceward status`."
+            ));
+        }
+    }
+}
+
+fn output_of(run: JobRun) -> Result<FileBytes, Refusal> {
+    run.output.map_err(|why| Refusal::new(Kind::No, why))
+}
+
+fn submit<T>(context: &Context, request: &impl Request<Answer = Succeeded<T>>) -> Result<T, Refusal> {
+    let Succeeded { report, gap_ms } = context.ask(request)?;
+    if let Some(gap_ms) = gap_ms {
+        errln!(
+            "This run ends a gap of {}. If the query covers a shorter period, it has missed events.",
+            words::span(gap_ms)
+        );
+    }
+    if !context.has_agent() {
+        errln!("The agent is not running. Queued messages wait until it starts.");
+    }
+    Ok(report)
+}
+
+fn print_lines(report: &LinesReport) {
+    for line in &report.previews {
+        enqueue::print_preview(&line.key, &line.preview);
+        line.payload.iter().for_each(|payload| outln!("{payload}"));
+    }
+    report.errors.iter().for_each(|error| errln!("{error}"));
+    let [new, known, conflicts, invalid] =
+        [report.new, report.known, report.conflicts, report.invalid].map(|count| count as usize);
+    outln!("{}", enqueue::summary(new, known, conflicts, invalid));
+}
+
+fn print_list(report: &ListReport) {
+    outln!("{}", lists::summary(report));
+    if let Some(update) = report.update.as_ref().filter(|update| update.removed + update.to_call > 0) {
+        outln!("Cancelled: {}. Customers to call: {}.", update.removed, update.to_call);
+    }
+    if report.held > 0 {
+        outln!("On hold: {}. See `onceward status`.", report.held);
+    }
+    if !report.warnings.is_empty() {
+        let codes = Vec::from_iter(report.warnings.iter().map(|warning| warning.code.as_str()));
+        outln!("Warnings, which --dry-run explains: {}.", codes.join(", "));
+    }
+}

@@ -1,0 +1,133 @@
+//! Runs a job's program, as the caller and within limits. It starts no thread, because root has yet to switch to the agent's user.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::{self, IsTerminal, Read};
+use std::os::fd::OwnedFd;
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::{Duration, Instant};
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::process::{Pid, Signal, kill_process_group};
+
+use crate::base::clock;
+use crate::base::text::pattern::is_match;
+use crate::base::text::{format, limits};
+use crate::cli::print::errln;
+
+const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 10_000_000 };
+/// Only the end of the error output is kept.
+const ERROR_BYTES_MAX: usize = 64 << 10;
+
+/// Its text is stored, so it has nothing from the program.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
+    #[error("the program was not found")]
+    NotFound,
+    #[error("the program cannot be run, because of the error {}", .0.kind())]
+    Io(#[from] io::Error),
+    #[error("the program did not end within {}, and was killed", format::span(clock::ms(*.0)))]
+    Timeout(Duration),
+    #[error("the program printed more than {}, and was killed", limits::UPLOAD)]
+    TooMuchOutput,
+    #[error("the program exited with {0}")]
+    Exit(i32),
+    #[error("the program was ended by a signal")]
+    Signal,
+    #[error("the program reported an SQL error, although it exited with 0")]
+    SqlError,
+}
+
+/// Returns the standard output, and passes the error output on.
+pub(super) fn run(words: &[OsString], timeout: Duration) -> Result<Vec<u8>, Failure> {
+    let mut command = Command::new(&words[0]);
+    command.args(&words[1..]).stdout(Stdio::piped()).stderr(Stdio::piped());
+    // At a terminal, the program must get Ctrl-C, and may ask for a password.
+    let has_own_group = !io::stdin().is_terminal() && !io::stderr().is_terminal();
+    if has_own_group {
+        command.process_group(0);
+    }
+    let mut child = command.spawn().map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => Failure::NotFound,
+        _ => error.into(),
+    })?;
+
+    let mut output = Pipe::new(child.stdout.take());
+    let mut errors = Pipe::new(child.stderr.take());
+    let status = wait(&mut child, &mut output, &mut errors, timeout);
+    if status.is_err() {
+        if has_own_group {
+            let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
+        }
+        let _ = child.kill().and_then(|()| child.wait());
+    }
+
+    let errors = String::from_utf8_lossy(&errors.bytes);
+    errors.lines().for_each(|line| errln!("{line}"));
+    match status?.code() {
+        Some(0) if errors.lines().any(is_sql_error) => Err(Failure::SqlError),
+        Some(0) => Ok(output.bytes),
+        Some(code) => Err(Failure::Exit(code)),
+        None => Err(Failure::Signal),
+    }
+}
+
+/// By default, `mariadb -e 'source FILE'` and `psql -f FILE` exit with 0 after a failed query.
+fn is_sql_error(line: &str) -> bool {
+    is_match!(r"^ERROR \d+ \(\w{5}\)|^(psql:.*: )?(ERROR|오류):  ", line)
+}
+
+/// Waits for the end of the output too, which another process may still be writing.
+fn wait(
+    child: &mut Child,
+    output: &mut Pipe,
+    errors: &mut Pipe,
+    timeout: Duration,
+) -> Result<ExitStatus, Failure> {
+    let deadline = Instant::now() + timeout;
+    while Instant::now() < deadline {
+        let status = if output.file.is_none() { child.try_wait()? } else { None };
+        let is_active = output.read_some()? | errors.read_some()?;
+
+        if output.bytes.len() as u64 > limits::UPLOAD.0 {
+            return Err(Failure::TooMuchOutput);
+        }
+        errors.bytes.drain(..errors.bytes.len().saturating_sub(ERROR_BYTES_MAX));
+        if let Some(status) = status.filter(|_| !is_active) {
+            return Ok(status);
+        }
+
+        let open = [&output.file, &errors.file].into_iter().flatten();
+        let _ = poll(&mut Vec::from_iter(open.map(|file| PollFd::new(file, PollFlags::IN))), Some(&POLL));
+    }
+    Err(Failure::Timeout(timeout))
+}
+
+struct Pipe {
+    /// `None` after its end.
+    file: Option<File>,
+    bytes: Vec<u8>,
+}
+
+impl Pipe {
+    fn new(pipe: Option<impl Into<OwnedFd>>) -> Self {
+        Self { file: pipe.map(|pipe| File::from(pipe.into())), bytes: Vec::new() }
+    }
+
+    /// Never blocks. Returns whether it has read anything.
+    fn read_some(&mut self) -> io::Result<bool> {
+        let Some(file) = &mut self.file else { return Ok(false) };
+        if poll(&mut [PollFd::new(file, PollFlags::IN)], Some(&Timespec::default()))? == 0 {
+            return Ok(false);
+        }
+
+        let mut buffer = [0; 64 << 10];
+        let length = file.read(&mut buffer)?;
+        self.bytes.extend_from_slice(&buffer[..length]);
+        if length == 0 {
+            self.file = None;
+        }
+        Ok(length > 0)
+    }
+}

@@ -1,0 +1,87 @@
+//! `send --job`: uploads a program's output as a list.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::run::{Run, digest_of};
+use super::{JobRun, Succeeded};
+use crate::base::clock;
+use crate::ingest::table::{Row, shown};
+use crate::model::fingerprint::hex;
+use crate::operations::lists::{ListOptions, ListReport};
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox::admin::jobs::{self, Digest};
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SendJob {
+    pub(crate) run: JobRun,
+    pub(crate) options: ListOptions,
+}
+
+impl Request for SendJob {
+    const NAME: &'static str = "send_job";
+    const ACTS: bool = true;
+    /// `None` if a later run has overtaken this one. Its older list would bring back cancelled appointments.
+    type Answer = Succeeded<Option<ListReport>>;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
+        Run::watch(operator, &self.run, jobs::SEND, |run, file| {
+            if run.is_overtaken { Ok(None) } else { self.send(run, file, who).map(Some) }
+        })
+    }
+}
+
+impl SendJob {
+    fn send(&self, run: &mut Run<'_>, file: &[u8], who: &str) -> Result<ListReport, Refusal> {
+        let mut report = self.options.upload(run.operator, file, None, who)?;
+
+        // Before the update, so that a crash in it cannot lose the alert.
+        if self.options.cancel_most && report.update.as_ref().is_some_and(|update| update.cancels_most) {
+            run.job.cancelled_at_ms = Some(clock::wall_ms());
+            run.store()?;
+        }
+
+        if report.has_work() {
+            report = self.options.upload(run.operator, file, report.confirmation.as_deref(), who)?;
+        }
+        if *report.queued.get_or_insert(0) > 0 {
+            run.job.last_new_ms = Some(clock::wall_ms());
+        }
+
+        self.note_invalid_rows(run, file, &report)?;
+        Ok(report)
+    }
+
+    /// A row has no key, and its number changes from run to run. So its cells identify it, and its entry ends when it is gone.
+    fn note_invalid_rows(&self, run: &mut Run<'_>, file: &[u8], report: &ListReport) -> Result<(), Refusal> {
+        let key = |digest: &Digest| format!("{}:{}", self.options.key(), hex(digest));
+
+        // A past appointment needs no reminder, but a missed send time is a lost message.
+        let late = report
+            .left_out
+            .iter()
+            .filter(|row| row.remark.code == "TOO_LATE" && self.options.before.is_none());
+        let problems = BTreeMap::from_iter(
+            report.problems.iter().chain(late).rev().map(|problem| (problem.row, problem)),
+        );
+
+        if !problems.is_empty() {
+            let sheets = shown::read(file, run.operator.settings.agent.region)?;
+            let sheet = sheets.iter().find(|sheet| sheet.name == report.sheet.as_deref().unwrap_or_default());
+            for row in sheet.iter().flat_map(|sheet| sheet.rows()) {
+                let Some(problem) = problems.get(&row.number) else { continue };
+                let digest = digest_of_row(&row);
+                run.invalid.insert(digest, problem.as_unused(&run.origin(), &key(&digest)));
+            }
+        }
+
+        let mut gone = run.reported.iter().filter(|digest| !run.invalid.contains_key(*digest));
+        gone.try_for_each(|digest| run.operator.accept_unused(key(digest)))
+    }
+}
+
+fn digest_of_row(row: &Row<'_>) -> Digest {
+    digest_of(&Vec::from_iter(row.cells.iter().map(|cell| cell.text)).join("\t"))
+}

@@ -1,0 +1,98 @@
+//! Problems of watched jobs.
+
+use super::Survey;
+use crate::base::clock;
+use crate::base::text::format;
+use crate::model::problem::ProblemKind::{JobCancelledMost, JobFailed, JobGap, JobOverdue};
+use crate::model::problem::Severity::Warning;
+use crate::store::inbox::admin::inspection::stored_problems;
+use crate::store::inbox::admin::jobs::{self, Job};
+
+const DAY_MS: i64 = 86_400_000;
+/// After a start, a timer makes up for a missed run by then. A longer wait would never end on a server that is off each night.
+const CATCH_UP_MAX_MS: i64 = 3_600_000;
+
+/// A night without power is no long gap.
+pub(crate) fn shows_gap(job: &Job, now_ms: i64) -> bool {
+    job.gap_ms() > Some(DAY_MS) && is_recent(job.gap_until_ms, now_ms)
+}
+
+fn is_recent(at_ms: Option<i64>, now_ms: i64) -> bool {
+    at_ms.is_some_and(|at_ms| (now_ms - at_ms).abs() < DAY_MS)
+}
+
+impl Survey<'_> {
+    pub(super) fn jobs(&mut self) -> rusqlite::Result<()> {
+        for job in jobs::all(self.inbox)? {
+            self.last_run(&job)?;
+            self.recent_events(&job);
+        }
+        Ok(())
+    }
+
+    fn last_run(&mut self, job: &Job) -> rusqlite::Result<()> {
+        let name = &job.name;
+        let retire = format!("If the job is retired, run `onceward source remove --job {name}`");
+
+        if let Some(why) = &job.failure {
+            self.add(JobFailed, Warning, name, format!("The job {name} has failed"))
+                .because(why)
+                .advise(format!("The output of its last run has the details. {retire}"));
+        } else if self.is_overdue(job)? {
+            let last = self.date_and_time(job.since_ms);
+            self.add(JobOverdue, Warning, name, format!("The job {name} is overdue"))
+                .because(format!("it last succeeded at {last}"))
+                .since(Some(job.since_ms + job.overdue_ms))
+                .advise(format!("Check its timer. {retire}"));
+        }
+        Ok(())
+    }
+
+    fn is_overdue(&self, job: &Job) -> rusqlite::Result<bool> {
+        let running_ms = match self.dispatcher {
+            Some(dispatcher) => clock::ms(clock::mono().saturating_duration_since(dispatcher.started)),
+            None => 0,
+        };
+        let age_ms = if job.is_from_this_boot() { job.age_ms() } else { job.age_ms().max(running_ms) };
+        if age_ms > job.overdue_ms && running_ms > job.overdue_ms.min(CATCH_UP_MAX_MS) {
+            return Ok(true);
+        }
+
+        // A restart does not end it.
+        let due_ms = job.since_ms + job.overdue_ms;
+        let stored = stored_problems(self.inbox)?;
+        Ok(stored
+            .iter()
+            .any(|one| one.kind == JobOverdue.as_str() && one.subject == job.name && one.since_ms == due_ms))
+    }
+
+    /// A headline has the time, so that each event raises an alert of its own.
+    fn recent_events(&mut self, job: &Job) {
+        let name = &job.name;
+        if let Some((gap_ms, until_ms)) =
+            job.gap_ms().zip(job.gap_until_ms).filter(|_| shows_gap(job, self.now_ms))
+        {
+            let headline = format!(
+                "The job {name} had a gap of {}, until {}",
+                format::span(gap_ms),
+                self.date_and_time(until_ms)
+            );
+            self.add(JobGap, Warning, name, headline).since(Some(until_ms)).advise(
+                "If its query covers a shorter period, it has missed events. This is shown for a day",
+            );
+        }
+        if let Some(at_ms) = job.cancelled_at_ms.filter(|_| is_recent(job.cancelled_at_ms, self.now_ms)) {
+            let headline = format!(
+                "The job {name} cancelled most of its waiting messages at {}",
+                self.date_and_time(at_ms)
+            );
+            self.add(JobCancelledMost, Warning, name, headline)
+                .since(Some(at_ms))
+                .advise("If its query has lost rows, correct it, and the next run brings their messages back. This is shown for a day");
+        }
+    }
+
+    fn date_and_time(&self, ms: i64) -> String {
+        clock::local(ms, &self.settings.agent.timezone).strftime("%Y-%m-%d %H:%M").to_string()
+    }
+}

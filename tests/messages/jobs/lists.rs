@@ -1,0 +1,114 @@
+//! `send --job`, and empty lists.
+
+use super::{problems, status};
+use crate::support::{World, wait};
+
+const REMINDERS: &str = "send --batch visits --text #{Name} --at-column Time --before 1d --update";
+const JOB: &str = "--job visits --overdue 15m --yes";
+const HEADINGS: &str = "Name\tPhone\tTime\n";
+const KIM: &str = "Kim\t010-2000-0001\t2027-01-09 14:00\n";
+
+fn clinic() -> World {
+    let world = World::with("payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'");
+    world.set_now_ms(1_798_761_600_000);
+    world
+}
+
+/// `arguments` are followed by the file.
+#[track_caller]
+fn send(world: &World, code: i32, arguments: &str, rows: &[&str]) -> String {
+    world.write("list", &rows.concat());
+    let command = format!("{REMINDERS} {arguments} {}", world.path("list").display());
+    world.exits(code, &Vec::from_iter(command.split(' ')))
+}
+
+#[track_caller]
+fn is(world: &World, status: &str) {
+    wait(status, || world.rows("inbox", "SELECT status FROM inbox") == status);
+}
+
+#[test]
+fn an_empty_result_cancels_the_last_appointment_only_with_cancel_most() {
+    let world = clinic();
+    let _agent = world.start();
+    let (careful, bold) = (format!("{JOB} -- cat"), format!("{JOB} --cancel-most -- cat"));
+    send(&world, 64, "--job visits --overdue 15m -- cat", &[]);
+    send(&world, 0, &careful, &[]);
+
+    for empty in ["", HEADINGS] {
+        assert!(!send(&world, 0, &careful, &[HEADINGS, KIM]).contains("Kim"), "a journal gets no names");
+        is(&world, "PENDING");
+        send(&world, 1, &careful, &[empty]);
+        assert!(problems(&world).contains("JOB_FAILED"));
+        send(&world, 65, &bold, &["Error: no such column: phone\n"]);
+        is(&world, "PENDING");
+
+        send(&world, 0, &bold, &[empty]);
+        is(&world, "CANCELLED");
+        assert_eq!(problems(&world), "JOB_CANCELLED_MOST");
+    }
+}
+
+#[test]
+fn a_file_with_only_headings_needs_expect_rows_0() {
+    let world = clinic();
+    let _agent = world.start();
+    send(&world, 0, "--yes", &[HEADINGS, KIM]);
+    send(&world, 65, "--dry-run", &[HEADINGS]);
+    assert_eq!(problems(&world), "");
+    send(&world, 65, "--yes --cancel-most", &[HEADINGS]);
+    send(&world, 65, "--yes --cancel-most --expect-rows 0", &[]);
+    assert_eq!(status(&world)["unused_input"][0]["dedup_key"], "batch:visits");
+
+    send(&world, 0, "--yes --cancel-most --expect-rows 0", &[HEADINGS]);
+    is(&world, "CANCELLED");
+    assert_eq!(problems(&world), "");
+}
+
+#[test]
+fn an_invalid_row_is_reported_once_wherever_it_stands() {
+    let world = clinic();
+    let _agent = world.start();
+    let (job, lee) = (format!("{JOB} -- cat"), "Lee\t010-12\t2027-01-09 15:00\n");
+    send(&world, 0, &job, &[HEADINGS, KIM, lee]);
+    assert_eq!(status(&world)["unused_input"][0]["field"], "row 3, column B");
+    world.exits(0, &["handled", "--all", "--yes"]);
+    send(&world, 0, &job, &[HEADINGS, lee, KIM]);
+    assert_eq!(problems(&world), "");
+
+    send(&world, 0, &job, &[HEADINGS, KIM, &lee.replace("-12", "-123")]);
+    assert_eq!(problems(&world), "INPUT_UNUSED");
+    send(&world, 0, &job, &[HEADINGS, KIM, &lee.replace("-12", "-2000-0002")]);
+    assert_eq!(problems(&world), "");
+}
+
+#[test]
+fn a_slow_run_does_not_bring_back_what_a_later_one_has_cancelled() {
+    let world = clinic();
+    let _agent = world.start();
+    let job = format!("{JOB} --cancel-most -- cat");
+    send(&world, 0, &job, &[HEADINGS, KIM]);
+
+    let command = format!("{REMINDERS} {JOB} -- sh -c");
+    let script = "cat list; touch read; until [ -e go ]; do sleep 0.1; done";
+    let mut slow = world
+        .program(&Vec::from_iter(command.split(' ').chain([script])))
+        .current_dir(world.path(""))
+        .spawn()
+        .unwrap();
+    wait("it has read the list", || world.path("read").exists());
+    send(&world, 0, &job, &[]);
+    world.write("go", "");
+    assert!(slow.wait().unwrap().success());
+    is(&world, "CANCELLED");
+}
+
+#[test]
+fn a_row_whose_send_time_has_passed_is_unused_input() {
+    let world = clinic();
+    let _agent = world.start();
+    let list = format!("{HEADINGS}{}", KIM.replace("2027-01-09", "2026-12-30"));
+    let command = format!("send --batch b --text Hello --at-column Time --update {JOB} -- printf");
+    world.exits(0, &Vec::from_iter(command.split(' ').chain([list.as_str()])));
+    assert_eq!(problems(&world), "INPUT_UNUSED");
+}
