@@ -1,18 +1,21 @@
 //! The relay of a followed source. Before each look at the mirror, it copies all new rows of the application's log, so that a cancellation
 //! is known before its message is claimed.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::{BATCH, Link, inbox_failed};
 use crate::base::{clock, disk};
 use crate::model::fingerprint;
 use crate::model::reason::ReasonCode;
+use crate::policy::route;
 use crate::store::db::descriptors::Mark;
 use crate::store::db::{DbError, side_files};
+use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
 use crate::store::inbox::{self, admin::sources};
-use crate::store::outbox::follow::{self, Copied, Mirror, Review, SqliteLog, TABLE};
+use crate::store::outbox::follow::{self, Copied, Ignored, Mirror, Review, SqliteLog, TABLE};
+use crate::store::outbox::sqlite::unused::Note;
 
 /// How often to look for an application whose WAL is hidden behind stale side files.
 const STRAY_CHECK_EVERY: Duration = Duration::from_secs(60);
@@ -36,11 +39,11 @@ impl Link {
     }
 
     fn copy_with(&mut self, follower: &mut Follower) -> Result<bool, String> {
-        let file =
-            sources::followed_file(&self.inbox, &self.source.name).map_err(inbox_failed)?.map(PathBuf::from);
+        let file = sources::followed_file(&self.inbox, &self.source.name).map_err(inbox_failed)?;
         self.context.dispatcher.requests.require_row_checks(&self.source.name, file.is_some());
-        if follower.log.as_ref().map(SqliteLog::path) != file.as_deref() {
-            (follower.log, follower.mark) = (file.as_deref().map(SqliteLog::new), None);
+        let resolved = file.as_ref().map(|file| SqliteLog::new(Path::new(file)));
+        if follower.log.as_ref().map(SqliteLog::path) != resolved.as_ref().map(SqliteLog::path) {
+            (follower.log, follower.mark) = (resolved, None);
         }
         let agent = inbox::agent_id(&self.inbox).map_err(inbox_failed)?;
         let mirror = match follower.mirror.take().filter(Mirror::is_in_place) {
@@ -48,7 +51,7 @@ impl Link {
             None => self.open_mirror(&agent, file.is_some())?,
         };
         let mirror = follower.mirror.insert(mirror);
-        let Some(log) = &mut follower.log else { return Ok(true) };
+        let Some(log) = &mut follower.log else { return self.pass_on_ignored(mirror).map(|()| true) };
         if disk::is_low(&self.context.state_dir) {
             return Err(ReasonCode::SourceUnusable.with("the disk is nearly full, so no row is copied"));
         }
@@ -70,6 +73,7 @@ impl Link {
         };
         let (Copied { is_complete, abandoned_outbox, .. }, missed) =
             copy().map_err(|error| error.source_reason())?;
+        self.pass_on_ignored(mirror)?;
         let unread = abandoned_outbox.map(|table| {
             format!(
                 "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
@@ -84,6 +88,29 @@ impl Link {
             self.succeeded();
         }
         Ok(is_complete)
+    }
+
+    /// Reports the rows that were partly ignored, and holds the messages that an invalid request has named.
+    fn pass_on_ignored(&self, mirror: &Mirror) -> Result<(), String> {
+        let Some(ignored) = mirror.ignored().map_err(|error| error.source_reason())? else { return Ok(()) };
+
+        let settings = self.context.intake.policy.settings();
+        let is_recomputed =
+            |note: &Note| note.repeated_kind.as_ref().is_some_and(|kind| route::keeps_first(settings, kind));
+        let inputs = Vec::from_iter(
+            ignored.unused.notes.iter().filter(|note| !is_recomputed(note)).map(|note| note.input.clone()),
+        );
+
+        let (source, keys) = (self.source.name.clone(), ignored.disputed_keys.clone());
+        self.write(move |turn| {
+            for key in &keys {
+                let ids =
+                    Vec::from_iter(event_group::members(turn, &source, key)?.iter().map(|record| record.id));
+                turn.hold(&ids, &Ignored::hold_reason())?;
+            }
+            turn.note_unused(&source, &inputs)
+        })?;
+        mirror.forget(ignored).map_err(|error| error.source_reason())
     }
 
     /// Copies the log again if the mirror is lost. The inbox drops the repeats.

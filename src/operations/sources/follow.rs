@@ -56,8 +56,9 @@ impl Request for FollowSource {
         check_table(name, &path, &table)?;
 
         let (agent, mirror) = (inbox::agent_id(&*operator.read()?)?, files::of(state_dir, name));
+        let named = with_its_links(&self.path).unwrap_or_else(|| path.clone());
         let mut lines = vec![format!(
-            "The agent now follows the table {TABLE} in {path}, and never writes to that file."
+            "The agent now follows the table {TABLE} in {named}, and never writes to that file."
         )];
         if mirror.path.exists() {
             let kept = Mirror::open(&mirror)?;
@@ -94,7 +95,7 @@ impl Request for FollowSource {
         let by = By::new(who, Did::AddSource, None);
         let (source, file) = (name.clone(), path.clone());
         operator.write(move |turn| {
-            turn.follow_source(&source, &files::stored_path(&source), &file)?;
+            turn.follow_source(&source, &files::stored_path(&source), &named)?;
             turn.audit(&by, &source, None, Some(&file))
         })?;
         lines.push(format!(
@@ -107,8 +108,18 @@ impl Request for FollowSource {
                 table.unknown_columns.join(", ").escape_debug()
             ));
         }
-        Ok(Followed::Added(with_warnings(lines.join("\n"), &path, location::warnings(Path::new(&path)))))
+        let warnings = table.warnings.into_iter().chain(location::warnings(Path::new(&path)));
+        Ok(Followed::Added(with_warnings(lines.join("\n"), &path, warnings)))
     }
+}
+
+/// The path to store, so that a deployment can move a link in it. It must not depend on the folder that a `..` has left.
+fn with_its_links(path: &Path) -> Option<String> {
+    let stored = match path.ancestors().find(|start| start.ends_with("..")) {
+        Some(start) => start.canonicalize().ok()?.join(path.strip_prefix(start).ok()?),
+        None => std::path::absolute(path).ok()?,
+    };
+    stored.into_os_string().into_string().ok()
 }
 
 fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusal> {

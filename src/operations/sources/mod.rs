@@ -16,7 +16,7 @@ use self::status::SourceStatus;
 use super::{Kind, Operator, Refusal, Request};
 use crate::config::SourceSettings;
 use crate::store::db::{self, DbError, location};
-use crate::store::inbox::admin::sources::followed_file;
+use crate::store::inbox::admin::sources::{followed_file, leads_to};
 use crate::store::inbox::{self, By, Did, SourceKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::follow::{Mirror, files};
@@ -171,7 +171,7 @@ fn check_not_registered(operator: &Operator, name: &str, path: &str) -> Result<(
     for other in inbox::sources(&reader)? {
         let file = followed_file(&reader, &other.name)?.unwrap_or(other.path);
         let is_same_file =
-            file == path || other.name != name && id.is_some() && db::place(Path::new(&file)) == id;
+            leads_to(&file, path) || other.name != name && id.is_some() && db::place(Path::new(&file)) == id;
         if (other.name == name) != is_same_file {
             let text = format!(
                 "the source {0} is already registered as {file}. To change its path, run `onceward source remove {0}` first",
@@ -223,6 +223,10 @@ impl Request for RemoveSource {
                 "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";
             return Err(Refusal::new(Kind::Usage, text));
         }
+        let requests = match followed_file(&*operator.read()?, &name)? {
+            Some(_) => "Rows of onceward_log",
+            None => "Rows of outbox_request",
+        };
         let by = By::new(who, Did::RemoveSource, None);
         let (removed, is_held) = operator.write(move |turn| {
             let removed = turn.remove_source(&name)?;
@@ -233,13 +237,13 @@ impl Request for RemoveSource {
         })?;
         if !removed {
             return Err(Refusal::not_found(format!(
-                "unknown source {:?}. See `onceward source list`",
+                "unknown source {:?}. See `onceward source list`. For a job, add --job",
                 self.name
             )));
         }
         let fate = if is_held { "are on hold, because its schema had drifted" } else { "will still be sent" };
         Ok(format!(
-            "Removed the source {}. Messages that were already ingested {fate}. Its file is unchanged.",
+            "Removed the source {}. Messages that were already ingested {fate}. {requests} will no longer cancel or reschedule them. Its file is unchanged.",
             self.name
         ))
     }

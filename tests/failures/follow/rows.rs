@@ -105,7 +105,7 @@ fn an_invalid_action_holds_the_scheduled_message_that_it_names() {
     shop.sql(&insert("a", &[("action", "'CANCEL'")]));
     shop.sql(&insert("b", &[("action", "'reschedule'"), ("not_before_ms", "1798761600")]));
     let parked = "invalid-row:=PARKED invalid-row:=PARKED";
-    shop.expect(&format!("a=PENDING b=PENDING c=PENDING {parked}"));
+    shop.expect(&format!("a=HELD b=HELD c=PENDING {parked}"));
     shop.skip(Duration::from_secs(3_601));
     shop.expect(&format!("a=HELD b=HELD c=SENT {parked}"));
     assert!(shop.reason("a").contains("invalid action"), "{}", shop.reason("a"));

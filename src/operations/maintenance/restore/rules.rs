@@ -363,7 +363,7 @@ pub(super) const OUTBOX: &[Table] = &[
         batches!("outbox_meta"),
         "INSERT INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'revision:*'
          ON CONFLICT DO UPDATE SET value = merged_revision(value, excluded.value);
-         INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*' OR key GLOB 'unused:*'",
+         INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*' OR key GLOB 'unused:*' OR key GLOB 'disputed:*'",
     ))),
 ];
 

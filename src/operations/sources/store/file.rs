@@ -50,7 +50,8 @@ impl<'a> FileSource<'a> {
         let mut warnings = location::warnings(path);
         match log.map(SqliteLog::describe) {
             Some(Ok(table)) => {
-                warnings.extend((!table.has_autoincrement).then(|| NO_AUTOINCREMENT.to_owned()))
+                warnings.extend((!table.has_autoincrement).then(|| NO_AUTOINCREMENT.to_owned()));
+                warnings.extend(table.warnings);
             }
             None if self.state.name != OWN => warnings.extend(location::group_warning(path)),
             _ => {}

@@ -39,11 +39,17 @@ pub(crate) fn followed_file(inbox: &Connection, source: &str) -> rusqlite::Resul
     Ok(file.optional()?.flatten())
 }
 
-/// The names under which this file has been added.
+/// The names under which this file has been added, also through a link. `file` is a real path.
 pub(crate) fn former_names(inbox: &Connection, file: &str) -> rusqlite::Result<Vec<String>> {
-    formats::prepare(inbox, "SELECT DISTINCT subject FROM fact WHERE kind = ?1 AND value = ?2")?
-        .query_map([Fact::SourceFile.as_str(), file], |row| row.lossy(0))?
-        .collect()
+    let added: Vec<(String, String)> =
+        formats::prepare(inbox, "SELECT subject, value FROM fact WHERE kind = ?1")?
+            .query_map([Fact::SourceFile.as_str()], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+            .collect::<rusqlite::Result<_>>()?;
+    Ok(added.into_iter().filter(|(_, path)| leads_to(path, file)).map(|(name, _)| name).collect())
+}
+
+pub(crate) fn leads_to(path: &str, real_path: &str) -> bool {
+    std::fs::canonicalize(path).is_ok_and(|real| real.as_os_str() == real_path)
 }
 
 /// The time since which the inbox has every message that was sent from this source.
@@ -57,8 +63,9 @@ impl Turn<'_> {
     /// Registers a followed source, or makes a registered outbox one.
     pub(crate) fn follow_source(&self, name: &str, mirror: &str, file: &str) -> rusqlite::Result<()> {
         self.add_source(name, mirror)?;
+        self.establish(Fact::SourceFile, name, file)?;
         self.execute(
-            "UPDATE source SET follows = ?2, added_at_ms = ?3 WHERE name = ?1 AND follows IS NULL",
+            "UPDATE source SET follows = ?2, added_at_ms = iif(follows IS NULL, ?3, added_at_ms) WHERE name = ?1",
             params![name, file, self.now_ms],
         )
         .map(drop)

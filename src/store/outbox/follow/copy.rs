@@ -8,7 +8,8 @@ use rusqlite::{Connection, OptionalExtension, Result, params};
 
 use super::cursor::{Cursor, Review, Treatment, application_time_ms};
 use super::row::{Identity, Purpose, UNREADABLE, hash};
-use super::{Log, LogRow, Mirror, Page};
+use super::values::Values;
+use super::{Log, LogRow, Mirror, Page, ignored};
 use crate::base::{clock, kill};
 use crate::config::RetentionSettings;
 use crate::model::fingerprint;
@@ -108,6 +109,7 @@ impl<'a> Copier<'a> {
 
     fn page(&mut self, page: Page) -> Result<()> {
         self.copied.abandoned_outbox = page.abandoned_outbox;
+        self.cursor.columns.note(&page.columns, &page.filled_columns, self.cursor.last_id);
         if !knows_all(self.mirror, &page.anchors)? {
             self.cursor.note_break();
             self.cursor.last_id = i64::MIN;
@@ -115,7 +117,7 @@ impl<'a> Copier<'a> {
         }
         // Without an anchor, only the next row shows whether this is still the same table.
         if let (true, Some(first)) = (page.anchors.is_empty(), page.rows.first())
-            && (first.id - 1 > self.cursor.last_id || self.was_read_under_any_id(&first.identity())?)
+            && (first.id - 1 > self.cursor.last_id || self.was_read_under_any_id(first)?)
         {
             self.cursor.note_break();
         }
@@ -138,10 +140,12 @@ impl<'a> Copier<'a> {
         Ok(())
     }
 
-    fn was_read_under_any_id(&self, Identity { key, created_at_ms, digest }: &Identity) -> Result<bool> {
-        self.mirror
-            .prepare_cached("SELECT 1 FROM log_row WHERE (dedup_key, created_at_ms, digest) = (?1, ?2, ?3) AND created_at_ms <> 0")?
-            .exists(params![key, created_at_ms, digest])
+    fn was_read_under_any_id(&self, row: &LogRow) -> Result<bool> {
+        any_identity(self.mirror, row, |Identity { key, created_at_ms, digest }| {
+            self.mirror
+                .prepare_cached("SELECT 1 FROM log_row WHERE (dedup_key, created_at_ms, digest) = (?1, ?2, ?3) AND created_at_ms <> 0")?
+                .exists(params![key, created_at_ms, digest])
+        })
     }
 
     fn existing_until(&self) -> Option<i64> {
@@ -150,7 +154,11 @@ impl<'a> Copier<'a> {
 
     pub(super) fn row(&mut self, row: &LogRow) -> Result<()> {
         let identity = row.identity();
-        if self.recognise(row, &identity)? {
+        let is_known = match self.cursor.review {
+            Some(_) => any_identity(self.mirror, row, |identity| self.recognise(row, identity))?,
+            None => self.recognise(row, &identity)?,
+        };
+        if is_known {
             return Ok(());
         }
         // The mirror has a key that is not UTF-8 as the application wrote it.
@@ -163,17 +171,26 @@ impl<'a> Copier<'a> {
                 Ok(fingerprint::of_parts(&kind?, &recipient?, &payload?))
             })
             .optional()?;
-        if row.purpose() == Purpose::InvalidRequest {
-            self.mirror
-                .prepare_cached("UPDATE log_row SET is_disputed = 1 WHERE dedup_key = ?1 AND is_message")?
-                .execute([row.named_key()])?;
+        match (row.purpose(), &known) {
+            (Purpose::InvalidRequest, _) => ignored::dispute(self.mirror, &row.dedup_key)?,
+            (Purpose::Message, Some(_)) if self.cursor.columns.may_be_renamed("action") => {
+                ignored::dispute(self.mirror, &row.dedup_key)?
+            }
+            (Purpose::Request, None) => ignored::dispute_other_spelling(self.mirror, &row.dedup_key)?,
+            _ => {}
         }
+
         let mut skipped = None;
         match (row.purpose(), known) {
             // Any other request is copied, because the inbox may have its key from the source's former outbox.
             (Purpose::Request, None) if matches!(self.treatment(row)?, Treatment::TooOld) => {}
-            (Purpose::Request, _) => self.insert_request(row, &identity)?,
-            (_, Some(known)) if !fingerprint::tells_apart(&known, &row.fingerprint()) => {}
+            (Purpose::Request, _) => {
+                self.note_difference(row)?;
+                self.insert_request(row, &identity)?;
+            }
+            (_, Some(known)) if !fingerprint::tells_apart(&known, &row.fingerprint()) => {
+                self.note_difference(row)?
+            }
             (_, Some(_)) => self.insert_message(row, key, None)?,
             (_, None) => skipped = self.new_key(row, key, &identity)?,
         }
@@ -193,6 +210,13 @@ impl<'a> Copier<'a> {
                 self.now_ms
             ])
             .map(drop)
+    }
+
+    fn note_difference(&self, row: &LogRow) -> Result<()> {
+        match self.treatment(row)? {
+            Treatment::Skip | Treatment::TooOld => Ok(()),
+            Treatment::Send | Treatment::Hold(_) => ignored::note_difference(self.mirror, self.source, row),
+        }
     }
 
     /// Whether the row was read before, under this id or, before a break, under another one. Each record stands for one row of a reading.
@@ -225,7 +249,7 @@ impl<'a> Copier<'a> {
             ),
         };
         let hold = match treatment {
-            Treatment::Send => None,
+            Treatment::Send => self.cursor.columns.hold(),
             Treatment::Hold(reason) => Some(reason),
             Treatment::Skip => {
                 self.copied.skipped += 1;
@@ -274,8 +298,15 @@ impl<'a> Copier<'a> {
     /// Whether a message with the same id, time and content was read under another key.
     fn is_renamed(&self, row: &LogRow, identity: &Identity) -> Result<bool> {
         let sql = "SELECT 1 FROM log_row INDEXED BY log_row_id CROSS JOIN outbox USING (dedup_key)
-                    WHERE (log_id, log_row.created_at_ms) = (?1, ?2) AND is_message AND (kind, recipient, payload) = (?3, ?4, ?5)";
-        let values = params![row.id, identity.created_at_ms, row.kind, row.recipient, row.payload];
+                    WHERE log_id = ?1 AND log_row.created_at_ms IN (?2, ?6) AND is_message AND (kind, recipient, payload) = (?3, ?4, ?5)";
+        let values = params![
+            row.id,
+            identity.created_at_ms,
+            row.kind,
+            row.recipient,
+            row.payload,
+            row.written.created_at_ms
+        ];
         Ok(self.cursor.review.is_some()
             && identity.created_at_ms != 0
             && self.mirror.prepare_cached(sql)?.exists(values)?)
@@ -304,7 +335,7 @@ impl<'a> Copier<'a> {
         };
         let [kind, recipient, payload] =
             [&row.kind, &row.recipient, &row.payload].map(|value| or(value, &unreadable));
-        let LogRow {
+        let Values {
             class,
             destination,
             ordering_key,
@@ -313,7 +344,7 @@ impl<'a> Copier<'a> {
             expires_at_ms,
             traceparent,
             ..
-        } = row;
+        } = &**row;
         let created_at_ms = &or(&row.created_at_ms, &now);
         let mut values = Vec::from(params![
             key,
@@ -366,7 +397,26 @@ impl<'a> Copier<'a> {
 }
 
 pub(super) fn knows_all(mirror: &Connection, rows: &[LogRow]) -> Result<bool> {
-    rows.iter().try_fold(true, |all, row| Ok(all && is_recorded(mirror, row, &row.identity())?))
+    rows.iter().try_fold(true, |all, row| {
+        Ok(all && any_identity(mirror, row, |identity| is_recorded(mirror, row, identity))?)
+    })
+}
+
+/// Tries the row's identity, and then those under which it may have been recorded.
+fn any_identity(mirror: &Connection, row: &LogRow, test: impl Fn(&Identity) -> Result<bool>) -> Result<bool> {
+    if test(&row.identity())? {
+        return Ok(true);
+    }
+
+    let mut related = mirror.prepare_cached(
+        "SELECT 1 FROM log_row WHERE dedup_key = ?1 UNION ALL SELECT 1 FROM log_row WHERE log_id = ?2",
+    )?;
+    if !related.exists(params![row.named_key(), row.id])? {
+        return Ok(false);
+    }
+    row.former_identities(|_| true)
+        .iter()
+        .try_fold(false, |is_found, identity| Ok(is_found || test(identity)?))
 }
 
 fn is_recorded(mirror: &Connection, row: &LogRow, identity: &Identity) -> Result<bool> {

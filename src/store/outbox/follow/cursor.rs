@@ -5,6 +5,7 @@ use std::ops::Range;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use super::columns::ColumnHistory;
 use super::row::integer;
 use super::{LogRow, TABLE};
 use crate::base::text::format;
@@ -27,6 +28,8 @@ pub(super) struct Cursor {
     /// application is restored again from a newer copy.
     pub(super) missing_period: Range<i64>,
     pub(super) missed: Missed,
+    #[serde(default)]
+    pub(super) columns: ColumnHistory,
 }
 
 /// In force while an unknown row need not be a new one. It ends when the log has been read to its end.
@@ -81,6 +84,7 @@ impl Cursor {
             review: Some(review),
             missing_period: 0..0,
             missed: Missed::default(),
+            columns: ColumnHistory::default(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Finds the messages whose rows the application has changed since they were copied, or has tried to change with an invalid action. A
+//! Finds the messages whose rows the application has changed since they were copied, or that release 0.4.0 has marked as disputed. A
 //! deleted row is no edit, because pruning deletes the rows of scheduled messages too.
 
 use rusqlite::{Result, params};
@@ -25,9 +25,10 @@ impl Mirror {
     /// Reads the rows of the messages with these keys again.
     pub(crate) fn edits(&self, log: &mut dyn Log, keys: &[&str]) -> Result<Vec<Edit>, DbError> {
         let records = self.records(keys).map_err(|error| self.failed(error))?;
+        let cursor = Cursor::read(self.connection()).map_err(|error| self.failed(error))?;
         let mut rows = log.rows(&Vec::from_iter(records.iter().map(|(id, ..)| *id)))?;
         let edit = |(id, recorded, is_disputed): (i64, Identity, bool)| {
-            let at = rows.iter().position(|row| row.id == id && is_edit(&recorded, row));
+            let at = rows.iter().position(|row| row.id == id && is_edit(&recorded, row, &cursor));
             (at.is_some() || is_disputed).then(|| Edit { recorded, row: at.map(|at| rows.swap_remove(at)) })
         };
         Ok(records.into_iter().filter_map(edit).collect())
@@ -76,9 +77,16 @@ impl Mirror {
 }
 
 /// After a restore, the id may belong to an unrelated row.
-fn is_edit(recorded: &Identity, row: &LogRow) -> bool {
+fn is_edit(recorded: &Identity, row: &LogRow, cursor: &Cursor) -> bool {
     let now = row.identity();
+    if now == *recorded {
+        return false;
+    }
+
+    let mut identities = row.former_identities(|column| cursor.columns.may_have_read_without(column, row.id));
     let has_same_key = now.key == recorded.key && row.purpose() == Purpose::Message;
-    now.digest != recorded.digest
-        && (has_same_key || now.created_at_ms == recorded.created_at_ms && now.created_at_ms != 0)
+    identities.push(now);
+    let has_same_time =
+        identities.iter().any(|one| one.created_at_ms == recorded.created_at_ms && one.created_at_ms != 0);
+    identities.iter().all(|one| one.digest != recorded.digest) && (has_same_key || has_same_time)
 }

@@ -4,16 +4,21 @@
 //! A [`Log`] reads one kind of database, and knows nothing of the mirror. `copy.rs` decides what is new, from the mirror's record of
 //! every row that it has seen.
 
+mod columns;
 mod copy;
 mod cursor;
 mod edits;
 pub(crate) mod files;
+mod ignored;
 mod mirror;
+mod pitfalls;
 mod row;
 mod sqlite;
+mod values;
 
 pub(crate) use self::copy::{Copied, too_old_before_ms};
 pub(crate) use self::cursor::{Existing, Review};
+pub(crate) use self::ignored::Ignored;
 pub(crate) use self::mirror::Mirror;
 pub(crate) use self::row::LogRow;
 pub(crate) use self::sqlite::{Description, SqliteLog, TABLE};
@@ -36,6 +41,9 @@ pub(crate) struct Page {
     /// The last [`ANCHORS`] rows with ids up to `after`.
     pub(crate) anchors: Vec<LogRow>,
     pub(crate) rows: Vec<LogRow>,
+    columns: Vec<String>,
+    /// Those that are generated, or have a default.
+    filled_columns: Vec<String>,
     /// No row follows.
     pub(crate) is_last: bool,
     /// The highest id that the table has assigned, even if that row is deleted.

@@ -1,12 +1,13 @@
-//! One row of a log. Its values stay as the application wrote them, so that the mirror's row is validated like that of any outbox.
+//! One row of a log. Invalid values stay as they are, so that the mirror's row is validated like that of any outbox.
 
 use std::borrow::Cow;
+use std::ops::Deref;
 
 use ring::digest::{Context, SHA256};
 use rusqlite::types::{Value, ValueRef};
 
+use super::values::Values;
 use crate::model::fingerprint;
-use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::RecipientSearch;
 use crate::store::inbox::actions::requests::{RequestedAction, VALID_TIMES};
@@ -17,20 +18,16 @@ pub(super) const UNREADABLE: Value = Value::Blob(Vec::new());
 
 pub(crate) struct LogRow {
     pub(crate) id: i64,
-    pub(super) created_at_ms: Value,
-    pub(super) dedup_key: Value,
-    pub(super) kind: Value,
-    pub(super) recipient: Value,
-    pub(super) payload: Value,
-    pub(super) action: Value,
-    pub(super) not_before_ms: Value,
-    pub(super) expires_at_ms: Value,
-    pub(super) class: Value,
-    pub(super) destination: Value,
-    pub(super) ordering_key: Value,
-    pub(super) priority: Value,
-    pub(super) traceparent: Value,
-    pub(super) message_id: Value,
+    pub(super) written: Values,
+    normalised: Values,
+}
+
+impl Deref for LogRow {
+    type Target = Values;
+
+    fn deref(&self) -> &Values {
+        &self.normalised
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,66 +48,7 @@ pub(super) struct Identity {
     pub(super) digest: i64,
 }
 
-impl LogRow {
-    /// The columns besides `id`. A log may lack those after [`Self::REQUIRED`].
-    pub(super) const COLUMNS: [&str; 14] = [
-        "created_at_ms",
-        "dedup_key",
-        "kind",
-        "recipient",
-        "payload",
-        "action",
-        "not_before_ms",
-        "expires_at_ms",
-        "class",
-        "destination",
-        "ordering_key",
-        "priority",
-        "traceparent",
-        "message_id",
-    ];
-    pub(super) const REQUIRED: usize = 5;
-
-    /// `values` are those of [`Self::COLUMNS`]. Defaults become NULL, so that a migration that adds a column changes no row.
-    pub(super) fn new(id: i64, values: [Value; 14]) -> Self {
-        let [
-            created_at_ms,
-            dedup_key,
-            kind,
-            recipient,
-            payload,
-            action,
-            not_before_ms,
-            expires_at_ms,
-            class,
-            destination,
-            ordering_key,
-            priority,
-            traceparent,
-            message_id,
-        ] = values;
-        let unless = |value: Value, default: Value| if value == default { Value::Null } else { value };
-        // Many ORMs write empty text for a column that was not set.
-        let optional = |value| unless(value, Value::Text(String::new()));
-        Self {
-            id,
-            created_at_ms,
-            dedup_key: unless(optional(dedup_key), UNREADABLE),
-            kind,
-            recipient,
-            payload,
-            action: optional(action),
-            not_before_ms: optional(not_before_ms),
-            expires_at_ms: optional(expires_at_ms),
-            class: unless(optional(class), Value::Text(Class::Transactional.as_str().into())),
-            destination: optional(destination),
-            ordering_key: optional(ordering_key),
-            priority: unless(optional(priority), Value::Integer(5)),
-            traceparent: optional(traceparent),
-            message_id: optional(message_id),
-        }
-    }
-
+impl Values {
     pub(super) fn purpose(&self) -> Purpose {
         let action = RequestedAction::parse(&text(&self.action), integer(&self.not_before_ms));
         match (&self.action, &self.dedup_key, action) {
@@ -125,18 +63,13 @@ impl LogRow {
         self.dedup_key == Value::Null || self.purpose() == Purpose::InvalidRequest
     }
 
-    /// The key under which the mirror and the inbox have it.
-    pub(crate) fn key(&self) -> String {
-        self.identity().key
-    }
-
     /// `dedup_key` as the inbox would store it.
     pub(super) fn named_key(&self) -> String {
-        key::read(ValueRef::from(&self.dedup_key)).unwrap_or_else(|| text(&self.dedup_key).into())
+        inbox_key(&self.dedup_key)
     }
 
-    pub(super) fn identity(&self) -> Identity {
-        let (created_at_ms, digest) = (integer(&self.created_at_ms).unwrap_or(0), self.digest());
+    fn identity_with(&self, digest: i64) -> Identity {
+        let created_at_ms = integer(&self.created_at_ms).unwrap_or(0);
         let key = match self.lacks_key() {
             true => format!("invalid-row:{created_at_ms:x}:{digest:x}"),
             false => self.named_key(),
@@ -175,6 +108,49 @@ impl LogRow {
         ];
         hash(&values.map(bytes))
     }
+}
+
+impl LogRow {
+    /// `jsonb` is the payload's text, if it is stored as JSONB.
+    pub(super) fn new(id: i64, values: [Value; 14], jsonb: Option<String>) -> Self {
+        let written = Values::as_written(values);
+        Self { id, normalised: written.clone().normalised(jsonb), written }
+    }
+
+    /// The key under which the mirror and the inbox have it.
+    pub(crate) fn key(&self) -> String {
+        self.identity().key
+    }
+
+    pub(super) fn identity(&self) -> Identity {
+        self.identity_with(self.written.digest())
+    }
+
+    /// Its other identities: from before some of the added columns existed, and from release 0.4.0, which normalised nothing.
+    pub(super) fn former_identities(&self, is_added: impl Fn(&str) -> bool) -> Vec<Identity> {
+        let mut versions = vec![self.written.clone()];
+        for (at, (column, value)) in self.written.clone().options().into_iter().enumerate() {
+            // A request that repeats its message's columns must not pass for that message.
+            let is_request = column == "action" && self.purpose() == Purpose::Request;
+            if *value != Value::Null && !is_request && is_added(column) {
+                let mut without = versions.clone();
+                without.iter_mut().for_each(|version| *version.options()[at].1 = Value::Null);
+                versions.extend(without);
+            }
+        }
+
+        let mut identities = Vec::new();
+        for version in versions {
+            let digest = version.digest();
+            identities.push(version.identity_with(digest));
+            identities.push(version.normalised(None).identity_with(digest));
+        }
+
+        let current = self.identity();
+        identities.dedup();
+        identities.retain(|identity| *identity != current);
+        identities
+    }
 
     pub(super) fn fingerprint(&self) -> String {
         fingerprint::of_parts(&text(&self.kind), &text(&self.recipient), &text(&self.payload))
@@ -204,16 +180,35 @@ impl LogRow {
             value if *value == UNREADABLE => Some(format!("{name} is too long, or is not text")),
             _ => None,
         };
+        let times = [
+            ("not_before_ms", &self.not_before_ms),
+            ("expires_at_ms", &self.expires_at_ms),
+            ("created_at_ms", &self.created_at_ms),
+        ];
+        let unclear_time = |(name, value): (&str, &Value)| {
+            // The mirror's column turns whole numbers of any type into integers.
+            let is_whole = *value == Value::Null
+                || text(value).trim().parse().is_ok_and(|number: f64| number.fract() == 0.0);
+            (!is_whole).then(|| {
+                format!("{name} is neither milliseconds since 1970 nor a time with its offset from UTC")
+            })
+        };
         let problem = match self.purpose() {
             Purpose::InvalidRequest => {
                 Some("action needs a dedup_key, and must be cancel, or reschedule with not_before_ms in milliseconds".to_owned())
             }
-            _ => required.into_iter().find_map(fault).or_else(|| self.lacks_key().then(|| "dedup_key is empty or too long".into())),
+            _ => required.into_iter().find_map(fault)
+                .or_else(|| times.into_iter().find_map(unclear_time))
+                .or_else(|| self.lacks_key().then(|| "dedup_key is empty or too long".into())),
         };
         problem.map(|problem| {
             ReasonCode::Damaged.with(format_args!("{problem} (row {} of {})", self.id, super::TABLE))
         })
     }
+}
+
+pub(super) fn inbox_key(value: &Value) -> String {
+    key::read(ValueRef::from(value)).unwrap_or_else(|| text(value).into())
 }
 
 pub(super) fn integer(value: &Value) -> Option<i64> {
@@ -230,7 +225,7 @@ fn bytes(value: &Value) -> Cow<'_, [u8]> {
     }
 }
 
-fn text(value: &Value) -> Cow<'_, str> {
+pub(super) fn text(value: &Value) -> Cow<'_, str> {
     match value {
         Value::Text(text) => text.into(),
         other => String::from_utf8_lossy(&bytes(other)).into_owned().into(),
@@ -250,11 +245,11 @@ pub(super) fn hash(parts: &[impl AsRef<[u8]>]) -> i64 {
 mod tests {
     use super::*;
 
-    fn row(class: Value, priority: Value) -> LogRow {
+    fn row(class: Value, priority: Value) -> Values {
         let mut values = [const { Value::Null }; 14];
         values[1..5].clone_from_slice(&["a", "K", "01000000001", "{}"].map(|text| Value::Text(text.into())));
         (values[8], values[11]) = (class, priority);
-        LogRow::new(1, values)
+        Values::as_written(values)
     }
 
     #[test]

@@ -6,7 +6,8 @@ use onceward_client::TableName;
 use rusqlite::types::{Value, ValueRef};
 use rusqlite::{Connection, OptionalExtension, Params, Result};
 
-use super::{ANCHORS, Log, LogRow, Page};
+use super::values::{COLUMNS, REQUIRED};
+use super::{ANCHORS, Log, LogRow, Page, pitfalls};
 use crate::store::db::{self, DbError, Lossy, read_only};
 
 pub(crate) const TABLE: &str = "onceward_log";
@@ -28,6 +29,8 @@ pub(crate) struct Description {
     /// Without it, ids are used again, and a row that was deleted unread leaves no trace.
     pub(crate) has_autoincrement: bool,
     pub(crate) unknown_columns: Vec<String>,
+    /// What will go wrong. Each continues a sentence that begins with the file's name.
+    pub(crate) warnings: Vec<String>,
     /// The source name of an outbox that an agent has written in the same file.
     pub(crate) former_source: Option<String>,
     pub(crate) abandoned_outbox: Option<String>,
@@ -39,8 +42,9 @@ impl Description {
 }
 
 impl SqliteLog {
+    /// Resolves links now. SQLite's side files are beside the real file, and a deployment may move a link at any time.
     pub(crate) fn new(path: &Path) -> Self {
-        Self { path: path.to_owned(), is_behind: false }
+        Self { path: path.canonicalize().unwrap_or_else(|_| path.to_owned()), is_behind: false }
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -50,7 +54,7 @@ impl SqliteLog {
     pub(crate) fn describe(&self) -> Result<Description, DbError> {
         read_only::snapshot(&self.path, |file| {
             let table = Table::find(file)?;
-            let is_known = |name: &String| name == "id" || LogRow::COLUMNS.contains(&name.as_str());
+            let is_known = |name: &String| name == "id" || COLUMNS.contains(&name.as_str());
             let outbox = TableName::find(file)?;
             let name_of = |outbox: &TableName| {
                 let sql = outbox.rename("SELECT value FROM outbox_meta WHERE key = 'name'");
@@ -65,6 +69,8 @@ impl SqliteLog {
                 last_assigned_id: table.last_assigned_id()?,
                 has_autoincrement: table.has_autoincrement,
                 unknown_columns: table.columns.iter().filter(|name| !is_known(name)).cloned().collect(),
+                // Advice must not make a table unusable.
+                warnings: pitfalls::of(&table).unwrap_or_default(),
                 former_source: outbox.as_ref().and_then(name_of),
                 abandoned_outbox: abandoned_outbox(file)?,
             })
@@ -90,6 +96,8 @@ impl Log for SqliteLog {
             Ok(Page {
                 anchors,
                 rows,
+                columns: table.columns.clone(),
+                filled_columns: table.filled.clone(),
                 is_last,
                 last_assigned_id: table.last_assigned_id()?,
                 abandoned_outbox: abandoned_outbox(file)?,
@@ -112,21 +120,34 @@ impl Log for SqliteLog {
 }
 
 /// The table as it is now. The application may migrate it at any time.
-struct Table<'a> {
-    file: &'a Connection,
-    columns: Vec<String>,
+pub(super) struct Table<'a> {
+    pub(super) file: &'a Connection,
+    pub(super) columns: Vec<String>,
+    filled: Vec<String>,
+    /// Generated columns that call a function of the application.
+    pub(super) uncomputable: Vec<String>,
     has_autoincrement: bool,
 }
 
 impl<'a> Table<'a> {
     fn find(file: &'a Connection) -> Result<Self> {
-        let (mut columns, mut keys) = (Vec::new(), Vec::new());
-        file.pragma(None, "table_info", TABLE, |row| {
+        let (mut columns, mut keys, mut uncomputable) = (Vec::new(), Vec::new(), Vec::new());
+        let mut filled = Vec::new();
+        file.pragma(None, "table_xinfo", TABLE, |row| {
             let name = row.lossy::<String>("name")?.to_ascii_lowercase();
             if row.get("pk")? {
                 keys.push(format!("{name} {}", row.lossy::<String>("type")?.to_ascii_lowercase()));
             }
-            columns.push(name);
+            let is_generated = row.get("hidden")? && COLUMNS.contains(&name.as_str());
+            let default: Option<String> = row.lossy("dflt_value")?;
+            if is_generated || default.is_some_and(|sql| !sql.eq_ignore_ascii_case("NULL")) {
+                filled.push(name.clone());
+            }
+            if is_generated && file.prepare(&format!("SELECT [{name}] FROM {TABLE}")).is_err() {
+                uncomputable.push(name);
+            } else {
+                columns.push(name);
+            }
             Ok(())
         })?;
         let invalid = |what: &str| {
@@ -138,13 +159,15 @@ impl<'a> Table<'a> {
         if keys != ["id integer"] {
             return invalid(&format!("{TABLE}.id must be an INTEGER PRIMARY KEY"));
         }
-        if let Some(name) =
-            LogRow::COLUMNS[..LogRow::REQUIRED].iter().find(|name| !columns.iter().any(|one| one == *name))
-        {
+        if let Some(name) = COLUMNS[..REQUIRED].iter().find(|name| !columns.iter().any(|one| one == *name)) {
             return invalid(&format!("{TABLE} has no column {name}"));
         }
         let (.., has_autoincrement) = file.column_metadata(None, TABLE, "id")?;
-        Ok(Self { file, columns, has_autoincrement })
+        Ok(Self { file, columns, filled, uncomputable, has_autoincrement })
+    }
+
+    pub(super) fn has(&self, column: &str) -> bool {
+        self.columns.iter().any(|one| one == column)
     }
 
     fn last_assigned_id(&self) -> Result<i64> {
@@ -158,18 +181,22 @@ impl<'a> Table<'a> {
         Ok(highest.max(sequence).unwrap_or(0))
     }
 
-    fn select(&self, condition: &str, values: impl Params) -> Result<Vec<LogRow>> {
-        let columns = LogRow::COLUMNS.map(|name| {
+    pub(super) fn select(&self, condition: &str, values: impl Params) -> Result<Vec<LogRow>> {
+        let columns = COLUMNS.map(|name| {
             let bytes_max = if name == "payload" { PAYLOAD_BYTES_MAX } else { OTHER_BYTES_MAX };
-            match self.columns.iter().any(|one| one == name) {
+            match self.has(name) {
                 true => format!("iif(octet_length([{name}]) > {bytes_max}, x'', [{name}])"),
                 false => "NULL".into(),
             }
         });
+        let jsonb = format!(
+            "iif(typeof(payload) = 'blob' AND length(payload) <= {PAYLOAD_BYTES_MAX} AND json_valid(payload, 8), json(payload), NULL)"
+        );
         self.file
-            .prepare(&format!("SELECT id, {} FROM {TABLE} WHERE {condition}", columns.join(", ")))?
+            .prepare(&format!("SELECT id, {}, {jsonb} FROM {TABLE} WHERE {condition}", columns.join(", ")))?
             .query_map(values, |row| {
-                Ok(LogRow::new(row.get(0)?, std::array::from_fn(|at| owned(row.get_ref_unwrap(at + 1)))))
+                let values = std::array::from_fn(|at| owned(row.get_ref_unwrap(at + 1)));
+                Ok(LogRow::new(row.get(0)?, values, row.get(COLUMNS.len() + 1).ok()))
             })?
             .collect()
     }
