@@ -21,6 +21,7 @@ pub use crate::adapters::http::{HttpSettings, LookUpSettings, Match, template};
 use crate::adapters::registry;
 pub(crate) use crate::adapters::{Capabilities, FollowUp, Idempotency};
 pub use crate::adapters::{DestinationSettings, Reports, VendorSettings};
+use crate::base::text::invisible;
 pub use crate::settings::events::EventSettings;
 pub(crate) use crate::settings::events::EventWebhookSettings;
 pub use crate::settings::limits::LimitSettings;
@@ -184,7 +185,10 @@ fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
     let (document, errors) = DeTable::parse_recoverable(text);
     let notes = Notes::new(text);
     for error in errors {
-        notes.syntax_error(error.span().map_or(0, |span| span.start), error.message());
+        let at = error.span().map_or(0, |span| span.start);
+        let line = text.lines().nth(text.bytes().take(at).filter(|byte| *byte == b'\n').count());
+        let hint = line.and_then(invisible::character).map(|stray| format!(". The line has {stray}"));
+        notes.syntax_error(at, &format!("{}{}", error.message(), hint.unwrap_or_default()));
     }
     let settings = all(Section::root(&notes, document.get_ref()), secrets);
     (settings, notes.into_parts().0)

@@ -6,6 +6,11 @@ use std::collections::BTreeSet;
 
 use toml::de::{DeTable, DeValue};
 
+use crate::base::text::invisible;
+
+/// Keys whose values may contain any character.
+pub(crate) const FREE_TEXT: [&str; 7] = ["text", "subject", "title", "body", "matches", "equals", "command"];
+
 /// An error in the settings file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
@@ -259,10 +264,11 @@ impl<'a> Section<'a> {
 
     /// Reports an error on the key's line, or on the section's if the key is absent.
     pub(crate) fn problem(&self, key: &str, what: impl Into<String>) {
-        let at = self
-            .table
-            .and_then(|table| table.get_key_value(key))
-            .map_or(self.at, |(key, _)| key.span().start);
+        let entry = self.table.and_then(|table| table.get_key_value(key));
+        let at = entry.map_or(self.at, |(key, _)| key.span().start);
+        let value =
+            entry.and_then(|(_, value)| value.get_ref().as_str()).filter(|_| !FREE_TEXT.contains(&key));
+        let what = invisible::explain(invisible::explain(what.into(), value.unwrap_or_default()), key);
         self.notes.problem(at, self.place(key), what);
     }
 

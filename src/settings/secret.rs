@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use ring::digest::{SHA256, digest};
 use toml::de::DeValue;
 
+use crate::base::text::invisible;
 use crate::base::text::lines::read_file;
 use crate::base::user;
 
@@ -101,7 +102,11 @@ impl Secrets<'_> {
             }
             let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
             let text = self.fetch(place, credentials.as_deref().map(Path::new));
-            let text = text.and_then(|text| one_line(text).and_then(|line| check(&line).map(|()| line)));
+            let text = text.and_then(|text| {
+                one_line(text).and_then(|line| {
+                    check(&line).map_err(|error| invisible::explain(error, &line)).map(|()| line)
+                })
+            });
             text.map(Secret).map_err(|what| format!("({}:{}) {what}", place.0, place.1))
         }
     }
@@ -177,7 +182,9 @@ fn one_line(text: String) -> Result<String, String> {
         text.trim_start_matches('\u{feff}').split(['\n', '\r']).filter(|line| !line.trim().is_empty());
     match (lines.next(), lines.next()) {
         (Some(line), None) if !line.contains(char::is_control) => Ok(line.to_owned()),
-        _ => Err("is empty, has more than one line, or contains control characters".into()),
+        (Some(line), None) => Err(invisible::explain("must not contain control characters".into(), line)),
+        (Some(_), Some(_)) => Err("has more than one line".into()),
+        (None, _) => Err("is empty".into()),
     }
 }
 

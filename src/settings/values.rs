@@ -133,12 +133,20 @@ pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
         return Ok(zone);
     }
     let known: Vec<String> = jiff::tz::db().available().map(|name| name.to_string()).collect();
-    let hint = match nearest(name, known.iter().map(String::as_str)) {
+    let hint = match nearest_zone(name, &known) {
         _ if known.is_empty() => "; no time zone database was found: install the tzdata package".to_owned(),
         Some(near) => format!("; did you mean {near}?"),
         None => String::new(),
     };
     Err(format!("{}{hint}", wrong(value, "a time zone like \"Asia/Seoul\"")))
+}
+
+/// Only the name of a place is suggested. Among abbreviations and offsets, one other character means other hours.
+fn nearest_zone<'a>(name: &str, known: &'a [String]) -> Option<&'a str> {
+    let city = |zone: &'a String| Some(zone.rsplit_once('/').filter(|(area, _)| *area != "Etc")?.1);
+    let wanted = name.rsplit('/').next().filter(|city| city.len() > 4)?;
+    let near = nearest(wanted, known.iter().filter_map(city))?;
+    known.iter().find(|zone| city(zone) == Some(near)).map(String::as_str)
 }
 
 /// Resolves a relative path against the directory of the settings file.

@@ -24,3 +24,36 @@ fn a_shared_outbox_is_said_to_keep_holding() {
     let said = world.command(&["check"]).text();
     assert!(said.contains("does not apply to the shared outbox pg"), "{said}");
 }
+
+#[test]
+fn ignored_settings_placeholders_and_invisible_characters_are_named() {
+    let world = World::new();
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let check = |code, from: &str, to: &str| {
+        world.write("onceward.toml", &settings.replacen(from, to, 1));
+        world.exits(code, &["check"])
+    };
+    let plain = check(0, "", "");
+
+    std::fs::write(world.path("password"), format!("http://{}/hook \n", world.vendor.address())).unwrap();
+    for (code, from, to, expected) in [
+        (0, "[agent]", "[agent]\nallowed_recipients = ['010-0000-2001']", "allowed_recipients is ignored"),
+        (0, "[agent]", "[alert]\nheartbeat_interval = '5m'\n[agent]", "ignored without heartbeat"),
+        (0, "/send", "/SERVICE_ID/send", "gateway.url still has a placeholder"),
+        (0, "kind = '*'", "kind = 'ORDER\u{200b}'", "kind has the invisible character U+200B"),
+        (0, "[listen]", "[listen]\ntoken = 'file:password'", "a space at its end, which counts"),
+        (1, "[agent]", "[alert]\nwebhook = 'file:password'\n[agent]", "has a space at its end"),
+        (78, "type = 'http'", "type = 'http\u{a0}'", "U+00A0"),
+        (78, "type = 'http'", "type\u{3000}= 'http'", "U+3000"),
+        (78, "[agent]", "[agent]\ntimezone = 'Seoul'", "did you mean Asia/Seoul?"),
+    ] {
+        let said = check(code, from, to);
+        assert!(said.contains(expected) && !plain.contains(expected), "{to}: {said}");
+        assert!(!said.contains("/hook") && !said.contains("0000-2001"), "{said}");
+    }
+
+    for zone in ["KST", "JST", "GMT+9", "UTC+9"] {
+        let said = check(78, "[agent]", &format!("[agent]\ntimezone = '{zone}'"));
+        assert!(!said.contains("did you mean"), "{said}");
+    }
+}

@@ -5,6 +5,7 @@ pub(crate) mod encoding;
 pub mod euckr;
 pub(crate) mod format;
 pub(crate) mod identifier;
+pub(crate) mod invisible;
 pub(crate) mod limits;
 pub(crate) mod lines;
 pub(crate) mod normalize;

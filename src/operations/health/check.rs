@@ -110,6 +110,7 @@ impl Request for Check {
             destination(self, &mut verdicts, operator, &obstacles, one, read.is_some());
         }
         super::doubtful_settings::check_destinations(&mut verdicts, settings);
+        super::doubtful_settings::check_values(&mut verdicts, settings);
         super::doubtful_settings::check_routes(&mut verdicts, settings);
         super::unprotected::check(&mut verdicts, settings, &problems);
         Ok(verdicts)

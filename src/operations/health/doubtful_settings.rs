@@ -1,7 +1,121 @@
 //! Settings that are valid, but probably do not do what their author expects.
 
-use crate::config::Settings;
+use toml::{Table, Value};
+
+use crate::base::text::invisible;
+use crate::base::text::pattern::is_match;
+use crate::config::{Reference, Secret, Settings};
 use crate::operations::verdicts::{Grade, Verdicts};
+use crate::settings::reader::FREE_TEXT;
+
+/// In a section, these keys have no effect without one of those.
+const DEPENDENT_KEYS: [(&str, &[&str], &[&str]); 5] = [
+    ("listen", &["token"], &["http"]),
+    ("alert", &["proxy", "ca_file"], &["webhook", "heartbeat"]),
+    ("alert", &["heartbeat_interval"], &["heartbeat"]),
+    ("alert", &["command_timeout"], &["command"]),
+    ("events", &["secret", "timeout", "proxy", "ca_file"], &["webhook"]),
+];
+
+pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
+    let file: Table = settings.text.as_str().parse().unwrap_or_default();
+    let mut warnings = ignored_keys(&file, settings);
+    for (section, value) in &file {
+        pasted_values(&format!("[{section}]"), section, value, &mut warnings);
+    }
+    warnings.extend(sample_senders(&file));
+    warnings.extend(settings.references().iter().filter_map(pasted_secret));
+
+    warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, "settings", text));
+}
+
+fn ignored_keys(file: &Table, settings: &Settings) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if settings.agent.environment == "production" && !settings.agent.allowed_recipients.is_empty() {
+        warnings.push(
+            "[agent].allowed_recipients is ignored while environment = \"production\", so anybody gets messages. \
+             To apply the list, set environment = \"test\"".to_owned(),
+        );
+    }
+
+    for (section, keys, needed) in DEPENDENT_KEYS {
+        let is_set = |key: &&str| {
+            let value = file.get(section).and_then(|section| section.get(key));
+            value.is_some_and(|value| {
+                value.as_str() != Some("") && !value.as_array().is_some_and(Vec::is_empty)
+            })
+        };
+        if !needed.iter().any(is_set) {
+            let ignored = keys.iter().copied().filter(is_set);
+            warnings.extend(
+                ignored.map(|key| format!("[{section}].{key} is ignored without {}", needed.join(" or "))),
+            );
+        }
+    }
+    warnings
+}
+
+fn pasted_values(place: &str, key: &str, value: &Value, warnings: &mut Vec<String>) {
+    match value {
+        Value::Table(table) => {
+            for (key, value) in table {
+                pasted_values(&format!("{place}.{key}"), key, value, warnings);
+            }
+        }
+        Value::Array(values) => {
+            for value in values {
+                let name = value.get("name").and_then(Value::as_str).filter(|_| place.ends_with(']'));
+                let place = name.map_or(place.to_owned(), |name| format!("{place} {name}"));
+                pasted_values(&place, key, value, warnings);
+            }
+        }
+        Value::String(text) if is_placeholder(text) => warnings.push(format!("{place} {PLACEHOLDER}")),
+        Value::String(text) if !FREE_TEXT.contains(&key) => {
+            warnings.extend(
+                invisible::in_value(text)
+                    .map(|stray| format!("{place} has {stray}, which counts as part of the value")),
+            );
+        }
+        _ => {}
+    }
+}
+
+const PLACEHOLDER: &str = "still has a placeholder from the manual. Replace it with your own value";
+
+fn is_placeholder(text: &str) -> bool {
+    is_match!(
+        r"^YOUR[_-][A-Z_-]+$|^(ACCESS_KEY_ID|PASSWORD|AC0{32})$|[=/](USER_ID|SERVICE_ID)\b|^\w+://([^/]*[.@])?example(\.com)?([:/]|$)",
+        text
+    )
+}
+
+/// The manual's numbers are right for a mock vendor.
+fn sample_senders(file: &Table) -> Vec<String> {
+    let warning = |destination: &Value| {
+        let text = |key: &str| destination.get(key).and_then(Value::as_str).unwrap_or_default();
+        let is_mock = is_match!(r"://(127\.|localhost|\[::1\])", text("url"));
+        let is_sample = ["0212345678", "+12025550100"].contains(&text("from"));
+        (is_sample && !is_mock).then(|| format!("[destination] {}.from {PLACEHOLDER}", text("name")))
+    };
+    file.get("destination").and_then(Value::as_array).into_iter().flatten().filter_map(warning).collect()
+}
+
+/// A secret that cannot be read has a verdict of its own.
+fn pasted_secret(reference: &Reference) -> Option<String> {
+    let place = match reference {
+        Reference::SecretFile(path) => format!("file:{}", path.display()),
+        Reference::Credential(name) => format!("credential:{name}"),
+        Reference::Variable(name) => format!("env:{name}"),
+        Reference::Certificate(_) | Reference::Program(_) => return None,
+    };
+    let secret = Secret::read(&place).ok()?;
+
+    if is_placeholder(secret.reveal()) {
+        return Some(format!("the secret {place} {PLACEHOLDER}"));
+    }
+    invisible::in_value(secret.reveal())
+        .map(|stray| format!("the secret {place} has {stray}, which counts as part of it"))
+}
 
 pub(super) fn check_routes(verdicts: &mut Verdicts, settings: &Settings) {
     for source in &settings.sources {
