@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require 'active_support/time'
 require 'json'
 
 # Onceward for ActiveRecord with SQLite. Call these methods inside a transaction.
@@ -35,8 +36,9 @@ module Outbox
     ActiveRecord::Base.connection.exec_query(ActiveRecord::Base.sanitize_sql_array([sql, *values]))
   end
 
+  # A Date means its start in Time.zone.
   def self.milliseconds(time)
-    time.strftime('%s%L').to_i
+    time.in_time_zone.strftime('%s%L').to_i
   end
 
   private_class_method :run, :milliseconds

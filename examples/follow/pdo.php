@@ -20,8 +20,11 @@ function onceward_log(
     ?string $recipient = null,
     ?array $payload = null,
     ?string $action = null,
-    ?int $notBeforeMs = null,
+    DateTimeInterface|int|null $notBeforeMs = null,
 ): void {
+    if ($notBeforeMs instanceof DateTimeInterface) {
+        $notBeforeMs = (int) $notBeforeMs->format('Uv');
+    }
     $json = $payload === null ? null : json_encode($payload, JSON_THROW_ON_ERROR);
     $db->prepare('INSERT INTO onceward_log (dedup_key, kind, recipient, payload, action, not_before_ms) VALUES (?, ?, ?, ?, ?, ?)')
         ->execute([$key, $kind, $recipient, $json, $action, $notBeforeMs]);

@@ -1,9 +1,10 @@
 """Add the model to your own Base, and run `alembic revision --autogenerate` and `alembic upgrade head`."""
 
 import time
+from datetime import date, datetime
 
 from sqlalchemy import JSON
-from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
+from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, validates
 
 
 class Base(DeclarativeBase):
@@ -23,3 +24,10 @@ class OncewardLog(Base):
     payload: Mapped[object | None] = mapped_column(JSON)
     action: Mapped[str | None]
     not_before_ms: Mapped[int | None]
+
+    @validates("created_at_ms", "not_before_ms")
+    def _milliseconds(self, _column: str, value: date | int | None) -> int | None:
+        """A date means its start. Without a time zone, the time is local."""
+        if isinstance(value, date) and not isinstance(value, datetime):
+            value = datetime(value.year, value.month, value.day)
+        return round(value.timestamp() * 1000) if isinstance(value, datetime) else value

@@ -1,13 +1,13 @@
 """Onceward for SQLAlchemy, with SQLite or PostgreSQL. These functions join the session's transaction."""
 
 import json
-from datetime import datetime
+from datetime import date, datetime, time
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 
-def enqueue(session: Session, key: str, kind: str, recipient: str, text: str, at: datetime | None = None) -> str | None:
+def enqueue(session: Session, key: str, kind: str, recipient: str, text: str, at: date | None = None) -> str | None:
     """Queue a message once per key, and return its id. A repeat returns None if the first row has been deleted."""
     table = _table(session)
     # A trigger skips a repeated insert, so a mapped object would get the id of the previous insert.
@@ -23,11 +23,11 @@ def cancel(session: Session, key: str) -> None:
     _request(session, key, "cancel", None)
 
 
-def reschedule(session: Session, key: str, at: datetime) -> None:
+def reschedule(session: Session, key: str, at: date) -> None:
     _request(session, key, "reschedule", at)
 
 
-def _request(session: Session, key: str, action: str, at: datetime | None) -> None:
+def _request(session: Session, key: str, action: str, at: date | None) -> None:
     session.execute(
         sa.text(f"INSERT INTO {_table(session)}_request (dedup_key, action, not_before_ms) VALUES (:key, :action, :at)"),
         {"key": key, "action": action, "at": _milliseconds(at)},
@@ -38,5 +38,8 @@ def _table(session: Session) -> str:
     return "onceward.outbox" if session.get_bind().dialect.name == "postgresql" else "outbox"
 
 
-def _milliseconds(at: datetime | None) -> int | None:
+def _milliseconds(at: date | None) -> int | None:
+    """A date means its start. Without a time zone, the time is local."""
+    if at and not isinstance(at, datetime):
+        at = datetime.combine(at, time.min)
     return round(at.timestamp() * 1000) if at else None

@@ -1,12 +1,12 @@
 """Onceward for Django, with SQLite or PostgreSQL. Call these functions inside `transaction.atomic()`."""
 
 import json
-from datetime import datetime
+from datetime import date, datetime, time
 
 from django.db import connection
 
 
-def enqueue(key: str, kind: str, recipient: str, text: str, at: datetime | None = None) -> str | None:
+def enqueue(key: str, kind: str, recipient: str, text: str, at: date | None = None) -> str | None:
     """Queue a message once per key, and return its id. A repeat returns None if the first row has been deleted."""
     with connection.cursor() as cursor:
         # A trigger skips a repeated insert, so Model.objects.create() would get no row back and raise TypeError.
@@ -23,11 +23,11 @@ def cancel(key: str) -> None:
     _request(key, "cancel", None)
 
 
-def reschedule(key: str, at: datetime) -> None:
+def reschedule(key: str, at: date) -> None:
     _request(key, "reschedule", at)
 
 
-def _request(key: str, action: str, at: datetime | None) -> None:
+def _request(key: str, action: str, at: date | None) -> None:
     with connection.cursor() as cursor:
         cursor.execute(
             f"INSERT INTO {_table()}_request (dedup_key, action, not_before_ms) VALUES (%s, %s, %s)",
@@ -39,5 +39,8 @@ def _table() -> str:
     return "onceward.outbox" if connection.vendor == "postgresql" else "outbox"
 
 
-def _milliseconds(at: datetime | None) -> int | None:
+def _milliseconds(at: date | None) -> int | None:
+    """A date means its start. Without a time zone, the time is local."""
+    if at and not isinstance(at, datetime):
+        at = datetime.combine(at, time.min)
     return round(at.timestamp() * 1000) if at else None

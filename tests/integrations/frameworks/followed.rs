@@ -87,8 +87,10 @@ impl Recipe {
             format!("{round}-cancelled=CANCELLED {round}-later=PENDING {round}-moved=SENT {round}-sent=SENT")
         };
 
-        app.shell(&format!("{} 1-", self.scenario));
+        app.shell(&format!("TZ=Asia/Seoul {} 1-", self.scenario));
         app.expect(&results(1));
+        let later = "SELECT datetime(not_before_ms / 1000, 'unixepoch', '+9 hours') FROM inbox WHERE dedup_key = '1-later'";
+        assert_eq!(app.rows("inbox", later), "2099-01-01 00:00:00", "the language's own date");
         app.shell(self.alter);
         app.shell(&format!("{} 2-", self.scenario));
         app.expect(&format!("{} {}", results(1), results(2)));

@@ -20,7 +20,7 @@ const rolledBack = db.transaction(async (tx) => {
 });
 await assert.rejects(rolledBack, TransactionRollbackError);
 for (const key of ['sent', 'sent', 'later', 'moved', 'cancelled']) {
-  const notBefore = key === 'sent' ? null : new Date(Date.now() + 86_400_000);
+  const notBefore = key === 'sent' ? null : new Date(2099, 0, 1);
   await db.insert(oncewardLog).values({ dedupKey: prefix + key, notBefore, ...content });
 }
 await db.insert(oncewardLog).values({ dedupKey: `${prefix}moved`, action: 'reschedule', notBefore: new Date() });

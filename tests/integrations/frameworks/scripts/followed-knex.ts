@@ -15,7 +15,7 @@ async function scenario(prefix: string): Promise<void> {
   });
   await assert.rejects(rolledBack, { message: 'roll back' });
   for (const key of ['sent', 'sent', 'later', 'moved', 'cancelled']) {
-    const not_before_ms = key === 'sent' ? null : Date.now() + 86_400_000;
+    const not_before_ms = key === 'sent' ? null : new Date(2099, 0, 1);
     await db('onceward_log').insert({ dedup_key: prefix + key, not_before_ms, ...content });
   }
   await db('onceward_log').insert({ dedup_key: `${prefix}moved`, action: 'reschedule', not_before_ms: Date.now() });

@@ -19,15 +19,16 @@ when 'alter'
   ActiveRecord::Migration.change_column_null :onceward_log, :dedup_key, false # copies the table, without AUTOINCREMENT
   ActiveRecord::Migration.change_column :onceward_log, :id, :primary_key
 when 'scenario'
-  now_ms = Time.now.to_i * 1000
+  Time.zone = 'Asia/Seoul'
+  times = { 'later' => Date.new(2099, 1, 1), 'moved' => DateTime.now + 1, 'cancelled' => 1.hour.from_now.to_i * 1000 }
   OncewardLog.transaction do
     OncewardLog.create!(dedup_key: 'rolled back', **CONTENT)
     raise ActiveRecord::Rollback
   end
   %w[sent sent later moved cancelled].each do |key|
-    OncewardLog.create!(dedup_key: prefix + key, not_before_ms: key == 'sent' ? nil : now_ms + 86_400_000, **CONTENT)
+    OncewardLog.create!(dedup_key: prefix + key, not_before_ms: times[key], **CONTENT)
   end
-  OncewardLog.create!(dedup_key: "#{prefix}moved", action: 'reschedule', not_before_ms: now_ms)
+  OncewardLog.create!(dedup_key: "#{prefix}moved", action: 'reschedule', not_before_ms: Time.current)
   OncewardLog.create!(dedup_key: "#{prefix}cancelled", action: 'cancel')
 else
   abort "unknown command #{command}"

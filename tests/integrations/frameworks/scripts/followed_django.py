@@ -2,6 +2,7 @@
 
 import sys
 import time
+from datetime import UTC, date, datetime
 
 import django
 from django.conf import settings
@@ -9,6 +10,7 @@ from django.core.management import execute_from_command_line
 from django.db import DatabaseError, models, transaction
 
 settings.configure(
+    TIME_ZONE="Asia/Seoul",
     DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "app.db"}},
     DEFAULT_AUTO_FIELD="django.db.models.BigAutoField",
     INSTALLED_APPS=["shop"],
@@ -24,9 +26,10 @@ def scenario(prefix: str) -> None:
     with transaction.atomic():
         OncewardLog.objects.create(dedup_key="rolled back", **CONTENT)
         transaction.set_rollback(True)
+    times = {"sent": None, "later": date(2099, 1, 1)}
     for key in ["sent", "sent", "later", "moved", "cancelled"]:
-        OncewardLog.objects.create(dedup_key=prefix + key, not_before_ms=None if key == "sent" else now_ms() + 86_400_000, **CONTENT)
-    OncewardLog.objects.create(dedup_key=prefix + "moved", action="reschedule", not_before_ms=now_ms())
+        OncewardLog.objects.create(dedup_key=prefix + key, not_before_ms=times.get(key, now_ms() + 86_400_000), **CONTENT)
+    OncewardLog.objects.create(dedup_key=prefix + "moved", action="reschedule", not_before_ms=datetime.now(UTC))
     OncewardLog.objects.create(dedup_key=prefix + "cancelled", action="cancel")
 
 

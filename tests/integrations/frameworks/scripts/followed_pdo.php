@@ -19,7 +19,7 @@ function scenario(PDO $db, string $prefix): void
     onceward_log($db, 'rolled back', ...CONTENT);
     $db->rollBack();
     foreach (['sent', 'sent', 'later', 'moved', 'cancelled'] as $key) {
-        onceward_log($db, $prefix . $key, ...CONTENT, notBeforeMs: $key === 'sent' ? null : (time() + 86_400) * 1000);
+        onceward_log($db, $prefix . $key, ...CONTENT, notBeforeMs: $key === 'sent' ? null : new DateTimeImmutable('2099-01-01 Asia/Seoul'));
     }
     onceward_log($db, "{$prefix}moved", action: 'reschedule', notBeforeMs: time() * 1000);
     onceward_log($db, "{$prefix}cancelled", action: 'cancel');

@@ -2,6 +2,7 @@
 
 import sys
 import time
+from datetime import date, datetime
 
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
@@ -15,8 +16,9 @@ with Session(create_engine("sqlite:///app.db")) as session:
     session.add(OncewardLog(dedup_key="rolled back", **CONTENT))
     session.flush()
     session.rollback()
+    times = {"sent": None, "later": date(2099, 1, 1)}
     for key in ["sent", "sent", "later", "moved", "cancelled"]:
-        session.add(OncewardLog(dedup_key=prefix + key, not_before_ms=None if key == "sent" else now_ms + 86_400_000, **CONTENT))
-    session.add(OncewardLog(dedup_key=prefix + "moved", action="reschedule", not_before_ms=now_ms))
+        session.add(OncewardLog(dedup_key=prefix + key, not_before_ms=times.get(key, now_ms + 86_400_000), **CONTENT))
+    session.add(OncewardLog(dedup_key=prefix + "moved", action="reschedule", not_before_ms=datetime.now()))
     session.add(OncewardLog(dedup_key=prefix + "cancelled", action="cancel"))
     session.commit()
