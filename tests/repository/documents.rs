@@ -116,7 +116,9 @@ fn each_row_of_the_failure_table_has_its_test() {
 fn the_manual_shows_the_fields_of_the_django_recipe() {
     let read = |file| fs::read_to_string(manual::path(file)).expect("text");
     let fields = |text: String| -> Vec<String> {
-        let assignments = text.lines().filter_map(|line| line.split_once(" = ").filter(|(_, value)| value.contains("Field(")));
+        let assignments = text
+            .lines()
+            .filter_map(|line| line.split_once(" = ").filter(|(_, value)| value.contains("Field(")));
         assignments.map(|(left, field)| format!("{} {field}", left.split(':').next().unwrap())).collect()
     };
     let recipe = fields(read("examples/follow/django_model.py"));

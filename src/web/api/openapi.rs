@@ -152,6 +152,7 @@ fn describe(alternatives: &[Content], generator: &mut SchemaGenerator) -> Value 
 
 fn generate(schema: LazySchema, generator: &mut SchemaGenerator) -> Schema {
     let mut schema = schema(generator);
+    schema.ensure_object(); // some generators of clients refuse the schema `true`
     generator.transforms_mut().for_each(|transform| transform.transform(&mut schema));
     schema
 }

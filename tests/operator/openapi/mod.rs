@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use crate::support::{Agent, World, manual, programs};
+use crate::support::{Agent, World, manual, programs, wait};
 use serde_json::{Value, json};
 
 const TOKEN: &str = "0123456789abcdef";
@@ -177,4 +177,28 @@ fn schemathesis_finds_no_difference() {
     println!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success());
     api.agent.stop();
+}
+
+#[test]
+#[ignore = "needs openapi-python-client"]
+fn a_generated_python_client_sends_and_reads_a_message() {
+    let api = Api::start();
+    let run = |command: &mut Command| {
+        let output = command.current_dir(api.world.path("")).env("PYTHONPATH", ".").output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+
+    api.world.write("openapi.json", &api.ask("GET /v1/openapi.json", "").1.to_string());
+    let arguments = "generate --path openapi.json --meta none --output-path onceward_api";
+    run(Command::new(programs::find("openapi-python-client")).args(arguments.split(' ')));
+    let modules = manual::files_under(&api.world.path("onceward_api/api"));
+    assert_eq!(modules.iter().filter(|file| !file.ends_with("__init__.py")).count(), api.operations().len());
+
+    let script = manual::path("tests/operator/openapi/generated_client.py");
+    assert_eq!(
+        run(Command::new("python3").arg(script).args([&format!("http://{}", api.address), TOKEN])),
+        "ORDER:7\n"
+    );
+    wait("it is sent", || api.world.count("SENT") == 1);
 }
