@@ -10,6 +10,7 @@ mod support;
 mod bridge;
 mod certificates;
 mod frameworks;
+mod jobs;
 mod namespace;
 mod producers;
 mod root;

@@ -85,6 +85,7 @@ fn script(page: &str, root: &str) -> String {
                 serde_json::from_str::<serde_json::Value>(text).expect("the example is valid JSON");
                 continue;
             }
+            "bash" => continue, // needs other servers: see tests/integrations/jobs and packaging/test-job
             "text" | "ini" | "nginx" => continue,
             other => panic!("what is a block of {other:?}?"),
         };
