@@ -51,7 +51,7 @@ impl Folder {
         command.args(arguments);
         match arguments {
             ["init"] => command.arg("--dir").arg(self.dir.path()),
-            _ => command.arg("--config").arg(self.dir.path().join("onceward.toml")),
+            _ => command.env("ONCEWARD_CONFIG", self.dir.path().join("onceward.toml")),
         };
         let done = command.output().expect("runs");
         assert!(done.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&done.stderr));

@@ -7,6 +7,7 @@ mod failures;
 mod folder;
 mod follow;
 mod instructions;
+mod jobs;
 mod latency;
 mod lists;
 mod opt_outs;
@@ -319,6 +320,7 @@ fn main() {
         ("history", history),
         ("idle", idle),
         ("lists", lists::run),
+        ("jobs", jobs::run),
         ("opt-outs", opt_outs::run),
         ("shared", shared::run),
     ];

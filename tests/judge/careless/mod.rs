@@ -5,6 +5,7 @@
 
 mod books;
 mod followed;
+mod job;
 mod recovery;
 mod reminders;
 mod views;
@@ -86,12 +87,14 @@ fn play(mut branch: Branch) {
         branch.pause();
         views::agree(&branch.world);
         branch.insert_events();
+        branch.run_job();
         scene(&mut branch);
     }
     branch.send();
     branch.resend();
     branch.stop();
     branch.check_removals();
+    branch.check_orders_of_job();
     let violations = branch.books.violations(&branch.world, &branch.fallback);
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
@@ -376,6 +379,7 @@ impl Branch {
     }
 
     fn erase(&mut self) {
+        self.erase_customer_of_job();
         let event =
             self.books.events().rev().nth(self.dice.usize(..Fate::ALL.len())).expect("just inserted").clone();
         if self.run(&["erase", "--to", &event.recipient(), "--yes"]).code == 0 {

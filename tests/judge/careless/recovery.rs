@@ -136,6 +136,7 @@ impl Branch {
             self.upload_every_row();
         }
         self.upload();
+        self.run_job();
         let steps = self.run(&["status"]).out;
         self.follow(steps.split_once("Next steps:").unwrap_or_default().1);
         if steps.contains("`onceward adopt --accounted`") {

@@ -27,6 +27,7 @@ pub fn agree(world: &World) {
         let status = json(&["status", "--json"]);
         let counted =
             status["problems"].as_array().expect("a list").iter().filter(|one| one["count"].is_number());
+        let counted = counted.filter(|one| one["kind"] != "INPUT_UNUSED"); // it has no messages
         let told = counted.map(|one| format!("{}|{}", one["kind"].as_str().expect("a kind"), one["count"]));
         sorted(told.collect())
             == sql("SELECT problem, count(*) FROM v_attention GROUP BY 1 ORDER BY problem || '|'")
