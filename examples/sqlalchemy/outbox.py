@@ -40,6 +40,8 @@ def _table(session: Session) -> str:
 
 def _milliseconds(at: date | None) -> int | None:
     """A date means its start. Without a time zone, the time is local."""
-    if at and not isinstance(at, datetime):
+    if at is None:
+        return None
+    if not isinstance(at, datetime):
         at = datetime.combine(at, time.min)
-    return round(at.timestamp() * 1000) if at else None
+    return round(at.timestamp() * 1000)
