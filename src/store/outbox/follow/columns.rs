@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rusqlite::types::Value;
 use serde::{Deserialize, Serialize};
 
-use super::TABLE;
 use super::values::COLUMNS;
+use super::{Page, TABLE};
 use crate::model::reason::ReasonCode;
 
 /// They decide whether, when and where a message is sent.
@@ -18,30 +19,40 @@ pub(super) struct ColumnHistory {
     added_after: BTreeMap<String, i64>,
     /// The columns at the first read.
     first: Vec<String>,
-    /// Decisive columns that the table no longer has.
-    lost: BTreeSet<String>,
-    /// The table has gained a column that we ignore.
-    has_new_name: bool,
+    current: Vec<String>,
+    /// Those of our columns that the application needs: it has filled them, or renamed them in place.
+    needed: BTreeSet<String>,
 }
 
 impl ColumnHistory {
-    /// `filled` are the columns that have a value without an insert's help.
-    pub(super) fn note(&mut self, columns: &[String], filled: &[String], last_id: i64) {
+    pub(super) fn note(&mut self, page: &Page, last_id: i64) {
+        let (columns, filled) = (&page.columns, &page.filled_columns);
         let is_first = self.first.is_empty();
         if is_first {
-            self.first = columns.to_vec();
+            self.first.clone_from(columns);
         }
-        let is_ours = |name: &&String| COLUMNS.contains(&name.as_str());
-
-        self.lost.extend(self.added_after.keys().filter(|name| DECISIVE.contains(&name.as_str())).cloned());
-        self.lost.retain(|name| !columns.contains(name));
-        self.has_new_name = columns.iter().any(|name| !is_ours(&name) && !self.first.contains(name));
+        self.note_needed(page);
+        self.current.clone_from(columns);
 
         self.added_after.retain(|name, _| columns.contains(name));
-        for name in columns.iter().filter(is_ours) {
+        for name in columns.iter().filter(|name| is_ours(name)) {
             // Release 0.4.0 kept no history. In its rows, only an edit gives a plain column a value.
             let after = if is_first && !filled.contains(name) { i64::MIN } else { last_id };
             self.added_after.entry(name.clone()).or_insert(after);
+        }
+    }
+
+    fn note_needed(&mut self, page: &Page) {
+        if self.current.len() == page.columns.len() {
+            let renamed =
+                self.current.iter().zip(&page.columns).filter(|(old, new)| is_ours(old) && !is_ours(new));
+            self.needed.extend(renamed.map(|(old, _)| old.clone()));
+        }
+
+        for row in &page.rows {
+            let values = [&row.action, &row.not_before_ms, &row.expires_at_ms, &row.class, &row.destination];
+            let used = DECISIVE.into_iter().zip(values).filter(|(_, value)| **value != Value::Null);
+            self.needed.extend(used.map(|(name, _)| name.to_owned()));
         }
     }
 
@@ -50,7 +61,8 @@ impl ColumnHistory {
     }
 
     pub(super) fn may_be_renamed(&self, column: &str) -> bool {
-        self.has_new_name && self.lost.contains(column)
+        let is_lost = self.needed.contains(column) && !self.added_after.contains_key(column);
+        is_lost && self.current.iter().any(|name| !is_ours(name) && !self.first.contains(name))
     }
 
     /// The reason to hold new messages, whose time or class may be in a column that we ignore.
@@ -61,4 +73,8 @@ impl ColumnHistory {
                 .with(format_args!("the column {name} of {TABLE} may have been renamed. Put it back")),
         )
     }
+}
+
+fn is_ours(name: &str) -> bool {
+    COLUMNS.contains(&name)
 }

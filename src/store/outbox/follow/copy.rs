@@ -108,8 +108,8 @@ impl<'a> Copier<'a> {
     }
 
     fn page(&mut self, page: Page) -> Result<()> {
+        self.cursor.columns.note(&page, self.cursor.last_id);
         self.copied.abandoned_outbox = page.abandoned_outbox;
-        self.cursor.columns.note(&page.columns, &page.filled_columns, self.cursor.last_id);
         if !knows_all(self.mirror, &page.anchors)? {
             self.cursor.note_break();
             self.cursor.last_id = i64::MIN;

@@ -236,7 +236,7 @@ fn a_renamed_column_holds_new_messages_until_it_is_back() {
     shop.order("a");
     shop.expect("a=SENT");
 
-    shop.sql("ALTER TABLE onceward_log ADD destination; ALTER TABLE onceward_log RENAME class TO category");
+    shop.sql("ALTER TABLE onceward_log RENAME class TO category");
     shop.order("b");
     shop.expect("a=SENT b=HELD");
     assert!(shop.reason("b").contains("column class"));
