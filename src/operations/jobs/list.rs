@@ -73,7 +73,9 @@ impl SendJob {
             for row in sheet.iter().flat_map(|sheet| sheet.rows()) {
                 let Some(problem) = problems.get(&row.number) else { continue };
                 let digest = digest_of_row(&row);
-                run.invalid.insert(digest, problem.as_unused(&run.origin(), &key(&digest)));
+                // A missed message stays missed when its row is gone, so its key is one that no run ends.
+                let suffix = if problem.remark.code == "TOO_LATE" { ":late" } else { "" };
+                run.invalid.insert(digest, problem.as_unused(&run.origin(), &(key(&digest) + suffix)));
             }
         }
 

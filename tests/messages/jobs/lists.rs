@@ -109,6 +109,8 @@ fn a_row_whose_send_time_has_passed_is_unused_input() {
     let _agent = world.start();
     let list = format!("{HEADINGS}{}", KIM.replace("2027-01-09", "2026-12-30"));
     let command = format!("send --batch b --text Hello --at-column Time --update {JOB} -- printf");
-    world.exits(0, &Vec::from_iter(command.split(' ').chain([list.as_str()])));
-    assert_eq!(problems(&world), "INPUT_UNUSED");
+    for output in [list.as_str(), HEADINGS] {
+        world.exits(0, &Vec::from_iter(command.split(' ').chain([output])));
+        assert_eq!(problems(&world), "INPUT_UNUSED");
+    }
 }
