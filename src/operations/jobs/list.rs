@@ -12,6 +12,11 @@ use crate::model::fingerprint::hex;
 use crate::operations::lists::{ListOptions, ListReport};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::admin::jobs::{self, Digest};
+use crate::store::inbox::recovery::missing;
+use crate::store::outbox::OWN;
+
+/// For this long after `adopt --accounted`, an unknown job may be one that the restore has lost.
+const LOST_JOB_MS: i64 = 30 * 86_400_000;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -36,6 +41,10 @@ impl Request for SendJob {
 impl SendJob {
     fn send(&self, run: &mut Run<'_>, file: &[u8], who: &str) -> Result<ListReport, Refusal> {
         let mut report = self.options.upload(run.operator, file, None, who)?;
+        if may_repeat_lost_run(run, &report)? {
+            run.operator.write(|turn| turn.note_missing_history())?;
+            report = self.options.upload(run.operator, file, None, who)?;
+        }
 
         // Before the update, so that a crash in it cannot lose the alert.
         if self.options.cancel_most && report.update.as_ref().is_some_and(|update| update.cancels_most) {
@@ -82,6 +91,18 @@ impl SendJob {
         let mut gone = run.reported.iter().filter(|digest| !run.invalid.contains_key(*digest));
         gone.try_for_each(|digest| run.operator.accept_unused(key(digest)))
     }
+}
+
+/// `adopt --accounted` waits for the jobs that the backup has, and cannot know a newer one.
+fn may_repeat_lost_run(run: &Run<'_>, report: &ListReport) -> Result<bool, Refusal> {
+    if run.job.last_success_ms().is_some() || report.source != OWN || !report.changes_messages() {
+        return Ok(false);
+    }
+
+    let now_ms = clock::wall_ms();
+    let has_due_rows = report.hours.values().next().is_none_or(|(first_ms, _)| *first_ms <= now_ms);
+    let accounted_ms = missing::last_accounted_ms(&*run.operator.read()?)?;
+    Ok(has_due_rows && accounted_ms > Some(now_ms - LOST_JOB_MS))
 }
 
 fn digest_of_row(row: &Row<'_>) -> Digest {

@@ -114,3 +114,28 @@ fn a_row_whose_send_time_has_passed_is_unused_input() {
         assert_eq!(problems(&world), "INPUT_UNUSED");
     }
 }
+
+#[test]
+fn a_job_that_the_backup_lacks_repeats_nothing_after_the_period_is_accounted_for() {
+    let world = clinic();
+    let backup = world.path("backup").display().to_string();
+    let (job, due) = (format!("{JOB} -- cat"), KIM.replace("01-09", "01-01"));
+    world.exits(0, &["backup", &backup]);
+    let agent = world.start();
+    send(&world, 0, &job, &[HEADINGS, &due]);
+    is(&world, "SENT");
+    agent.stop();
+
+    world.lose_disk();
+    for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
+        world.exits(0, command);
+    }
+    let _agent = world.start();
+    send(&world, 0, &job, &[HEADINGS, &due]);
+    is(&world, "HELD");
+    assert!(status(&world)["problems"].to_string().contains("PERIOD_MISSING"));
+
+    world.hurry("it is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
+    send(&world, 0, &job, &[HEADINGS, &due, &due.replace("0001", "0002")]);
+    wait("only the new row goes", || world.count("SENT") == 1 && world.count("HELD") == 1);
+}

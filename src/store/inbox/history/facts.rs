@@ -48,6 +48,8 @@ crate::base::named::named_enum! {
         SourceRemoved = "SOURCE_REMOVED",
         /// Of an agent: it ran `adopt` at the time in the value.
         Adopted = "ADOPTED",
+        /// Of an agent: it ran `adopt --accounted` at the time in the value.
+        Accounted = "ACCOUNTED",
         /// Of an agent: this inbox has been adopted from it.
         FormerAgent = "FORMER_AGENT",
     }
@@ -124,6 +126,7 @@ impl Turn<'_> {
             }
             (Did::RemoveSource, ..) => establish(Fact::SourceRemoved, &self.now_ms.to_string()),
             (Did::Adopt, ..) => establish(Fact::Adopted, &self.now_ms.to_string()),
+            (Did::AccountFor, ..) => establish(Fact::Accounted, &self.now_ms.to_string()),
             _ => Ok(()),
         }
     }

@@ -8,7 +8,7 @@ use crate::base::clock;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{Meta, Turn, Witnessed, meta, needs_adopt, remove_meta, set_meta};
+use crate::store::inbox::{Fact, Meta, Turn, Witnessed, agent_id, meta, needs_adopt, remove_meta, set_meta};
 
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct MissingPeriod {
@@ -47,6 +47,10 @@ impl MissingPeriod {
             None => format!("before {}", time(self.until_ms)),
         }
     }
+}
+
+pub(crate) fn last_accounted_ms(inbox: &Connection) -> Result<Option<i64>> {
+    Ok(Fact::Accounted.values(inbox, &agent_id(inbox)?)?.last().and_then(|ms| ms.parse().ok()))
 }
 
 /// Stores up to when a copy has the history, unless an earlier copying has. Without `at_ms`, that is its last sign of life.
