@@ -552,10 +552,27 @@ CREATE TABLE sheet_row (
   name      TEXT,
   due_ms    INTEGER NOT NULL,                 -- retention counts from here if the message never reaches this inbox
   appointment TEXT,                           -- the local time that the message reminds of, such as 2027-01-05T14:30:00; NULL if unknown
-  former    TEXT,                             -- JSON: the earlier names and times under which it may have gone, or was held or cancelled
-  starts_held INTEGER NOT NULL DEFAULT 0      -- 1: the message is put on hold when it is ingested
+  former    TEXT,                             -- always NULL since format 23, which has the table mark
+  starts_held INTEGER NOT NULL DEFAULT 0,     -- 1: the message is put on hold when it is ingested
+  name_digest INTEGER,                        -- a reminder's name and key cell under the batch's secret; NULL if unknown
+  key_digest INTEGER,
+  statuses  BLOB,                             -- short digests of the cells that may be its status
+  remark    TEXT,                             -- JSON: why the row got no message. The key of such a row has a `!`
+  text      TEXT                              -- the text of such a row, if a person may send it by hand
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX sheet_row_due ON sheet_row (due_ms);
+
+-- The appointments that were reminded or stopped, as far as their messages no longer show it. Deleted some days after the appointment.
+CREATE TABLE mark (
+  dedup_key   TEXT NOT NULL,                  -- the reminder that left it or that it holds, or only the key's part for the number
+  kind        TEXT NOT NULL,                  -- REMINDED, IN_DOUBT, HELD, CANCELLED, ERASED or WIPED
+  time        INTEGER NOT NULL,               -- the appointment's local time, in seconds since 1970
+  is_deadline INTEGER NOT NULL,               -- 1: the appointment is unknown, and `time` is the reminder's expires_at_ms
+  name_digest INTEGER NOT NULL,               -- 0: unknown, wiped or erased
+  key_digest  INTEGER NOT NULL,               -- 0: none
+  PRIMARY KEY (dedup_key, kind, time, is_deadline, name_digest, key_digest)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX mark_time ON mark (is_deadline, time);
 
 -- Logins for the web page: single-use links from `onceward page`, and browser sessions.
 CREATE TABLE page_login (
@@ -687,7 +704,7 @@ CREATE TABLE job (
 
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '22');
+INSERT INTO meta (key, value) VALUES ('schema', '23');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

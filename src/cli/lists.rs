@@ -275,8 +275,9 @@ fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
     if !changes.is_empty() {
         outln!("\n{title}:");
     }
-    for RowChange { action, row, recipient, status, from_ms, to_ms, has_new_text, is_held, dedup_key } in
-        changes
+    for RowChange {
+        action, row, recipient, status, from_ms, to_ms, has_new_text, is_held, dedup_key, ..
+    } in changes
     {
         let number = row.number.map(|number| format!("row {number}"));
         let who = Vec::from_iter(

@@ -6,6 +6,7 @@ pub(crate) mod examples;
 pub mod fingerprint;
 pub(crate) mod first;
 pub mod lifecycle;
+pub(crate) mod mark;
 pub mod message;
 pub mod problem;
 pub mod reason;

@@ -110,6 +110,47 @@ fn each_module_imports_only_from_those_before_it() {
     assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
+/// Lists are a feature at the edge. Beside their own front ends, modules get only these items.
+const USERS_OF_LISTS: &[(&str, &[&str])] = &[
+    ("operations/lists/", &["*"]),
+    ("cli/lists", &["*"]),
+    ("cli/job/", &["*"]),
+    ("web/api/batches", &["*"]),
+    ("web/page/lists/", &["*"]),
+    ("operations/jobs/list", &["*"]),
+    ("", &["BatchName"]),
+    ("cli/import", &["explain"]),
+    ("web/page/words", &["DEFAULT_KIND", "SingleMessage"]),
+    ("operations/messages/usage", &["ShowBatch"]),
+    ("operations/messages/stop_batch", &["UPLOAD"]),
+    ("operations/maintenance/erase/", &["erase_sheet_rows"]),
+    ("operations/maintenance/moving", &["witness"]),
+    ("operations/sources/adopt/", &["UPLOAD", "witness", "with_two_secrets"]),
+];
+
+#[test]
+fn only_their_front_ends_and_named_callers_import_lists() {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut found = Vec::new();
+    for file in source_files(&src) {
+        let name = file.strip_prefix(&src).unwrap().with_extension("").display().to_string();
+        let module: Vec<&str> = name.split('/').filter(|segment| *segment != "mod").collect();
+        for path in imports(&module, &fs::read_to_string(&file).unwrap()) {
+            if path.len() >= 2 && path[..2] == ["operations", "lists"] {
+                found.push((name.clone(), path.get(2).cloned().unwrap_or_default()));
+            }
+        }
+    }
+    assert!(found.contains(&("cli/filter".into(), "BatchName".into())));
+
+    found.retain(|(name, item)| {
+        !USERS_OF_LISTS.iter().any(|(user, items)| {
+            name.starts_with(user) && (items.contains(&"*") || items.contains(&item.as_str()))
+        })
+    });
+    assert_eq!(found, []);
+}
+
 #[test]
 fn an_upward_import_is_found_however_it_is_written() {
     let check = |code| violations(&["base", "store", "engine"], &["store", "inbox", "claim"], code);

@@ -31,7 +31,7 @@ fn point_to_applications(world: &World, inbox: &Path) {
     );
 }
 
-fn world() -> World {
+pub fn world() -> World {
     let world = world_of(RELEASE);
     for name in
         [MIRROR, &format!("{MIRROR}-wal"), "state/offsite.json", "backup/clinic.mirror.db", "clinic.db"]

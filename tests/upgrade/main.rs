@@ -12,6 +12,7 @@ mod support;
 mod fixture;
 mod inspect;
 mod release;
+mod reminders;
 
 mod application_file;
 mod downgrade;
@@ -28,7 +29,7 @@ mod shared_outbox;
 mod too_new;
 
 /// The current format version of each store. Release 0.1.0 wrote version 1.
-const INBOX_VERSION: u32 = 22;
+const INBOX_VERSION: u32 = 23;
 const OUTBOX_VERSION: u32 = 7;
 #[cfg(feature = "postgres")]
 const POSTGRES_VERSION: u32 = 5;

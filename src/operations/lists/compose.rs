@@ -19,6 +19,7 @@ use crate::ingest::list::mailing::{self, Mailing};
 use crate::ingest::table::Row;
 use crate::ingest::validate;
 use crate::model::content::{Neutral, Number, Template, variables};
+use crate::model::mark::{self, Digest, Identity};
 use crate::model::message::{Class, DestinationName, Message, MessageId};
 use crate::model::recipient::Region;
 use crate::operations::Refusal;
@@ -111,7 +112,7 @@ impl<'a> Composer<'a> {
             key_columns,
             row_times,
             used,
-            secret: hmac::Key::new(hmac::HMAC_SHA256, batch.secret.as_bytes()),
+            secret: batch.digest_key(),
             region: settings.agent.region,
             is_shared: batch.source != OWN,
             first_region: batch.region.parse().unwrap_or_default(),
@@ -188,6 +189,40 @@ impl<'a> Composer<'a> {
 
     pub(super) fn person(&self, row: &Row<'_>) -> Person {
         Person::of(&self.sheet_row(row))
+    }
+
+    /// A row's name is its name cell, else the other cells that its text quotes, else its key cells.
+    pub(super) fn identity(&self, row: &Row<'_>) -> Identity {
+        let SheetRow { name, key_cell, .. } = self.sheet_row(row);
+        let name = name
+            .or_else(|| Some(self.quoted(row)).filter(|quoted| !quoted.is_empty()))
+            .or_else(|| key_cell.as_deref().map(mark::fold_key_cell));
+        Identity {
+            name: Some(self.digest(&name.unwrap_or_default())),
+            key_cell: key_cell.map(|cell| mark::key_digest(&self.secret, &cell)),
+        }
+    }
+
+    pub(super) fn digest(&self, text: &str) -> Digest {
+        mark::name_digest(&self.secret, text)
+    }
+
+    /// [`Self::other_values`], in an order that does not depend on the text's.
+    pub(super) fn quoted(&self, row: &Row<'_>) -> String {
+        let mut values = Vec::from_iter(self.other_values(row).iter().map(|value| mark::fold_name(value)));
+        values.sort_unstable();
+        values.join("|")
+    }
+
+    /// Whether equal texts are for equal names.
+    pub(super) fn shows_name(&self) -> bool {
+        self.name_columns.iter().all(|column| self.variables.iter().any(|(_, quoted)| quoted == column))
+    }
+
+    /// [`Self::sheet_row`] with its appointment.
+    pub(super) fn booking(&self, row: &Row<'_>) -> SheetRow {
+        let appointment = self.appointment(row).map(|(_, appointment)| appointment.at.to_string());
+        SheetRow { appointment, ..self.sheet_row(row) }
     }
 
     pub(super) fn has_appointments(&self) -> bool {

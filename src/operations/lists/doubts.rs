@@ -23,6 +23,8 @@ pub(super) enum Doubt {
     StaysQueued,
     /// Sent, although its number was reminded of its time under another name.
     Takeover,
+    /// Sent, because only its key cell tells it from a cancelled row.
+    OtherKey,
     /// Held, because a person may have stopped its customer's reminder.
     HeldAgain,
     StruckElsewhere,
@@ -89,7 +91,8 @@ impl Plan<'_> {
         let is_requested = !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
         let is_held = self.is_held_afterwards(checked);
         let doubts = [
-            (Doubt::Takeover, !is_held && self.pairing.takeovers.contains(&checked.row)),
+            (Doubt::Takeover, !is_held && self.pairing.exchanged.contains(&checked.row)),
+            (Doubt::OtherKey, self.pairing.spared.contains(&checked.row)),
             (Doubt::HeldAgain, self.pairing.to_hold.contains(&checked.row)),
             (Doubt::Short, mailing.is_short(&row)),
             (
@@ -152,6 +155,8 @@ impl Doubt {
                                   "숨겼거나 조건에서 제외한 행도 전에 등록한 메시지는 그대로 발송됩니다. 취소하려면 행을 지우고 다시 올려 주세요"),
             Self::Takeover => ("REMINDED_UNDER_OTHER_NAME", "these rows will be sent, although their numbers were reminded of the same time under another name. Check that it is another person",
                                "같은 번호, 같은 시각의 알림을 다른 이름으로 이미 보냈지만 또 발송합니다. 다른 사람이 맞는지 확인해 주세요"),
+            Self::OtherKey => ("CANCELLED_UNDER_OTHER_KEY", "these rows will be sent, although a reminder to their number was cancelled under another key cell. Check that it is another booking",
+                "같은 번호의 알림을 취소했지만 구분 값이 달라 발송합니다. 다른 예약이 맞는지 확인해 주세요"),
             Self::HeldAgain => ("HELD_AGAIN", "an earlier reminder that was held or cancelled may be for the same customer, so these are on hold until you release them",
                                 "전에 알림을 보류했거나 취소한 고객일 수 있어 확인 대기 상태로 등록합니다. 보내야 하는 알림은 확인 후 발송해 주세요"),
             Self::StruckElsewhere => ("STRUCK_CELLS", "these rows will be sent, although they have a cell that is struck through", "취소선이 그어진 칸이 있지만 발송합니다"),

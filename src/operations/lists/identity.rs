@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::members::{self, Members};
+use super::members::{self, Marks, Members};
 use super::witness::{Stage, Witness};
 use super::{BatchName, ListError, ListOptions};
 use crate::base::clock;
@@ -10,7 +10,6 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
-use crate::store::inbox::admin::batches::MemberQuery;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
@@ -18,6 +17,7 @@ use crate::store::outbox::batches::{Definition, Written};
 pub(super) struct Batch {
     pub(super) definition: Definition,
     pub(super) members: Members,
+    pub(super) marks: Marks,
     pub(super) is_new: bool,
     /// Rows that are new here may have been uploaded and sent in a history that is lost.
     pub(super) may_lack_rows: bool,
@@ -38,13 +38,9 @@ impl Batch {
         if options.update {
             check_updatable(operator, &definition)?;
         }
-        let members = members::load(
-            operator,
-            &definition.source,
-            MemberQuery { batch_key: &name.key(), with_payloads: true },
-        )?;
+        let (members, marks) = members::load_with_rows(operator, &definition)?;
         let restored_at_ms = restored_at_ms(&*operator.read()?).map_err(Refusal::from)?;
-        let mut batch = Self { definition, members, is_new, may_lack_rows: false, restored_at_ms };
+        let mut batch = Self { definition, members, marks, is_new, may_lack_rows: false, restored_at_ms };
         let is_confirmed = Witness::confirms(operator, &batch)?;
         if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(

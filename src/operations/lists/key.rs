@@ -9,6 +9,7 @@ use ring::hmac;
 use unicode_normalization::UnicodeNormalization;
 
 use crate::base::text::remark::{Remark, remark};
+use crate::model::mark::{fold_key_cell, fold_words};
 use crate::operations::{Kind, Refusal};
 use crate::store::inbox::admin::batches::PREFIX;
 
@@ -19,7 +20,7 @@ pub(crate) struct BatchName(String);
 
 impl BatchName {
     pub(crate) fn parse(text: &str) -> Result<Self, Remark> {
-        let name = fold(&text.replace(['/', '(', ')', ',', '~'], " "));
+        let name = fold_words(&text.replace(['/', '(', ')', ',', '~'], " "));
         let is_allowed = |character: char| character.is_alphanumeric() || "-_.".contains(character);
         if name.starts_with(char::is_alphanumeric)
             && name.chars().count() <= NAME_CHARS_MAX
@@ -57,15 +58,6 @@ impl BatchName {
     }
 }
 
-/// A spreadsheet drops the leading zeros of an id when it opens a CSV file.
-pub(super) fn fold_key_cell(cell: &str) -> String {
-    fold(cell).trim_start_matches('0').to_owned()
-}
-
-fn fold(text: &str) -> String {
-    text.nfkc().collect::<String>().to_lowercase().split_whitespace().collect::<Vec<_>>().join("-")
-}
-
 /// The part of a key after the batch name. The recipient has its own digest, so that a row is still recognised as that
 /// customer's after its key cell was edited.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -86,16 +78,11 @@ impl RowKey {
         Self { recipient: digest(secret, e164), row: Some(digest(secret, &format!("{e164}\n{at} {choice}"))) }
     }
 
-    /// Changes the part that is in the message id. The rest still tells the key cells, after the message has moved or was erased.
+    /// Changes the part that is in the message id.
     pub(super) fn at_time(self, secret: &hmac::Key, at: DateTime) -> Self {
         let mut row = self.row.unwrap_or_default();
         row[..3].copy_from_slice(&digest::<3>(secret, &format!("{self}\n{at}")));
         Self { row: Some(row), ..self }
-    }
-
-    /// The part that [`Self::at_time`] keeps.
-    pub(super) fn of_cells(self) -> [u8; 3] {
-        *self.row.unwrap_or_default().last_chunk().expect("it has 6 bytes")
     }
 
     /// The part after the recipient's that is also in the message id.
@@ -103,9 +90,14 @@ impl RowKey {
         *self.row.unwrap_or_default().first_chunk().expect("it has 6 bytes")
     }
 
+    /// The key of the recipient alone.
+    pub(super) fn number(self) -> Self {
+        Self { row: None, ..self }
+    }
+
     /// All keys of this key's recipient.
     pub(super) fn siblings(self) -> std::ops::RangeInclusive<Self> {
-        Self { row: None, ..self }..=Self { row: Some([u8::MAX; 6]), ..self }
+        self.number()..=Self { row: Some([u8::MAX; 6]), ..self }
     }
 
     /// `None` for a derived key, such as that of a conflict.

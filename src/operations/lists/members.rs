@@ -5,26 +5,29 @@ use std::hash::{DefaultHasher, Hasher};
 
 use jiff::civil::DateTime;
 
-use super::key::{RowKey, fold_key_cell};
+use super::key::RowKey;
 use super::schedule::Timing;
-use crate::base::text::normalize;
 use crate::model::lifecycle::Status;
+use crate::model::mark::{self, Identity, Mark, MarkKind};
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::admin::batches::{self, Member, MemberQuery, RowFacts};
-use crate::store::inbox::admin::former_rows::{self, Fate, FormerRow};
+use crate::store::inbox::admin::marks;
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
+use crate::store::inbox::privacy::erase::cancel_reason;
 use crate::store::outbox::OWN;
+use crate::store::outbox::batches::Definition;
 
 pub(super) type Members = BTreeMap<RowKey, Known>;
+
+/// The stored marks, under the key of a message or of a number.
+pub(super) type Marks = BTreeMap<RowKey, BTreeSet<Mark>>;
 
 /// A [`Member`] in a few bytes.
 pub(super) struct Known {
     pub(super) status: Option<Status>,
     pub(super) content: Option<u64>,
-    /// The payload, if the message may be a reminder.
-    pub(super) text: Option<Box<str>>,
     pub(super) timing: Timing,
     /// Only for a message that has not arrived and will not go by itself.
     pub(super) reason: Option<Box<str>>,
@@ -38,13 +41,15 @@ pub(super) struct Known {
     pub(super) is_undelivered: bool,
     pub(super) is_in_doubt: bool,
     pub(super) changed_at_ms: Option<i64>,
-    /// These five are only loaded with the payloads.
+    /// The remaining fields are only set by [`load_with_rows`].
     pub(super) facts: RowFacts,
     pub(super) person: Person,
     pub(super) appointment: Option<DateTime>,
-    /// Only for a reminder.
-    pub(super) name: Option<Box<str>>,
-    pub(super) former: Box<[FormerRow]>,
+    pub(super) identity: Identity,
+    /// The latest update had its row, as far as that is known.
+    pub(super) has_row: bool,
+    /// It has moved while in doubt. A vendor's record of its id does not show which time the customer was told.
+    pub(super) may_have_told_another_time: bool,
 }
 
 /// Hashes of what a sheet says about whose row it is.
@@ -60,11 +65,6 @@ impl Person {
             name: row.name.as_deref().map(spelling_hash),
             key_cell: row.key_cell.as_deref().map(key_cell_hash),
         }
-    }
-
-    /// By name, or without names by key cell.
-    pub(super) fn is_like(self, other: Self) -> bool {
-        self.name == other.name && (self.name.is_some() || self.key_cell == other.key_cell)
     }
 
     pub(super) fn is_other_than(self, other: Self) -> bool {
@@ -101,7 +101,17 @@ impl Known {
 
     pub(super) fn is_cancelled_by_hand(&self) -> bool {
         self.status == Some(Status::Cancelled)
-            && reason::code(self.reason.as_deref()) == Some(ReasonCode::Cancel)
+            && !self.was_removed()
+            && self.reason.as_deref() != Some(&cancel_reason())
+    }
+
+    /// Whether a request was made for it, and not only may have been.
+    pub(super) fn has_gone(&self) -> bool {
+        self.is_fixed
+            || matches!(
+                self.status,
+                None | Some(Status::Sending | Status::Sent | Status::Failed | Status::Error)
+            )
     }
 
     /// Whether it is held in doubt, or would return so.
@@ -109,13 +119,6 @@ impl Known {
         self.may_return && self.is_in_doubt
             || self.status == Some(Status::Held)
                 && Holds::parse(self.reason.as_deref()).iter().any(|hold| hold.code.implies_doubt())
-    }
-
-    /// Whether it has moved while in doubt. A vendor's record of its id does not show which time the customer was told.
-    pub(super) fn may_have_told_another_time(&self) -> bool {
-        self.former
-            .iter()
-            .any(|former| former.fate == Fate::InDoubt && former.appointment() != self.appointment)
     }
 
     /// Whether it became SENT before it was due. It then went in a lost history, in which it had another time.
@@ -143,7 +146,6 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         let known = Known {
             status,
             content: payload.as_deref().map(content_hash),
-            text: payload.as_deref().filter(|_| member.expires_at_ms.is_some()).map(Into::into),
             timing: Timing {
                 not_before_ms: member.not_before_ms.unwrap_or(0),
                 expires_at_ms: member.expires_at_ms,
@@ -164,8 +166,9 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             facts: member.facts,
             person: Person::default(),
             appointment: None,
-            name: None,
-            former: Box::default(),
+            identity: Identity::default(),
+            has_row: true,
+            may_have_told_another_time: false,
         };
         match key.len() - list_row_key(&key).len() {
             0 => members.insert(row, known),
@@ -186,13 +189,7 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         match members.get_mut(&row) {
             Some(_) if is_unsent => {}
             Some(known) => {
-                *known = Known {
-                    content: known.content,
-                    text: known.text.take(),
-                    timing: known.timing,
-                    facts: known.facts,
-                    ..copy
-                }
+                *known = Known { content: known.content, timing: known.timing, facts: known.facts, ..copy }
             }
             None => drop(members.insert(row, copy)),
         }
@@ -203,19 +200,37 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             (known.is_delivered, known.reason) = (true, None);
         });
     }
-    if query.with_payloads {
-        let mut former = former_rows::of_batch(&*operator.read()?, query.batch_key)?;
-        sheet_rows::visit(&*operator.read()?, query.batch_key, |key, row| {
-            if let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) {
-                (known.person, known.appointment) = (Person::of(row), row.appointment());
-                let is_reminder = known.appointment.is_some() || known.timing.expires_at_ms.is_some();
-                known.name = row.name.as_deref().filter(|_| is_reminder).map(Into::into);
-                let stands = |one: &FormerRow| known.is_held_by_hand() || !one.is_hold_of(row);
-                known.former = former.remove(key).into_iter().flatten().filter(stands).collect();
-            }
-        })?;
-    }
     Ok(members)
+}
+
+/// Also loads what an upload compares: texts, sheet rows and marks.
+pub(super) fn load_with_rows(operator: &Operator, batch: &Definition) -> Result<(Members, Marks), Refusal> {
+    let (batch_key, secret) = (&batch.key(), batch.digest_key());
+    let mut members = load(operator, &batch.source, MemberQuery { batch_key, with_payloads: true })?;
+
+    let reader = operator.read()?;
+    sheet_rows::visit(&reader, batch_key, |key, row, identity| {
+        let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) else { return };
+        known.person = Person::of(row);
+        known.appointment = row.appointment();
+        known.has_row = row.number.is_some();
+        known.identity = identity.unwrap_or_else(|| Identity {
+            name: row.name.as_deref().map(|name| mark::name_digest(&secret, name)),
+            key_cell: row.key_cell.as_deref().map(|cell| mark::key_digest(&secret, cell)),
+        });
+    })?;
+
+    let mut all = Marks::new();
+    for (key, mark) in marks::of_batch(&reader, batch_key)? {
+        let Some(key) = RowKey::parse(&key) else { continue };
+        if let Some(known) = members.get_mut(&key).filter(|_| mark.kind == MarkKind::InDoubt) {
+            let own =
+                if mark.is_deadline { known.timing.expires_at_ms } else { known.appointment.map(mark::time) };
+            known.may_have_told_another_time |= own != Some(mark.time);
+        }
+        all.entry(key).or_default().insert(mark);
+    }
+    Ok((members, all))
 }
 
 /// For comparisons within one request. It is never stored.
@@ -226,12 +241,12 @@ pub(super) fn content_hash(payload: &str) -> u64 {
 }
 
 pub(super) fn key_cell_hash(cell: &str) -> u64 {
-    content_hash(&fold_key_cell(cell))
+    content_hash(&mark::fold_key_cell(cell))
 }
 
 /// Like [`content_hash`], but regardless of case and spaces.
 pub(super) fn spelling_hash(text: &str) -> u64 {
-    content_hash(&normalize::for_parsing(text).to_lowercase().replace(char::is_whitespace, ""))
+    content_hash(&mark::fold_name(text))
 }
 
 /// The most common send time of the unsent messages. It follows a rescheduled batch, but not one rescheduled message.

@@ -7,22 +7,21 @@ use std::ops::RangeInclusive;
 use jiff::civil::DateTime;
 use ring::hmac;
 
-use super::appointments::Resemblance;
+use super::appointments::Place;
 use super::identity;
 use super::key::RowKey;
-use super::members::{self, Known, Members, Person};
+use super::members::{self, Known, Marks, Members, Person};
 use super::plan::{Checked, Plan};
 use super::report::{Overlap, RelatedReminder};
 use super::schedule::{Calendar, Timing};
 use crate::base::text::remark::remark;
 use crate::model::content::Number;
 use crate::model::lifecycle::Status;
+use crate::model::mark::{self, MarkKind};
 use crate::model::reason::{self, ReasonCode};
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::admin::batches::MemberQuery;
-use crate::store::inbox::admin::former_rows::Fate;
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
@@ -30,6 +29,9 @@ use crate::store::outbox::sqlite::batches;
 
 /// A batch is compared until its last message was due this long ago.
 const RECENT_MS: i64 = 30 * 86_400_000;
+const ANY_NAME: RangeInclusive<Option<u64>> = None..=Some(u64::MAX);
+/// A text is searched for the cells of at most this many rows.
+const QUOTED_ROWS_MAX: usize = 20;
 
 /// A row that was left out because another batch had its reminder. It has a sheet row, and no message.
 struct Claim {
@@ -54,7 +56,7 @@ fn load_claims(
     members: &Members,
 ) -> Result<BTreeMap<RowKey, Claim>, Refusal> {
     let mut claims = BTreeMap::new();
-    sheet_rows::visit(&*operator.read()?, batch_key, |key, row| {
+    sheet_rows::visit(&*operator.read()?, batch_key, |key, row, _| {
         let claim = row.appointment().map(|at| Claim {
             at,
             person: Person::of(row),
@@ -69,12 +71,96 @@ struct Other<'a> {
     calendar: Calendar<'a>,
     secret: hmac::Key,
     members: Members,
+    marks: Marks,
+}
+
+/// What a message or a mark of another batch is about.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    Appointment(mark::Time),
+    /// For a reminder without a stored appointment.
+    Deadline(Option<i64>),
+    /// Unless both batches have appointments.
+    Text(Option<u64>),
+}
+
+/// What another batch has for one number.
+#[derive(Default)]
+struct Household<'a> {
+    messages: BTreeMap<Subject, Vec<&'a Known>>,
+    doubts: BTreeSet<Subject>,
+    /// The upcoming appointments of each name.
+    visits: BTreeMap<Option<u64>, BTreeSet<DateTime>>,
+}
+
+/// What it has for one slot, or for one text.
+#[derive(Default)]
+struct Alike {
+    exists: bool,
+    is_live: bool,
+    has_same_day: bool,
+    may_have_gone: bool,
+    /// The texts that make an equal reminder needless. `None` is a wiped one.
+    texts: BTreeSet<Option<u64>>,
+}
+
+/// Rows by number, appointment and name.
+#[derive(Default)]
+struct Bookings(BTreeSet<(RowKey, DateTime, Option<u64>, u32)>);
+
+impl Bookings {
+    fn rows(
+        &self,
+        key: RowKey,
+        at: DateTime,
+        names: RangeInclusive<Option<u64>>,
+    ) -> impl Iterator<Item = u32> {
+        let (first, last) = names.into_inner();
+        self.0.range((key.number(), at, first, 0)..=(key.number(), at, last, u32::MAX)).map(|(.., row)| *row)
+    }
+
+    /// An unknown name is equal to any.
+    fn have(&self, key: RowKey, at: DateTime, name: Option<u64>) -> bool {
+        let names = if name.is_some() { name..=name } else { ANY_NAME };
+        self.rows(key, at, names).chain(self.rows(key, at, None..=None)).next().is_some()
+    }
 }
 
 impl Other<'_> {
-    fn keys_of(&self, number: &Number) -> RangeInclusive<RowKey> {
-        RowKey::new(&self.secret, number.e164(), &[]).siblings()
+    fn key_of(&self, number: &Number) -> RowKey {
+        RowKey::new(&self.secret, number.e164(), &[])
     }
+
+    fn household(&self, number: &Number, has_appointments: bool) -> Household<'_> {
+        let (keys, mut household) = (self.key_of(number).siblings(), Household::default());
+        for (_, known) in self.members.range(keys.clone()) {
+            let subject = match known.appointment {
+                _ if !has_appointments => Subject::Text(known.content),
+                Some(at) => Subject::Appointment(mark::time(at)),
+                None => Subject::Deadline(known.timing.expires_at_ms),
+            };
+            household.messages.entry(subject).or_default().push(known);
+            if has_appointments && is_live(known) && !self.calendar.is_over(known) {
+                household.visits.entry(known.person.name).or_default().extend(known.appointment);
+            }
+        }
+
+        for mark in
+            self.marks.range(keys).flat_map(|(_, marks)| marks).filter(|mark| mark.kind == MarkKind::InDoubt)
+        {
+            let subject = if mark.is_deadline {
+                Subject::Deadline(Some(mark.time))
+            } else {
+                Subject::Appointment(mark.time)
+            };
+            household.doubts.insert(subject);
+        }
+        household
+    }
+}
+
+fn is_live(known: &Known) -> bool {
+    known.was_requested || known.may_still_go()
 }
 
 /// The appointments that an update no longer has, by their time.
@@ -83,7 +169,8 @@ type Dropped = BTreeMap<DateTime, Vec<(RowKey, Person)>>;
 impl Plan<'_> {
     pub(super) fn compare_with_other_batches(&mut self, operator: &Operator) -> Result<(), Refusal> {
         let claims = load_claims(operator, &self.composer.blank.dedup_key, self.members)?;
-        let dropped = self.dropped_appointments(&claims);
+        let bookings = self.bookings();
+        let dropped = self.dropped_appointments(&claims, &bookings);
         if dropped.is_empty() && self.to_send().chain(self.to_change()).next().is_none() {
             return Ok(());
         }
@@ -93,18 +180,16 @@ impl Plan<'_> {
             if !self.is_recent(operator, &batch) || *batch_key == self.composer.blank.dedup_key {
                 continue;
             }
+            let (members, marks) = members::load_with_rows(operator, &batch)?;
             let other = Other {
-                members: members::load(
-                    operator,
-                    &batch.source,
-                    MemberQuery { batch_key, with_payloads: true },
-                )?,
-                secret: hmac::Key::new(hmac::HMAC_SHA256, batch.secret.as_bytes()),
+                members,
+                marks,
+                secret: batch.digest_key(),
                 calendar: Calendar { batch: &batch, ..self.calendar },
             };
-            let mut overlap = self.find_overlap(&other, &mut duplicates);
+            let mut overlap = self.find_overlap(&other, &bookings, &mut duplicates);
             if !dropped.is_empty() && batch.source == OWN {
-                self.find_related(operator, &other, &dropped)?;
+                self.find_related(operator, &other, &dropped, &bookings)?;
                 overlap.uncovered = self.count_uncovered(operator, &other, &dropped)?;
             }
             if overlap.left_out + overlap.uncovered > 0
@@ -139,66 +224,83 @@ impl Plan<'_> {
     }
 
     /// Adds to `duplicates` the rows whose reminder the other batch has, with its name.
-    fn find_overlap(&self, other: &Other<'_>, duplicates: &mut BTreeMap<u32, String>) -> Overlap {
+    fn find_overlap(
+        &self,
+        other: &Other<'_>,
+        bookings: &Bookings,
+        duplicates: &mut BTreeMap<u32, String>,
+    ) -> Overlap {
         let batch = other.calendar.batch;
         let has_appointments = batch.written.before.is_some() && self.composer.has_appointments();
         let texts = BTreeSet::from_iter(other.members.values().filter_map(|known| known.content));
+        let mut rows = Vec::from_iter(self.to_send().chain(self.to_change()));
+        rows.retain(|row| has_appointments || texts.contains(&row.content));
+        rows.sort_by_key(|row| row.key);
+
         let mut overlap = Overlap { batch: batch.name.clone(), ..Overlap::default() };
-        for row in self
-            .to_send()
-            .chain(self.to_change())
-            .filter(|row| has_appointments || texts.contains(&row.content))
-        {
-            let cells = self.row(row.row);
-            let Ok(number) = self.composer.number(&cells) else { continue };
-            let is_alike = |known: &&Known| match row.appointment.filter(|_| has_appointments) {
-                Some(appointment) if known.appointment.is_none() => {
-                    other.calendar.fits_deadline(appointment, row.timing, known.timing)
+        for rows in rows.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
+            let Ok(number) = self.composer.number(&self.row(rows[0].row)) else { continue };
+            let household = other.household(&number, has_appointments);
+            // One number can have a whole list, so each slot and each name is compared once.
+            let (mut by_subject, mut by_name) = (BTreeMap::new(), BTreeMap::new());
+
+            for row in rows.iter().filter(|_| !household.messages.is_empty()) {
+                let appointment = row.appointment.filter(|_| has_appointments);
+                let subject = appointment
+                    .map_or(Subject::Text(Some(row.content)), |own| Subject::Appointment(mark::time(own.at)));
+                let alike =
+                    by_subject.entry(subject).or_insert_with(|| self.alike(other, &household, subject, row));
+                overlap.is_twin |= alike.has_same_day;
+
+                // The text of a reminder in doubt is lost, so only a later sending day can tell a second reminder from a copy.
+                let is_due_by_today =
+                    self.calendar.day(row.timing.not_before_ms) <= self.calendar.day(self.now_ms);
+                let has_its_text = alike.texts.contains(&Some(row.content)) || alike.texts.contains(&None);
+                if has_its_text || alike.may_have_gone && is_due_by_today {
+                    duplicates.entry(row.row).or_insert_with(|| batch.name.clone());
+                    overlap.left_out += 1;
+                } else if alike.may_have_gone || alike.is_live {
+                    overlap.rows.push(row.row);
+                } else if alike.exists {
+                    overlap.cancelled_rows.push(row.row);
+                } else {
+                    let name = self.composer.person(&self.row(row.row)).name;
+                    let is_elsewhere = by_name.entry(name).or_insert_with(|| {
+                        let names = if name.is_some() { name..=name } else { ANY_NAME };
+                        let visits =
+                            household.visits.range(names).chain(household.visits.get_key_value(&None));
+                        visits.flat_map(|(_, times)| times).any(|at| !bookings.have(row.key, *at, name))
+                    });
+                    overlap.moved_rows.extend(is_elsewhere.then_some(row.row));
                 }
-                Some(appointment) => known.appointment == Some(appointment.at),
-                None => known.content == Some(row.content),
-            };
-            let messages = || other.members.range(other.keys_of(&number)).map(|(_, known)| known);
-            let alike = Vec::from_iter(messages().filter(is_alike));
-            let is_live = |known: &Known| known.was_requested || known.may_still_go();
-            let is_elsewhere = |known: &Known| {
-                let person = self.composer.person(&cells);
-                let is_lacking = known.appointment.is_some_and(|at| self.is_lacking(row.key, at, person));
-                is_lacking
-                    && is_live(known)
-                    && !other.calendar.is_over(known)
-                    && !known.person.is_other_than(person)
-            };
-            overlap.is_twin |= has_appointments && alike.iter().any(|known| self.has_same_day(row, known));
-            // The text that it had then is lost, so only a later sending day can tell a second reminder from a copy.
-            let may_have_gone =
-                has_appointments && messages().any(|known| self.has_moved_in_doubt(other, row, known));
-            if has_appointments && alike.iter().any(|known| self.is_duplicate(row, known))
-                || may_have_gone
-                    && self.calendar.day(row.timing.not_before_ms) <= self.calendar.day(self.now_ms)
-            {
-                duplicates.entry(row.row).or_insert_with(|| batch.name.clone());
-                overlap.left_out += 1;
-            } else if may_have_gone || alike.iter().any(|known| is_live(known)) {
-                overlap.rows.push(row.row);
-            } else if !alike.is_empty() {
-                overlap.cancelled_rows.push(row.row);
-            } else if has_appointments && messages().any(is_elsewhere) {
-                overlap.moved_rows.push(row.row);
             }
+        }
+
+        for rows in [&mut overlap.rows, &mut overlap.cancelled_rows, &mut overlap.moved_rows] {
+            rows.sort_unstable();
         }
         overlap
     }
 
-    /// Whether a message was about the row's appointment while it was in doubt.
-    fn has_moved_in_doubt(&self, other: &Other<'_>, row: &Checked, known: &Known) -> bool {
-        known.former.iter().filter(|former| former.fate == Fate::InDoubt).any(|former| {
-            let name = self.composer.sheet_row(&self.row(row.row)).name;
-            Resemblance::of(name.as_deref(), former.name.as_deref()) > Resemblance::Unlike
-                && row.appointment.is_some_and(|own| {
-                    other.calendar.may_be_same(own, row.timing, former.appointment(), former.expires_at_ms)
-                })
-        })
+    fn alike(&self, other: &Other<'_>, household: &Household<'_>, subject: Subject, row: &Checked) -> Alike {
+        let mut subjects = vec![subject];
+        let appointment = row.appointment.filter(|_| matches!(subject, Subject::Appointment(_)));
+        if let Some(appointment) = appointment {
+            let deadlines = other.calendar.deadlines_ms(appointment, row.timing).into_iter().map(Some);
+            subjects.extend(deadlines.chain([None]).map(Subject::Deadline));
+        }
+
+        let may_have_gone = subjects.iter().any(|subject| household.doubts.contains(subject));
+        let mut alike = Alike { may_have_gone, ..Alike::default() };
+        for known in subjects.iter().filter_map(|subject| household.messages.get(subject)).flatten() {
+            alike.exists = true;
+            alike.is_live |= is_live(known);
+            if appointment.is_some() && self.has_same_day(row, known) {
+                alike.has_same_day = true;
+                alike.texts.extend(Self::makes_a_copy_needless(known).then_some(known.content));
+            }
+        }
+        alike
     }
 
     /// A customer at another time is usually a next visit, unless the lists have days in common or the file has nobody else.
@@ -210,35 +312,37 @@ impl Plan<'_> {
             || ours.zip(theirs).is_some_and(|(ours, theirs)| ours.0 <= theirs.1 && theirs.0 <= ours.1)
     }
 
-    /// Whether the file has no row for this person at this time, and at the number of `key`.
-    fn is_lacking(&self, key: RowKey, at: DateTime, person: Person) -> bool {
-        let rows = self.in_file.range(key.siblings()).map(|(_, row)| row);
-        let mut at_that_time =
-            rows.filter(|row| row.appointment.is_some_and(|appointment| appointment.at == at));
-        at_that_time.all(|row| person.is_other_than(self.composer.person(&self.row(row.row))))
+    fn bookings(&self) -> Bookings {
+        let booking = |row: &Checked| {
+            Some((
+                row.key.number(),
+                row.appointment?.at,
+                self.composer.person(&self.row(row.row)).name,
+                row.row,
+            ))
+        };
+        // A listed row has no message here, but its appointment stands.
+        let listed = self.pairing.places.iter().filter(|(_, place)| matches!(place, Place::Listed(_)));
+        let listed = listed.filter_map(|(row, _)| booking(&self.check(&self.row(*row)).ok()?.0));
+        Bookings(self.in_file.values().filter_map(booking).chain(listed).collect())
     }
 
     /// Without names, a reminder for a time that the file still has is somebody else's if it quotes none of the rows' cells.
-    fn quotes_no_row(&self, key: RowKey, at: DateTime, known: &Known) -> bool {
-        let rows = self
-            .in_file
-            .range(key.siblings())
-            .map(|(_, row)| row)
-            .filter(|row| row.appointment.is_some_and(|own| own.at == at));
-        let values = Vec::from_iter(rows.flat_map(|row| self.composer.other_values(&self.row(row.row))));
-        let text = known.text.as_deref().filter(|_| known.person.name.is_none() && !values.is_empty());
-        text.is_some_and(|text| values.iter().all(|value| !text.contains(value.as_str())))
+    fn quotes_none(&self, text: &str, mut rows: impl Iterator<Item = u32>) -> bool {
+        let first_rows = rows.by_ref().take(QUOTED_ROWS_MAX);
+        let values = Vec::from_iter(first_rows.flat_map(|row| self.composer.other_values(&self.row(row))));
+        rows.next().is_none()
+            && !values.is_empty()
+            && values.iter().all(|value| !text.contains(value.as_str()))
     }
 
-    /// Whether a reminder of the same appointment makes this one needless, or shows it to be unwanted.
-    fn is_duplicate(&self, row: &Checked, known: &Known) -> bool {
+    /// Also true if the reminder shows that a copy is unwanted.
+    fn makes_a_copy_needless(known: &Known) -> bool {
         let is_unwanted = known.status == Some(Status::Cancelled)
             && (reason::code(known.reason.as_deref()) == Some(ReasonCode::Cancel) || known.content.is_none())
             && !known.facts.is_cancelled_in_bulk;
         let may_have_gone = known.was_requested && known.status != Some(Status::Failed);
-        (known.may_still_go() || may_have_gone || is_unwanted)
-            && known.content.is_none_or(|content| content == row.content)
-            && self.has_same_day(row, known)
+        known.may_still_go() || may_have_gone || is_unwanted
     }
 
     /// An overdue reminder has the day for which it was meant, and that on which it goes.
@@ -280,7 +384,7 @@ impl Plan<'_> {
         }
     }
 
-    fn dropped_appointments(&self, claims: &BTreeMap<RowKey, Claim>) -> Dropped {
+    fn dropped_appointments(&self, claims: &BTreeMap<RowKey, Claim>, bookings: &Bookings) -> Dropped {
         let mut dropped = Dropped::new();
         if self.update.is_none() || !self.composer.has_appointments() || self.report.is_stopped_by_rows() {
             return dropped;
@@ -300,7 +404,7 @@ impl Plan<'_> {
             .filter(|_| self.report.invalid == 0)
             .map(|(key, claim)| (*key, claim.at, claim.person));
         for (key, at, person) in
-            own.chain(claimed.filter(|(key, at, person)| self.is_lacking(*key, *at, *person)))
+            own.chain(claimed.filter(|(key, at, person)| !bookings.have(*key, *at, person.name)))
         {
             if at.date() >= self.calendar.day(self.now_ms) {
                 dropped.entry(at).or_default().push((key, person));
@@ -309,10 +413,16 @@ impl Plan<'_> {
         dropped
     }
 
-    /// The number of a message in `outbox.db`.
-    fn number_of(&self, outbox: &mut OwnOutbox, dedup_key: &str) -> Result<Option<Number>, Refusal> {
-        let found = outbox.run(|outbox| batches::with_key(outbox, dedup_key))?;
-        Ok(found.and_then(|(message, _)| Number::parse(&message.recipient, self.settings.agent.region).ok()))
+    /// The number and the payload of a message in `outbox.db`.
+    fn read_message(
+        &self,
+        outbox: &mut OwnOutbox,
+        dedup_key: &str,
+    ) -> Result<Option<(Number, String)>, Refusal> {
+        let Some((message, _)) = outbox.run(|outbox| batches::with_key(outbox, dedup_key))? else {
+            return Ok(None);
+        };
+        Ok(Number::parse(&message.recipient, self.settings.agent.region).ok().zip(Some(message.payload)))
     }
 
     /// Lists the other batch's waiting reminders of dropped appointments.
@@ -321,27 +431,28 @@ impl Plan<'_> {
         operator: &Operator,
         other: &Other<'_>,
         dropped: &Dropped,
+        bookings: &Bookings,
     ) -> Result<(), Refusal> {
         let (batch, mut outbox) = (other.calendar.batch, OwnOutbox::open(operator)?);
+        let mut gone = Bookings::default();
+        for (at, people) in dropped {
+            gone.0.extend(people.iter().map(|(key, person)| (key.number(), *at, person.name, 0)));
+        }
+
         for (key, known) in other.members.iter().filter(|(_, known)| known.may_still_go()) {
-            let Some((at, people)) =
-                other.calendar.appointment_of(known).and_then(|at| dropped.get_key_value(&at))
-            else {
+            let Some(at) = other.calendar.appointment_of(known).filter(|at| dropped.contains_key(at)) else {
                 continue;
             };
             let dedup_key = format!("{}:{key}", batch.key());
-            let Some(number) = self.number_of(&mut outbox, &dedup_key)? else { continue };
-            let own = self.composer.key_of_number(&number);
-            let is_dropped = |(key, person): &(RowKey, Person)| {
-                key.recipient == own.recipient && !known.person.is_other_than(*person)
-            };
-            if people.iter().any(is_dropped)
-                && (self.is_lacking(own, *at, known.person) || self.quotes_no_row(own, *at, known))
-            {
+            let Some((number, text)) = self.read_message(&mut outbox, &dedup_key)? else { continue };
+
+            let (own, name) = (self.composer.key_of_number(&number), known.person.name);
+            let is_anothers = || name.is_none() && self.quotes_none(&text, bookings.rows(own, at, ANY_NAME));
+            if gone.have(own, at, name) && (!bookings.have(own, at, name) || is_anothers()) {
                 let row = sheet_rows::of_key(&*operator.read()?, &dedup_key)?.unwrap_or_default();
                 let note = SheetRow { number: None, appointment: Some(at.to_string()), ..row.clone() };
                 self.claims.dropped.push((
-                    self.composer.spare_key(&number, *at, known.person),
+                    self.composer.spare_key(&number, at, known.person),
                     note,
                     known.timing.not_before_ms,
                 ));
@@ -365,19 +476,18 @@ impl Plan<'_> {
         dropped: &Dropped,
     ) -> Result<u32, Refusal> {
         let claims = load_claims(operator, &other.calendar.batch.key(), &other.members)?;
+        let current = claims.iter().filter(|(_, claim)| claim.is_current);
+        let current =
+            Bookings(current.map(|(key, claim)| (key.number(), claim.at, claim.person.name, 0)).collect());
+
         let (mut outbox, mut count) = (OwnOutbox::open(operator)?, 0);
         for at in BTreeSet::from_iter(claims.values().map(|claim| claim.at)) {
             let is_waiting =
                 |(key, _): &&(RowKey, Person)| self.members.get(key).is_some_and(Known::is_changeable);
             for (key, person) in dropped.get(&at).into_iter().flatten().filter(is_waiting) {
-                let Some(number) = self.number_of(&mut outbox, &self.composer.dedup_key(*key))? else {
-                    continue;
-                };
-                let mut of_number = claims.range(other.keys_of(&number)).map(|(_, claim)| claim);
-                count +=
-                    u32::from(of_number.any(|claim| {
-                        claim.is_current && claim.at == at && !claim.person.is_other_than(*person)
-                    }));
+                if let Some((number, _)) = self.read_message(&mut outbox, &self.composer.dedup_key(*key))? {
+                    count += u32::from(current.have(other.key_of(&number), at, person.name));
+                }
             }
         }
         Ok(count)

@@ -1,21 +1,54 @@
 //! What one row is by itself: no customer, a message, or a problem. Nothing is counted here, so a file can be read twice.
 
+use std::collections::BTreeMap;
+
 use super::RowRemark;
-use super::appointments::{Entry, Matcher, Pairing, Text};
-use super::members::{content_hash, spelling_hash};
+use super::appointments::Pairing;
+use super::key::RowKey;
+use super::members::{Person, content_hash, spelling_hash};
 use super::plan::{Checked, Plan};
-use super::schedule::Timing;
-use super::unreadable::Unreadable;
+use super::schedule::{Appointment, Timing};
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::list::mailing;
 use crate::ingest::render;
 use crate::ingest::table::Row;
+use crate::model::mark::{self, Identity, Mark, MarkKind, Time};
 use crate::model::message::Message;
 
 pub(super) enum Skip {
     Struck,
     Footer,
     Excluded { column: u32, keeps_message: bool },
+}
+
+/// A row in a list of appointments.
+pub(super) struct Entry {
+    pub(super) row: u32,
+    /// From its number and key cells.
+    pub(super) key: RowKey,
+    pub(super) person: Person,
+    pub(super) identity: Identity,
+    /// A hash. `None` for a row that is hidden or excluded, and only keeps its message.
+    pub(super) text: Option<u64>,
+    /// A hash of the variables other than the number and the time.
+    pub(super) values: u64,
+    /// Only a hidden or excluded row can lack them. Its `time` is then that of no slot.
+    pub(super) times: Option<(Timing, Appointment)>,
+    pub(super) time: Time,
+    pub(super) is_past: bool,
+    /// Its reminder can still go.
+    pub(super) is_in_time: bool,
+    pub(super) may_have_lost_reminder: bool,
+}
+
+impl Entry {
+    pub(super) fn has_name_cell(&self) -> bool {
+        self.person.name.is_some()
+    }
+
+    pub(super) fn mark(&self, kind: MarkKind) -> Mark {
+        Mark::new(kind, self.time, self.identity)
+    }
 }
 
 impl Plan<'_> {
@@ -64,57 +97,92 @@ impl Plan<'_> {
     }
 
     /// Reads the whole file ahead, because which message a row has depends on the other rows of its number.
-    pub(super) fn pair_appointments(&self) -> Pairing {
-        let (composer, mut entries, mut unreadable) = (self.composer, Vec::new(), Unreadable::default());
-        let kept = |row: &Row<'_>| {
-            let (key, person, times) =
-                (composer.key_of(row)?, composer.person(row), composer.appointment(row));
-            Some(Entry { row: row.number, key, person, times, text: None })
-        };
+    pub(super) fn pair_appointments(&mut self) {
+        let (composer, mut entries) = (self.composer, Vec::new());
         for row in composer.mailing.rows() {
-            if let Some(skip) = self.skip_of(&row) {
-                entries.extend(
-                    kept(&row).filter(|_| matches!(skip, Skip::Excluded { keeps_message: true, .. })),
-                );
-                continue;
-            }
-            match self.check(&row) {
-                Ok((Checked { key, content, timing, appointment, .. }, _)) => entries.push(Entry {
-                    row: row.number,
-                    key,
-                    person: composer.person(&row),
-                    times: appointment.map(|appointment| (timing, appointment)),
-                    text: Some(Text {
-                        content,
-                        values: spelling_hash(&composer.other_values(&row).join("|")),
-                    }),
-                }),
-                Err(_) if composer.mailing.is_annotation(&row) => {}
-                Err(_) => unreadable.add(composer, &row),
+            match self.skip_of(&row) {
+                Some(Skip::Excluded { keeps_message: true, .. }) => entries.extend(self.entry(&row, None)),
+                Some(_) => {}
+                None => match self.check(&row) {
+                    Ok((checked, _)) => entries.extend(self.entry(&row, Some(&checked))),
+                    Err(_) if composer.mailing.is_annotation(&row) => {}
+                    Err(_) => self.unreadable.add(composer, &row),
+                },
             }
         }
-        entries.extend(composer.mailing.sheet().hidden_rows().filter_map(|row| kept(&row)));
-        let key_for = &|entry: &Entry, choice| match entry.times {
-            Some((_, appointment)) => composer.appointment_key(&self.row(entry.row), appointment.at, choice),
-            None => entry.key,
+        entries.extend(composer.mailing.sheet().hidden_rows().filter_map(|row| self.entry(&row, None)));
+
+        // The order of the file must not decide a key, because two servers may take the same rows at once.
+        entries
+            .sort_unstable_by_key(|one| (one.key.recipient, one.text.is_none(), one.time, one.text, one.row));
+        let mut pairing = Pairing::default();
+        for rows in entries.chunk_by_mut(|one, other| one.key.recipient == other.key.recipient) {
+            self.tell_namesakes_apart(rows);
+            pairing.add(self, rows);
+        }
+        self.pairing = pairing;
+    }
+
+    fn entry(&self, row: &Row<'_>, checked: Option<&Checked>) -> Option<Entry> {
+        let composer = self.composer;
+        let (key, times) = match checked {
+            Some(checked) => {
+                (checked.key, checked.appointment.map(|appointment| (checked.timing, appointment)))
+            }
+            None => (composer.key_of(row)?, composer.appointment(row)),
         };
-        let values_of = &|entry: &Entry| composer.other_values(&self.row(entry.row));
-        let name_of = &|entry: &Entry| composer.sheet_row(&self.row(entry.row)).name;
-        let text_of = &|entry: &Entry| Some(composer.compose(&self.row(entry.row)).ok()?.1.payload);
-        let (members, calendar, is_update) = (self.members, &self.calendar, self.update.is_some());
-        Matcher {
-            members,
-            unreadable: &unreadable,
-            calendar,
-            is_update,
-            restored_at_ms: self.restored_at_ms,
-            shows_time: composer.shows_time(),
-            key_for,
-            values_of,
-            name_of,
-            text_of,
+
+        Some(Entry {
+            row: row.number,
+            key,
+            person: composer.person(row),
+            identity: composer.identity(row),
+            text: checked.map(|checked| checked.content),
+            values: spelling_hash(&composer.other_values(row).join("|")),
+            times,
+            time: times.map_or(Time::MIN, |(_, appointment)| mark::time(appointment.at)),
+            is_past: times
+                .is_some_and(|(timing, own)| self.calendar.has_passed(Some(own.at), timing.expires_at_ms)),
+            is_in_time: times.is_none_or(|(timing, _)| !timing.is_too_late(self.now_ms)),
+            may_have_lost_reminder: checked.is_some_and(|checked| self.may_have_lost_reminder(checked)),
+        })
+    }
+
+    /// Adds the quoted cells to a name that a slot has twice. An unchanged row keeps its reminder's name when a namesake comes or goes.
+    fn tell_namesakes_apart(&self, rows: &mut [Entry]) {
+        let is_named = |row: &&mut Entry| row.text.is_some() && row.has_name_cell();
+        let mut only_values = BTreeMap::new();
+        for row in rows.iter_mut().filter(is_named) {
+            let values = only_values.entry((row.time, row.person.name)).or_insert(Some(row.values));
+            values.take_if(|values| *values != row.values);
         }
-        .pair(entries)
+
+        let known_names =
+            BTreeMap::from_iter(self.members.range(rows[0].key.siblings()).filter_map(|(_, known)| {
+                Some((
+                    (mark::time(known.appointment?), known.person.name, known.content),
+                    known.identity.name?,
+                ))
+            }));
+        for row in rows.iter_mut().filter(is_named) {
+            if let Some(name) = known_names.get(&(row.time, row.person.name, row.text)) {
+                row.identity.name = Some(*name);
+            } else if only_values[&(row.time, row.person.name)].is_none() {
+                let cells = self.row(row.row);
+                let name = self.composer.sheet_row(&cells).name.unwrap_or_default();
+                row.identity.name =
+                    Some(self.composer.digest(&format!("{name}|{}", self.composer.quoted(&cells))));
+            }
+        }
+    }
+
+    /// Whether a lost upload may have reminded the row. That matters after its deadline too, which an update can extend.
+    pub(super) fn may_have_lost_reminder(&self, row: &Checked) -> bool {
+        let Timing { not_before_ms, expires_at_ms } = row.timing;
+        self.may_lack_rows
+            && not_before_ms <= self.now_ms
+            && !row.timing.has_expired(not_before_ms)
+            && row.appointment.is_some_and(|own| !self.calendar.has_passed(Some(own.at), expires_at_ms))
     }
 }
 

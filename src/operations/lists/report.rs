@@ -65,6 +65,9 @@ pub(crate) struct ListReport {
     /// Rows without a message of their own that the batch has yet to note as possibly sent in a missing period.
     #[serde(default)]
     pub(crate) new_doubts: u32,
+    /// Other things that the batch has yet to store, although they change no message: rows left out, names and stops.
+    #[serde(default)]
+    pub(crate) new_notes: u32,
     /// The upload changes options of the batch that later uploads depend on.
     #[serde(default)]
     pub(crate) has_new_options: bool,
@@ -88,10 +91,13 @@ pub(crate) struct ListReport {
     pub(crate) problems: Vec<RowRemark>,
     /// Rows that are neither sent nor invalid, nor already in the batch: the first 200 for each reason.
     pub(crate) left_out: Vec<RowRemark>,
+    /// Further upcoming appointments that get no reminder: theirs has ended without arriving, or they are opted out.
+    #[serde(default)]
+    pub(crate) unreminded: Vec<RowRemark>,
     /// Counted apart, so that a sheet's past or excluded rows cannot hide one that needs attention.
     #[serde(skip)]
     pub(super) left_out_by_reason: BTreeMap<String, usize>,
-    /// Changed rows for which `left_out` had no room.
+    /// Changed and upcoming rows for which these lists had no room.
     #[serde(skip)]
     pub(super) unlisted: u32,
     pub(crate) warnings: Vec<Remark>,
@@ -198,6 +204,9 @@ pub(crate) struct RowChange {
     pub(crate) row: SheetRow,
     /// Masked.
     pub(crate) recipient: String,
+    /// The row as the batch had it until now, if the file still has it.
+    #[serde(default)]
+    pub(crate) earlier: Option<SheetRow>,
     /// The message's status before the update.
     pub(crate) status: Option<Status>,
     /// The send time until now, and from now on. Null: immediately, or none.
@@ -220,7 +229,7 @@ impl UpdateReport {
 impl ListReport {
     /// Whether confirming it would write anything.
     pub(crate) fn has_work(&self) -> bool {
-        self.has_work_on_rows() || self.has_new_options
+        self.has_work_on_rows() || self.has_new_options || self.new_notes > 0
     }
 
     pub(crate) fn has_work_on_rows(&self) -> bool {
@@ -258,9 +267,21 @@ impl ListReport {
         }
     }
 
-    /// Here the text is the reason: it has no variables, and several share one code.
     pub(super) fn leave_out_changed(&mut self, row: u32, remark: Remark) {
         self.changed += 1;
+        self.leave_out_upcoming(row, remark);
+    }
+
+    pub(super) fn name_unreminded(&mut self, row: u32, remark: Remark) {
+        if self.takes_another(&remark.text) {
+            self.unreminded.push(RowRemark::new(row, remark));
+        } else {
+            self.unlisted += 1;
+        }
+    }
+
+    /// Here the text is the reason, because several share one code.
+    pub(super) fn leave_out_upcoming(&mut self, row: u32, remark: Remark) {
         if self.takes_another(&remark.text) {
             self.left_out.push(RowRemark::new(row, remark));
         } else {

@@ -1,5 +1,7 @@
 //! The send times and deadlines of an upload's rows. `tomorrow 09:00` means another time each day, so it is resolved once per batch.
 
+use std::collections::BTreeSet;
+
 use jiff::Span;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
@@ -10,6 +12,7 @@ use super::{ListOptions, members};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, Towards};
+use crate::model::mark;
 use crate::store::outbox::batches::{Definition, Lead};
 
 /// A send time may pass while somebody reads the preview.
@@ -120,37 +123,27 @@ impl Calendar<'_> {
         self.batch.all_leads().into_iter().filter_map(due_ms)
     }
 
-    /// Compares an appointment with a `stored` one, or else with the deadline of that one's reminder.
-    pub(super) fn may_be_same(
-        &self,
-        appointment: Appointment,
-        own: Timing,
-        stored: Option<DateTime>,
-        expires_at_ms: Option<i64>,
-    ) -> bool {
-        stored.map_or_else(
-            || self.fits_deadline(appointment, own, Timing { expires_at_ms, ..own }),
-            |at| at == appointment.at,
-        )
-    }
-
-    /// Whether a message with the times `earlier` can be about an appointment whose reminder would now have the times `own`.
-    pub(super) fn fits_deadline(&self, appointment: Appointment, own: Timing, earlier: Timing) -> bool {
-        let Some(deadline_ms) = earlier.expires_at_ms else { return true };
-        [Some(appointment.starts_ms), Some(appointment.ends_ms), own.expires_at_ms]
-            .contains(&Some(deadline_ms))
-            || appointment.starts_ms >= deadline_ms && self.may_have_cut_short(appointment, own, deadline_ms)
-    }
-
-    /// Whether some `--expires` that the batch has had would give an appointment's reminder this deadline.
-    fn may_have_cut_short(&self, appointment: Appointment, own: Timing, deadline_ms: i64) -> bool {
+    /// The deadlines that a reminder of this appointment can have, under any options that the batch has had.
+    pub(super) fn deadlines_ms(&self, appointment: Appointment, own: Timing) -> BTreeSet<i64> {
         let batch = self.batch;
-        let has_had_sending_day =
-            batch.has_had_sending_day || batch.written.expires.as_deref() == Some(SENDING_DAY);
-        batch.expires_at_ms == Some(deadline_ms)
-            || batch.deadlines_ms.contains(&deadline_ms) && self.first_due_ms(appointment, own) < deadline_ms
-            || has_had_sending_day
-                && self.due_times_ms(appointment).any(|due_ms| end_of_day(due_ms, self.zone) == deadline_ms)
+        let mut all = BTreeSet::from_iter(batch.expires_at_ms);
+        if !batch.deadlines_ms.is_empty() {
+            all.extend(batch.deadlines_ms.range(self.first_due_ms(appointment, own) + 1..));
+        }
+        if batch.has_had_sending_day || batch.written.expires.as_deref() == Some(SENDING_DAY) {
+            all.extend(self.due_times_ms(appointment).map(|due_ms| end_of_day(due_ms, self.zone)));
+        }
+
+        all.retain(|deadline_ms| *deadline_ms <= appointment.starts_ms);
+        all.extend([appointment.starts_ms, appointment.ends_ms].into_iter().chain(own.expires_at_ms));
+        all
+    }
+
+    /// An appointment without a time of day lasts until its day ends.
+    pub(super) fn is_ahead(&self, time: mark::Time) -> bool {
+        const DAY: i64 = DAY_MS / 1_000;
+        let end = if time % DAY == 0 { time + DAY } else { time };
+        end > mark::time(self.local(self.now_ms))
     }
 }
 

@@ -183,8 +183,8 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
         serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]).to_string().as_bytes(),
     );
     if options.update {
-        // The digest has the text of an unclear row. Whether it keeps a message changes when the agent settles one.
-        for (key, _) in plan.kept.iter().filter(|(_, row)| !plan.unclear.contains(row)) {
+        // The digest has the text of a listed row. Whether it keeps a message changes when the agent settles one.
+        for key in plan.kept.keys().filter(|key| !plan.pairing.unsure.contains_key(key)) {
             digest.update(key.to_string().as_bytes());
         }
     }
@@ -210,9 +210,10 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
     let mut write = || -> Result<u32, ListError> {
         plan.store_dropped_appointments(operator)?;
-        plan.store_repeated_rows(operator)?;
+        plan.store_marks(operator)?;
         plan.apply_update(operator, who)?;
         plan.store_sheet_rows(operator)?;
+        plan.store_left_out(operator)?;
         let inserted = insert(operator, plan, &definition.source)?;
         // A backup that was made meanwhile has only some of the keys.
         identity::save(

@@ -2,20 +2,37 @@
 
 use std::collections::BTreeSet;
 
+use super::left_out;
+use super::members::Known;
 use super::plan::Plan;
 use super::report::Sample;
+use super::update::Update;
 use crate::ingest::render;
 use crate::operations::text::words;
 
 impl Plan<'_> {
     pub(super) fn summarize(&mut self) {
-        for row in Vec::from_iter(self.to_send().copied()) {
+        for row in Vec::from_iter(self.to_change().chain(self.to_send()).copied()) {
             self.doubt(&row);
         }
+        for row in self.going_rows() {
+            self.doubt_marks(&self.row(row));
+        }
+        let blocked = self.additions.iter().filter(|row| row.is_opted_out && self.is_upcoming(row));
+        for row in Vec::from_iter(blocked.map(|row| row.row)) {
+            self.report.name_unreminded(row, left_out::blocked());
+        }
+
         self.set_returning_rows_apart();
         self.report.left_out.sort_by_key(|remark| remark.row);
         let (composer, sheet) = (self.composer, self.composer.mailing.sheet());
-        for remark in self.report.left_out.iter_mut().chain(&mut self.report.problems) {
+        for remark in self
+            .report
+            .left_out
+            .iter_mut()
+            .chain(&mut self.report.problems)
+            .chain(&mut self.report.unreminded)
+        {
             let row = sheet
                 .rows_from(remark.row)
                 .next()
@@ -36,6 +53,15 @@ impl Plan<'_> {
         let rows: BTreeSet<u32> =
             new_texts().take(1).chain(self.to_send().take(1)).chain(longest).map(|row| row.row).collect();
         self.report.samples = rows.into_iter().map(|row| self.sample(row)).collect();
+    }
+
+    /// The rows whose messages wait after this upload.
+    pub(super) fn going_rows(&self) -> BTreeSet<u32> {
+        let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
+        let waiting = self.in_file.values().filter(|row| {
+            self.members.get(&row.key).is_some_and(Known::may_still_go) && !stopped.contains(&row.key)
+        });
+        waiting.chain(self.to_send()).chain(self.to_change()).map(|row| row.row).collect()
     }
 
     fn sample(&self, row: u32) -> Sample {

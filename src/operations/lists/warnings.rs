@@ -72,8 +72,8 @@ impl Plan<'_> {
         let count = Some(self.report.unlisted).filter(|count| *count > 0)?;
         Some(remark!(
             "NOT_LISTED",
-            "further changed rows are left out, and are not listed: {count}. To see them, preview the sheet with the listed rows moved to its end",
-            "바뀌었지만 보내지 않는 행이 {count}개 더 있습니다. 표시된 행을 명단 끝으로 옮기고 미리 보기를 하면 확인할 수 있습니다"
+            "further rows are left out, and are not listed: {count}. To see them, preview the sheet with the listed rows moved to its end",
+            "보내지 않는 행이 {count}개 더 있습니다. 표시된 행을 명단 끝으로 옮기고 미리 보기를 하면 확인할 수 있습니다"
         ))
     }
 

@@ -6,10 +6,13 @@
 use std::path::Path;
 
 use onceward_client::TableName;
+use ring::hmac;
+use rusqlite::functions::FunctionFlags;
 use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 
 use super::{DbError, Use};
 use crate::base::{kill, systemd};
+use crate::model::mark::{self, Digest};
 
 pub(crate) const INBOX: Store = Store {
     meta_table: "meta",
@@ -36,6 +39,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0020_former_rows.sql"),
         include_str!("migrations/inbox/0021_unused_input.sql"),
         include_str!("migrations/inbox/0022_jobs.sql"),
+        include_str!("migrations/inbox/0023_marks.sql"),
     ]),
 };
 
@@ -185,6 +189,8 @@ impl Store {
         let activity = format!("migrating {} from format version {version} to {latest}", path.display());
         log::info!("{activity}");
         let migrated = systemd::extending_timeout(&activity, || {
+            define_digest(connection, "digest_of_name", mark::name_digest)?;
+            define_digest(connection, "digest_of_key", mark::key_digest)?;
             let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
             // Another process may have migrated the file before we had the lock.
             let version = self.version(&tx)?;
@@ -205,4 +211,17 @@ impl Store {
             other => other,
         })
     }
+}
+
+/// For the migration to inbox format 23. The SQL function takes a batch's secret and a text.
+fn define_digest(
+    connection: &Connection,
+    name: &str,
+    digest: fn(&hmac::Key, &str) -> Digest,
+) -> rusqlite::Result<()> {
+    connection.create_scalar_function(name, 2, FunctionFlags::SQLITE_UTF8, move |call| {
+        let [secret, text] = [0, 1].map(|index| call.get_raw(index).as_str().ok());
+        let secret = secret.map(|secret| hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()));
+        Ok(secret.zip(text).map(|(secret, text)| digest(&secret, text)))
+    })
 }

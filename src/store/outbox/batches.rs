@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use ring::hmac;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
@@ -89,6 +90,10 @@ pub(crate) struct Written {
 impl Definition {
     pub(crate) fn key(&self) -> String {
         format!("{PREFIX}{}", self.name)
+    }
+
+    pub(crate) fn digest_key(&self) -> hmac::Key {
+        hmac::Key::new(hmac::HMAC_SHA256, self.secret.as_bytes())
     }
 
     pub(crate) fn key_columns(&self) -> Vec<String> {

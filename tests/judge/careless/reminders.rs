@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::Branch;
 use crate::support::wait;
 
-/// Each patient's name is spelled in these ways, which are alike. Two patients' names are not.
+/// Each patient's name is spelled in these ways, which need not be alike.
 const NAMES: [[&str; 3]; 4] = [
-    ["Jon Baker", "John Baker", "Baker John"],
-    ["Katherine", "Catherine", "Katherine (new)"],
-    ["Muhammad Ali", "Mohammad Ali", "mohammad ali"],
-    ["Zoe Whitfield", "Zoe Whitfeld", "Zoey Whitfield"],
+    ["Jon Baker", "John Baker", "Jack"],
+    ["Katherine", "Catherine", "Kitty"],
+    ["Bob", "Robert", "bob"],
+    ["Peggy", "Margaret", "Mrs Baker"],
 ];
 
 /// Under each of these, every reminder is due at once.
@@ -236,10 +236,13 @@ impl Branch {
                     || requested.contains(&other.event())
                     || self.sheet.in_doubt.contains(&other.event())
             };
-            let can_be_mistaken = (one.name.is_some() || household().count() > 1)
-                && household().any(|other| other.visit == one.visit && may_have_gone(other));
+            // A reminder that a restore has recovered stands for every time that fits its deadline.
+            let shares_deadline =
+                |other: &Patient| other.number <= self.sheet.restored && self.sheet.times.is_some();
+            let can_be_mistaken = household()
+                .any(|other| other.visit == one.visit && may_have_gone(other) || shares_deadline(other));
             (can_be_mistaken || self.sheet.erased_households.contains(&one.household))
-                && lines.any(|line| line.contains("reminded") || line.contains(". Call "))
+                && lines.any(|line| ["reminded", "erased", ". Call "].iter().any(|word| line.contains(word)))
         };
         let unreported = listed().zip(2..).filter(|(one, row)| !is_reported(one, *row)).map(|(one, _)| one);
         let lost = unreported.filter(|one| cancelled.contains(&one.event()) && self.accepted(one) == 0);

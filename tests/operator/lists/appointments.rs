@@ -384,9 +384,12 @@ fn a_sister_who_is_added_does_not_take_over_a_reminder_that_has_gone() {
         world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
         let visits = [("Na", 1, "1 09:30"), ("Ga", 1, "1 14:00")];
         let report = send(&world, &visits, &[&text[..], &["--update"]].concat());
-        // The erased reminder may have moved to either time.
-        let expected: &[&str] =
-            if loss == "erasure" { &["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"] } else { &["add Na"] };
+        // The erased reminder has its mark. The other has only a deadline, which fits both times.
+        let expected: &[&str] = if loss == "erasure" {
+            &["add Na", "3 ALREADY_REMINDED"]
+        } else {
+            &["call Na", "2 ALREADY_REMINDED"]
+        };
         assert_eq!([changes(&report), codes(&report["left_out"])].concat(), expected);
     }
 
@@ -486,7 +489,7 @@ fn another_word_for_cancelled_and_a_wrong_tomorrow_get_a_warning() {
 }
 
 #[test]
-fn a_sister_who_takes_a_time_that_was_given_up_gets_her_own_reminder() {
+fn a_sister_who_takes_a_time_that_was_given_up_gets_a_call() {
     let world = clinic("");
     let _agent = world.start();
     let other = ("Ma", 3, "4 14:00");
@@ -494,12 +497,14 @@ fn a_sister_who_takes_a_time_that_was_given_up_gets_her_own_reminder() {
     messages(&world);
     assert_eq!(
         update(&world, &[("Ra", 2, "1 14:00"), ("Da", 2, "1 16:00"), other], &[]),
-        ["call Ga", "add Ra", "add Da"]
+        ["call Ga", "call Ra", "add Da"]
     );
+    world.exits(0, &["handled", "--all", "--yes"]);
     assert_eq!(
         update(&world, &[("Ra", 2, "1 14:00"), ("Da", 2, "1 16:00"), other, ("Na", 1, "1 14:00")], &[]),
-        ["call Ga", "add Na"]
+        ["call Na"]
     );
+    assert!(world.command(&["status"]).out.contains("to call"));
 }
 
 #[test]
@@ -598,12 +603,10 @@ fn the_name_that_was_sent_counts_after_another_has_replaced_it() {
         left_out.retain(|code| !code.ends_with("CHANGED"));
         (report["new"].clone(), left_out)
     };
-    let left_out = |rows: &[u32]| Vec::from_iter(rows.iter().map(|row| format!("{row} ALREADY_REMINDED")));
-    // In other words, nothing tells which part of the sent text was the name.
-    assert_eq!(upload(["--text", "Dear #{Name}: #{Visit}"]), (json!(0), left_out(&[6, 7, 8, 9])));
-    assert_eq!(upload(text), (json!(1), left_out(&[6, 7, 8])));
-    assert!(messages(&world).contains(&"Tom 14:00 SENT".to_owned()));
-    assert_eq!(world.vendor.ledger().totals().arrived, 5);
+    let all = Vec::from_iter((2..10).map(|row| format!("{row} ALREADY_REMINDED")));
+    assert_eq!(upload(["--text", "Dear #{Name}: #{Visit}"]), (json!(0), all.clone()));
+    assert_eq!(upload(text), (json!(0), all));
+    assert_eq!(messages(&world).len(), 4);
 }
 
 #[test]
@@ -628,9 +631,8 @@ fn an_excluded_row_under_the_old_spelling_does_not_make_a_second_person() {
     messages(&world);
     let visits = [old, [("John", 1, "1 14:00"), ("Beatrix", 2, "1 14:00")]].concat();
     let report = send(&world, &visits, &["--update", "--where", "No!=1", "--where", "No!=2"]);
-    assert!(codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()), "{report}");
-    assert!(codes(&report["warnings"]).contains(&"REMINDED_UNDER_OTHER_NAME".to_owned()), "{report}");
-    assert_eq!(messages(&world), ["Beatrix 14:00 SENT", "Ga 14:00 SENT", "Jon 14:00 SENT"]);
+    assert_eq!(codes(&report["left_out"])[2..], ["4 ALREADY_REMINDED", "5 ALREADY_REMINDED"]);
+    assert_eq!(messages(&world), ["Ga 14:00 SENT", "Jon 14:00 SENT"]);
 }
 
 #[test]
@@ -754,11 +756,11 @@ fn a_companion_who_is_respelled_and_then_moves_keeps_her_hold() {
     world.exits(0, &["resume"]);
     update(&world, &[john, beatrice], &[]);
     update(&world, &[john, ("Beatrice", 1, "1 16:00")], &[]);
-    assert_eq!(messages(&world), ["Beatrice 16:00 HELD", "Jon 14:00 SENT"]);
+    assert_eq!(messages(&world), ["Beatrice 16:00 HELD", "Beatrix 14:00 CANCELLED", "Jon 14:00 SENT"]);
 }
 
 #[test]
-fn a_new_customer_does_not_take_the_hold_of_a_removed_one() {
+fn a_new_customer_is_held_and_does_not_take_the_hold_of_a_removed_one() {
     let world = clinic("");
     let _agent = world.start();
     let (other, jon, beatrix) = (("Ga", 2, "4 14:00"), ("Jon", 1, "4 14:00"), ("Beatrix", 1, "4 16:00"));
@@ -767,7 +769,7 @@ fn a_new_customer_does_not_take_the_hold_of_a_removed_one() {
     for visits in [&[other][..], &[other, beatrix], &[other, beatrix, jon]] {
         update(&world, visits, &[]);
     }
-    assert_eq!(messages(&world), ["Beatrix 16:00 PENDING", "Ga 14:00 PENDING", "Jon 14:00 HELD"]);
+    assert_eq!(messages(&world), ["Beatrix 16:00 HELD", "Ga 14:00 PENDING", "Jon 14:00 HELD"]);
 }
 
 #[test]
@@ -782,14 +784,14 @@ fn sisters_with_alike_names_can_change_places() {
 }
 
 #[test]
-fn an_unlike_name_at_a_reminded_time_is_sent_with_a_warning() {
+fn an_unlike_name_at_a_reminded_time_gets_a_call() {
     let world = clinic("");
     let _agent = world.start();
     send(&world, &[("김가람", 1, "1 14:00")], &[]);
     messages(&world);
     let report = send(&world, &[("김나래", 1, "1 14:00"), ("김가람", 1, "1 16:00")], &["--update"]);
-    assert!(codes(&report["warnings"]).contains(&"REMINDED_UNDER_OTHER_NAME".to_owned()), "{report}");
-    assert_eq!(messages(&world), ["김가람 14:00 SENT", "김가람 16:00 SENT", "김나래 14:00 SENT"]);
+    assert_eq!(changes(&report), ["call 김나래", "add 김가람"]);
+    assert_eq!(messages(&world), ["김가람 14:00 SENT", "김가람 16:00 SENT"]);
 }
 
 #[test]

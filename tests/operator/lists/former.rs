@@ -105,7 +105,7 @@ fn the_reminded_name_counts_although_the_text_does_not_quote_it_and_is_erased() 
 }
 
 #[test]
-fn a_respelled_customer_keeps_her_waiting_reminder_when_her_reminded_companion_leaves() {
+fn a_respelled_customer_gets_a_call_when_her_reminded_companion_leaves() {
     let world = clinic("");
     let _agent = world.start();
     let [jon, katherine, catherine] = ["Jon", "Katherine", "Catherine"].map(|name| (name, 1, "1 14:00"));
@@ -113,7 +113,7 @@ fn a_respelled_customer_keeps_her_waiting_reminder_when_her_reminded_companion_l
     messages(&world);
     world.exits(0, &["pause"]);
     update(&world, &[jon, katherine], &[]);
-    assert_eq!(update(&world, &[catherine], &[]), ["call Jon", "update Catherine"]);
+    assert_eq!(update(&world, &[catherine], &[]), ["call Catherine", "remove Katherine"]);
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn a_hold_that_was_released_for_its_customer_does_not_come_back() {
 }
 
 #[test]
-fn a_removed_reminder_holds_its_customers_others_until_it_is_cancelled() {
+fn a_removed_reminder_holds_its_customers_others_until_one_is_released() {
     let world = clinic("");
     let _agent = world.start();
     send(&world, &[OTHER, ("Jon", 1, "4 10:00")], &[]);
@@ -185,7 +185,6 @@ fn a_removed_reminder_holds_its_customers_others_until_it_is_cancelled() {
     update(&world, &[OTHER, ("Jon", 1, "5 11:00")], &[]);
     assert_eq!(messages(&world)[1..], ["Jon 10:00 CANCELLED", "Jon 11:00 HELD"]);
     world.exits(0, &["release", &id_with(&world, "11:00")]);
-    world.exits(0, &["cancel", &removed]);
     update(&world, &[OTHER, ("Jon", 1, "5 12:00")], &[]);
     assert_eq!(messages(&world)[1..], ["Jon 10:00 CANCELLED", "Jon 12:00 PENDING"]);
 }
@@ -202,7 +201,7 @@ fn a_reminder_that_was_released_from_its_doubt_is_not_announced_as_held() {
 }
 
 #[test]
-fn more_customers_than_are_compared_are_neither_reminded_twice_nor_released() {
+fn fifty_customers_of_one_number_are_neither_reminded_twice_nor_released() {
     for (time, status) in [("1 10:00", "SENT"), ("4 10:00", "HELD")] {
         let (world, mut dice) = (clinic(""), fastrand::Rng::with_seed(1));
         let _agent = world.start();
@@ -237,7 +236,7 @@ fn update_nameless(world: &World, visits: &[Visit<'_>]) -> Value {
 #[test]
 fn a_nameless_companion_cannot_take_the_doubt_from_a_customer() {
     let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
-    for uploads in [&[&[beatrice, john][..]][..], &[&[beatrice], &[beatrice, jon]]] {
+    for visits in [&[beatrice, john][..], &[beatrice]] {
         let world = clinic("");
         update_nameless(&world, &[jon]);
         let backup = world.path("backup").display().to_string();
@@ -246,14 +245,12 @@ fn a_nameless_companion_cannot_take_the_doubt_from_a_customer() {
         restore(&world, &backup);
         world.exits(0, &["adopt", "--accounted", "--yes"]);
         let _agent = world.start();
-        let reports = Vec::from_iter(uploads.iter().map(|visits| update_nameless(&world, visits)));
-        assert_eq!(messages(&world), ["Beatrice 10:00 HELD"]);
-        assert_eq!(codes(&reports[uploads.len() - 1]["left_out"]), ["3 ALREADY_REMINDED"]);
+        let report = update_nameless(&world, visits);
+        assert_eq!(messages(&world), ["Jon 10:00 CANCELLED"]);
+        assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"][..visits.len()]);
 
-        world.exits(0, &["release", "--restored", "--yes"]);
-        messages(&world);
         update_nameless(&world, &[beatrice, jon]);
-        assert_eq!(messages(&world), ["Beatrice 10:00 SENT"]);
+        assert_eq!(messages(&world), ["Beatrice 10:00 SENT", "Jon 10:00 HELD"]);
     }
 }
 
@@ -331,7 +328,7 @@ fn a_doubt_outlasts_the_heading_of_the_names() {
     put_in_doubt(&world, &[jon]);
     let _agent = world.start();
     update_nameless(&world, &[beatrice, john]);
-    assert_eq!(messages(&world), ["Beatrice 10:00 HELD"]);
+    assert_eq!(messages(&world), ["Jon 10:00 CANCELLED"]);
 }
 
 #[test]
@@ -344,7 +341,7 @@ fn a_nameless_customer_stays_on_hold_in_a_companions_place() {
             update_nameless(&world, &[held]);
             world.exits(0, &["hold", "--batch", "week"]);
             update_nameless(&world, &[held, other]);
-            world.exits(0, &["release", &id_with(&world, long)]);
+            assert!(messages(&world).contains(&format!("{long} 11:00 PENDING")));
             for visits in uploads {
                 update_nameless(&world, visits);
             }

@@ -1,4 +1,4 @@
-//! Many households in one sheet, whose members come, go, move and are respelled at random, between holds and dead disks.
+//! Many households in one sheet, whose members come, go, move and are respelled at random, between holds, cancellations and dead disks.
 //! `HOUSEHOLDS_SEED=N` repeats a run.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,12 +8,9 @@ use super::reminders::day;
 use super::{clinic, json};
 use crate::support::{World, load};
 
-/// One person's spellings are alike, and two people's are not.
-const NAMES: [[&str; 3]; 3] = [
-    ["Jon Baker", "John Baker", "Baker John"],
-    ["Katherine", "Catherine", "Katherine (new)"],
-    ["Muhammad Ali", "Mohammad Ali", "mohammad ali"],
-];
+/// The spellings of three people. One person's have nothing in common, and two people's are often alike.
+const NAMES: [[&str; 3]; 3] =
+    [["Bob", "Robert", "김민수"], ["Peggy", "Margaret", "김민주"], ["Rob", "Mrs Hall", "Margret"]];
 const HOURS: [u32; 3] = [14, 15, 16];
 /// Few enough for a report to list every row.
 const HOUSEHOLDS: usize = 30;
@@ -100,12 +97,14 @@ impl Desk {
         let left_out = all(&report["left_out"]).into_iter().map(|one| one["row"].as_u64());
         let listed = BTreeSet::from_iter(left_out.chain(calls.map(|one| one["row"]["number"].as_u64())));
         let waiting = BTreeSet::from_iter(self.find("status IN ('PENDING', 'HELD')").into_values());
+        let cancelled = BTreeSet::from_iter(self.find("reason GLOB 'CANCEL:*'").into_values());
         for ((visit, _), row) in self.sheet.iter().zip(2..) {
             let may_have_gone = self
                 .reminded
                 .union(&self.in_doubt)
                 .any(|one| (one.household, one.hour) == (visit.household, visit.hour));
-            let is_served = waiting.contains(visit) || self.reminded.contains(visit);
+            let is_served =
+                waiting.contains(visit) || self.reminded.contains(visit) || cancelled.contains(visit);
             self.check(is_served || may_have_gone && listed.contains(&Some(row)), *visit, "has no reminder");
         }
         for visit in waiting {
@@ -125,14 +124,15 @@ impl Desk {
         self.world.rows("inbox", &sql).lines().map(read).collect()
     }
 
-    fn hold_some(&mut self) {
+    fn stop_some(&mut self) {
         let mut chosen = Vec::from_iter(self.find("status = 'PENDING'"));
         chosen.sort_by_key(|(_, visit)| *visit); // the ids differ in each run
         chosen.retain(|_| self.dice.u8(..8) == 0);
         for (id, Visit { household, person, .. }) in chosen {
-            self.world.exits(0, &["hold", &id]);
+            let stop = if self.dice.bool() { "hold" } else { "cancel" };
+            self.world.exits(0, &[stop, &id]);
             self.held.insert((household, person));
-            self.stories[household] += &format!("; hold {person}");
+            self.stories[household] += &format!("; {stop} {person}");
         }
     }
 
@@ -214,7 +214,7 @@ fn no_household_is_reminded_twice_or_loses_a_hold() {
             if desk.dice.u8(..3) == 0 {
                 desk.release_unsent();
             }
-            desk.hold_some();
+            desk.stop_some();
             match desk.dice.u8(..6) {
                 0 => desk.lose_disk(version),
                 1..3 if version + 1 < UPLOADS => {}

@@ -179,7 +179,7 @@ fn a_row_that_a_repeated_upload_leaves_out_counts_as_reminded() {
         release(&world);
         if lost.len() > 1 {
             let preview = run(&world, &sheet(&world, lost), &[&flags[..], &["--update"]].concat());
-            assert!(preview.error.contains("To remember the rows left out, add --yes"), "{}", preview.text());
+            assert!(preview.code == 1 && preview.error.contains("add --yes"), "{}", preview.text());
         }
         update(&world, lost, &flags);
         world.exits(0, &["adopt", "--accounted", "--yes"]);
@@ -253,8 +253,11 @@ fn an_erased_reminder_stands_for_the_rows_that_a_repeated_upload_left_out() {
     release(&world);
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     update(&world, &[john, beatrice, carl], &[]);
-    world.exits(0, &["adopt", "--accounted", "--yes"]);
-    assert_eq!(update(&world, &[jon, OTHER, ("Carl", 1, "4 12:00")], &[]), ["add Ga", "add Carl"]);
+    wait("the period is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
+    assert_eq!(
+        update(&world, &[jon, OTHER, ("Carl", 1, "4 12:00")], &[]),
+        ["call Carl", "update Carl", "add Ga"]
+    );
     let csv = sheet(&world, &[jon, OTHER, ("Carl", 1, "4 12:00"), carl]);
     for (hours, expires) in [(0, "sending-day"), (0, "none"), (0, "none"), (20, "none")] {
         world.skip(Duration::from_secs(hours * 3_600));

@@ -14,6 +14,7 @@ mod recovered;
 mod reminders;
 mod restores;
 mod results;
+mod rule;
 mod shared;
 mod uploads;
 mod wiped;

@@ -16,10 +16,9 @@ fn upload(world: &World, version: u32, hours: &[u32]) -> Value {
     json(&run(world, &csv, &flags))
 }
 
-/// `adopt` recovers the reminder of 15:00 without its appointment, and its deadline fits any row. Once its own row has left, the pairing
-/// can take the row of 16:00 for it. That row then loses its own reminder, which is wrong, but must at least not be silent.
+/// `adopt` recovers the reminder of 15:00 without its appointment. Its deadline fits any row, so every new one is listed.
 #[test]
-fn a_row_beside_a_recovered_reminder_is_reminded_or_listed() {
+fn a_row_beside_a_recovered_reminder_is_listed_in_each_upload() {
     let world = clinic("");
     let backup = world.path("backup").display().to_string();
     let agent = world.start();
@@ -34,14 +33,10 @@ fn a_row_beside_a_recovered_reminder_is_reminded_or_listed() {
     for command in [&["init"][..], &["restore", &backup], &["adopt"], &["adopt", "--accounted", "--yes"]] {
         world.exits(0, command);
     }
-    assert_eq!(upload(&world, 3, &[15, 16])["new"], 1);
-    upload(&world, 4, &[15]);
-    let report = upload(&world, 5, &[14, 16]);
+    for (version, hours) in [(3, [15, 16]), (4, [14, 16])] {
+        assert_eq!(codes(&upload(&world, version, &hours)["left_out"])[1], "3 ALREADY_REMINDED");
+    }
 
     let _agent = world.start();
-    let is_reminded = messages(&world).contains(&"v5 16:00 SENT".to_owned());
-    let is_listed = codes(&report["left_out"]).iter().any(|code| code.starts_with("3 "));
-    println!("reminded: {is_reminded}, left out: {}", report["left_out"]);
-    assert_ne!(is_reminded, is_listed);
-    assert_eq!(world.vendor.ledger().totals().accepted, 2 + u64::from(is_reminded));
+    assert_eq!(messages(&world), ["v1 14:00 SENT", "v2 15:00 SENT"]);
 }

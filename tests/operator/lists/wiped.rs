@@ -38,7 +38,11 @@ fn a_later_send_time_does_not_repeat_a_lost_reminder_at_an_erased_number() {
     erase(&world);
     update(&world, &visits, &[]);
     world.exits(0, &["adopt", "--accounted", "--yes"]);
-    assert_left_out_at_later_send_times(&world, &visits);
+    let _agent = world.start();
+    for flags in [["--at", "17:00"], ["--before", "0d"]] {
+        update(&world, &visits, &flags);
+        assert!(messages(&world).contains(&"Carl 19:00 HELD".to_owned()));
+    }
 }
 
 #[test]

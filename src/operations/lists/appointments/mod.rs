@@ -1,49 +1,21 @@
-//! Finds the message that each appointment of a file already has. An appointment is somebody at a number, and a time. A name or a
-//! key cell only helps to tell which is which, because people edit both.
+//! Decides which reminder each appointment of a file gets, by the six rules in `docs/reference/reminders.md`.
+//!
+//! Numbers are independent. For each, `history.rs` collects its reminders and marks (rule 1), `pairs.rs` gives each row its reminder
+//! (rule 2), and `rule.rs` judges the rows that have changed (rules 3 to 5). Names are equal or different, and never alike.
 
-mod group;
-mod names;
-mod precedents;
-mod respelled;
+mod history;
+mod pairs;
+mod rule;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::civil::{DateTime, Time};
-
-use self::group::{Earlier, Group, Likeness};
-pub(super) use self::names::Resemblance;
+use self::history::{Earlier, History};
+use self::pairs::Pairs;
+use self::rule::Rule;
 use super::key::RowKey;
-use super::members::{Known, Members, Person};
-use super::schedule::{Appointment, Calendar, Timing};
-use super::unreadable::Unreadable;
-use crate::model::lifecycle::Status;
-
-/// How many of a row's possible keys are compared with that of a message about which little else is known.
-const KEYS_TRIED: u32 = 4;
-
-/// A row of the file.
-pub(super) struct Entry {
-    pub(super) row: u32,
-    /// From its number and key cells.
-    pub(super) key: RowKey,
-    pub(super) person: Person,
-    pub(super) times: Option<(Timing, Appointment)>,
-    /// `None` for a row that is hidden or excluded, and only keeps its message.
-    pub(super) text: Option<Text>,
-}
-
-#[derive(Clone, Copy)]
-pub(super) struct Text {
-    pub(super) content: u64,
-    /// Of the variables other than the number and the time, without spaces.
-    pub(super) values: u64,
-}
-
-impl Entry {
-    fn at(&self) -> Option<DateTime> {
-        self.times.map(|(_, appointment)| appointment.at)
-    }
-}
+use super::plan::Plan;
+use super::reading::Entry;
+use crate::model::mark::{Identity, Mark, MarkKind};
 
 #[derive(Clone, Copy)]
 pub(super) enum Place {
@@ -55,262 +27,141 @@ pub(super) enum Place {
     Repeats(u32),
     /// This row has the same appointment, and another text.
     Collides(u32),
-    /// Nothing tells whether this row or another was reminded. One of them keeps the message.
-    Unsure(Option<RowKey>),
+    Listed(Bar),
+}
+
+/// Why a row gets no reminder.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Bar {
+    /// Its slot may have been reminded under its own name, or under one that is unknown.
+    Reminded,
+    /// This message has reminded its slot under a name that is missing, so somebody should call.
+    Replaces(RowKey),
+    Cancelled,
+    Erased,
 }
 
 #[derive(Default)]
 pub(super) struct Pairing {
     pub(super) places: BTreeMap<u32, Place>,
-    /// Messages that may have gone, and whose rows get a new one for their new time.
-    pub(super) moved_from: BTreeSet<RowKey>,
-    /// Rows at a time of which somebody else at their number may have been reminded.
-    pub(super) takeovers: BTreeSet<u32>,
-    /// Rows whose customer may be one whose reminder a person has held or cancelled.
+    pub(super) identities: BTreeMap<u32, Identity>,
+    /// Rows that get a new message for a new time, each with the one that may have gone for the old time.
+    pub(super) moved_from: BTreeMap<u32, RowKey>,
+    /// Messages that may be about a listed row, and so are not known to be out of date.
+    pub(super) unsure: BTreeMap<RowKey, u32>,
+    /// The messages of every [`Bar::Replaces`].
+    pub(super) replaced: BTreeSet<RowKey>,
+    /// Rows that have exchanged times with a reminded name.
+    pub(super) exchanged: BTreeSet<u32>,
+    /// Rows that only their key cell tells from a cancelled one.
+    pub(super) spared: BTreeSet<u32>,
     pub(super) to_hold: BTreeSet<u32>,
-    /// Rows that have moved, or that only their time or an unclear quote has paired. Without names, their message may have been a companion's.
-    guessed: BTreeSet<u32>,
+    pub(super) new_marks: BTreeSet<(RowKey, Mark)>,
+    pub(super) erased_numbers: BTreeSet<RowKey>,
 }
 
 impl Pairing {
+    /// `rows` are all those of one number.
+    pub(super) fn add(&mut self, plan: &Plan<'_>, rows: &[Entry]) {
+        let history = History::read(plan, rows);
+        let pairs = Pairs::find(plan, rows, &history.reminders);
+        let rule = Rule::new(plan, rows, &history);
+        let mut keys = FreeKeys::new(&history);
+        if history.marks.keys().any(|mark| mark.kind == MarkKind::Erased) {
+            self.erased_numbers.insert(rows[0].key.number());
+        }
+
+        // Every row is judged by the same marks, so the order of the file cannot permit a send.
+        for row in rows {
+            let own = pairs.own.get(&row.row).copied();
+            let origin = pairs.origins.get(&row.row).copied();
+            let place = match (pairs.doubles.get(&row.row), own.or(origin)) {
+                (Some(double), _) => *double,
+                (None, Some(kept)) if row.text.is_none() || plan.update.is_none() => kept.place_of(row),
+                (None, None) if row.text.is_none() => continue,
+                (None, _) => self.judge(plan, &rule, row, own, || keys.take(plan, row)),
+            };
+
+            self.places.insert(row.row, place);
+            self.identities.insert(row.row, row.identity);
+            self.moved_from.extend(origin.map(|origin| (row.row, origin.key)));
+        }
+
+        self.unsure.extend(pairs.free.iter().filter_map(|one| Some((one.key, one.possible_row?))));
+    }
+
+    fn judge(
+        &mut self,
+        plan: &Plan<'_>,
+        rule: &Rule,
+        row: &Entry,
+        own: Option<&Earlier<'_>>,
+        new_key: impl FnOnce() -> RowKey,
+    ) -> Place {
+        let verdict = rule.judge(row, own);
+        let has_ended = own.is_some_and(|own| !own.known.is_changeable() && !own.known.may_return);
+        let bar = verdict.bar.filter(|_| !has_ended);
+        let place = match (bar, own) {
+            (Some(bar), _) => Place::Listed(bar),
+            (None, Some(own)) => own.place_of(row),
+            (None, None) => Place::Own(new_key()),
+        };
+        if let Some(Bar::Replaces(key)) = bar {
+            self.replaced.insert(key);
+        } else if bar.is_none() && !has_ended {
+            self.to_hold.extend((!verdict.stops.is_empty()).then_some(row.row));
+            self.spared.extend(verdict.is_spared.then_some(row.row));
+            self.exchanged.extend(verdict.has_exchanged.then_some(row.row));
+        }
+
+        // Rule 6. A row that is not listed has its doubt in its message.
+        let doubt = (bar.is_some() && row.may_have_lost_reminder).then(|| row.mark(MarkKind::InDoubt));
+        let key = place.key().unwrap_or(row.key.number());
+        for mark in verdict.stops.into_iter().chain(doubt) {
+            if !plan.marks.get(&key).is_some_and(|stored| stored.contains(&mark)) {
+                self.new_marks.insert((key, mark));
+            }
+        }
+        place
+    }
+
     pub(super) fn key_of(&self, row: u32) -> Option<RowKey> {
-        match self.places.get(&row)? {
-            Place::Own(key) | Place::Moved(key) => Some(*key),
-            Place::Unsure(key) => *key,
-            Place::Repeats(_) | Place::Collides(_) => None,
+        self.places.get(&row)?.key()
+    }
+}
+
+impl Place {
+    fn key(self) -> Option<RowKey> {
+        match self {
+            Self::Own(key) | Self::Moved(key) => Some(key),
+            Self::Repeats(_) | Self::Collides(_) | Self::Listed(_) => None,
         }
     }
 }
 
-pub(super) struct Matcher<'a> {
-    pub(super) members: &'a Members,
-    pub(super) unreadable: &'a Unreadable,
-    pub(super) calendar: &'a Calendar<'a>,
-    pub(super) is_update: bool,
-    pub(super) restored_at_ms: Option<i64>,
-    /// The text quotes the cells of the appointment.
-    pub(super) shows_time: bool,
-    /// The cells that a row's text quotes, other than its number and time.
-    pub(super) values_of: &'a dyn Fn(&Entry) -> Vec<String>,
-    pub(super) name_of: &'a dyn Fn(&Entry) -> Option<String>,
-    /// A row's payload.
-    pub(super) text_of: &'a dyn Fn(&Entry) -> Option<String>,
-    /// A row's `n`th choice of a key.
-    pub(super) key_for: &'a dyn Fn(&Entry, u32) -> RowKey,
+/// Gives new reminders keys whose message ids differ from all others of their number.
+struct FreeKeys {
+    taken: BTreeSet<[u8; 3]>,
+    /// For each time.
+    last_choices: BTreeMap<i64, u32>,
 }
 
-impl Matcher<'_> {
-    pub(super) fn pair(&self, mut entries: Vec<Entry>) -> Pairing {
-        entries.sort_by_key(|entry| (entry.key.recipient, entry.text.is_none(), entry.at(), entry.row));
-        let mut pairing = Pairing::default();
-        for rows in entries.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
-            let mut group = self.group(rows);
-            self.pair_group(&mut group, &mut pairing);
-            self.place(rows[0].key, group, &mut pairing);
-            self.apply_precedents(rows, &mut pairing);
-        }
-        pairing
+impl FreeKeys {
+    fn new(history: &History<'_>) -> Self {
+        let taken = history.reminders.iter().map(|one| one.key.in_id()).collect();
+        Self { taken, last_choices: BTreeMap::new() }
     }
 
-    fn group<'a>(&'a self, rows: &'a [Entry]) -> Group<'a> {
-        let key_cells =
-            BTreeMap::from_iter(rows.iter().map(|entry| (entry.key.of_cells(), entry.person.key_cell)));
-        let mut earlier = Vec::from_iter(self.members.range(rows[0].key.siblings()).map(|(key, known)| {
-            let key_cell = known.person.key_cell.or_else(|| *key_cells.get(&key.of_cells())?);
-            // A deadline at midnight may also end a sending day, or an appointment without a time.
-            let at = self
-                .calendar
-                .appointment_of(known)
-                .filter(|at| known.appointment.is_some() || at.time() != Time::MIN);
-            Earlier { key: *key, known, at, person: Person { key_cell, ..known.person } }
-        }));
-        earlier.sort_by_key(|one| (!one.known.was_requested, !one.known.may_still_go(), one.at));
-        Group { rows: rows.iter().collect(), earlier, pairs: Vec::new() }
-    }
+    fn take(&mut self, plan: &Plan<'_>, row: &Entry) -> RowKey {
+        let (_, appointment) = row.times.expect("a valid row has its appointment");
+        let choose = |choice| plan.composer.appointment_key(&plan.row(row.row), appointment.at, choice);
 
-    /// From the surest likeness to the weakest. A row at the time of a message that may have gone is about that appointment, unless the
-    /// names show that two people have changed places.
-    fn pair_group(&self, group: &mut Group<'_>, pairing: &mut Pairing) {
-        use Likeness::{Moved, Same, SameTime};
-        let names = BTreeSet::from_iter(group.earlier.iter().filter_map(|one| one.person.name));
-        let content = |row: &Entry| row.text.map(|text| text.content);
-        let deadline = |row: &Entry| row.times.and_then(|(timing, _)| timing.expires_at_ms);
-        // A removed message is last, because bringing it back sends something.
-        for is_removed in [false, true] {
-            let at = |one: &Earlier<'_>| one.at.filter(|_| one.known.may_return == is_removed);
-            let unsure = |one: &Earlier<'_>| {
-                one.known
-                    .timing
-                    .expires_at_ms
-                    .filter(|_| one.known.appointment.is_none() && one.known.may_return == is_removed)
-            };
-            group.pair_by(
-                Same,
-                |row| Some((row.at()?, content(row)?, row.person.name)),
-                |one| Some((at(one)?, one.known.content?, one.person.name)),
-            );
-            // A text that may have gone outranks the name, which a later upload may have changed.
-            let sent_text = |one: &Earlier<'_>| one.known.content.filter(|_| one.known.was_requested);
-            group.pair_by(Same, |row| row.at().zip(content(row)), |one| at(one).zip(sent_text(one)));
-            group.pair_by(Same, |row| row.at().zip(row.person.name), |one| at(one).zip(one.person.name));
-            group.pair_by(Same, |row| row.at().zip(content(row)), |one| at(one).zip(one.known.content));
-            group.pair_by(
-                Same,
-                |row| deadline(row).zip(content(row)),
-                |one| unsure(one).zip(one.known.content),
-            );
-            if !is_removed {
-                group.set_doubles_apart(pairing);
-            }
-            group.pair_by(
-                Same,
-                |row| deadline(row).zip(row.person.name),
-                |one| unsure(one).zip(one.person.name),
-            );
+        let last_choice = self.last_choices.entry(row.time).or_default();
+        let mut key = choose(0);
+        while !self.taken.insert(key.in_id()) {
+            *last_choice += 1;
+            key = choose(*last_choice);
         }
-        if self.shows_time {
-            // The cells are the same, whichever way they are read.
-            group.pair_by(Same, content, |one| {
-                one.known.content.filter(|_| !self.calendar.is_over(one.known))
-            });
-        }
-        group
-            .pair_if(Same, |row, one| content(row) == one.known.content && self.may_be_about(row, one.known));
-        let has_its_key = |row: &Entry, key| {
-            (0..KEYS_TRIED).any(|choice| (self.key_for)(row, choice) == key && key != row.key)
-        };
-        let fits_key =
-            |row: &Entry, one: &Earlier<'_>| self.may_be_about(row, one.known) && has_its_key(row, one.key);
-        // A key tells the time, but not which of those who share it.
-        let shared = group.shared_times();
-        group.pair_if(Same, |row, one| !shared.contains(&row.at()) && fits_key(row, one));
-
-        group.pair_by_quotes(pairing, self.values_of);
-
-        // Whoever takes over the time of somebody who has cancelled or moved needs a reminder of their own.
-        let unpaired = BTreeSet::from_iter(group.rows.iter().filter_map(|row| row.person.name));
-        let is_elsewhere = |one: &Earlier<'_>| one.person.name.is_some_and(|name| unpaired.contains(&name));
-        let is_open = |one: &Earlier<'_>| {
-            let Known { was_requested, facts, .. } = one.known;
-            one.person.name.is_none()
-                || one.known.may_still_go()
-                || *was_requested && !facts.is_to_call && !facts.is_superseded
-        };
-        let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
-        // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
-        group.pair_respelled(pairing, self, is_open);
-        group.pair_respelled_unsent(self, is_elsewhere);
-        let is_ahead =
-            |row: &Entry| row.times.is_none_or(|(timing, _)| !timing.is_too_late(self.calendar.now_ms));
-        group.keep_doubts_from_strangers(pairing, self, is_ahead);
-        let stranger_fits = |one: &Earlier<'_>| !one.known.may_return && is_open(one) && !is_elsewhere(one);
-        group.pair_by(
-            SameTime,
-            |row| row.at().filter(|_| is_stranger(row)),
-            |one| one.at.filter(|_| stranger_fits(one)),
-        );
-        group.pair_by(SameTime, Entry::at, |one| {
-            one.at.filter(|_| one.known.was_requested && is_open(one) && !is_elsewhere(one))
-        });
-        group.pair_if(SameTime, fits_key);
-        group.pair_if(SameTime, |row, one| deadline(row) == one.known.timing.expires_at_ms);
-        group.pair_if(SameTime, |row, one| self.may_be_about(row, one.known));
-        group.set_rivals_apart(pairing, |row, one| {
-            (is_stranger(row) || one.person.name.is_none())
-                && one
-                    .known
-                    .appointment
-                    .map_or_else(|| self.may_be_about(row, one.known), |at| row.at() == Some(at))
-        });
-        for rank in 0..2 {
-            let name = |one: &Earlier<'_>| one.person.name.filter(|_| self.mobility(one) == Some(rank));
-            group.pair_by(Moved, |row| row.person.name.filter(|_| is_ahead(row)), name);
-        }
-        // Again, because a row with its name may have taken another message.
-        group.keep_doubts_from_strangers(pairing, self, is_ahead);
-        group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
-        group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
-        for rank in 0..2 {
-            let may_move = |one: &Earlier<'_>| self.mobility(one) == Some(rank);
-            let key_cell = |one: &Earlier<'_>| one.person.key_cell.filter(|_| may_move(one));
-            group.pair_by(Moved, |row| row.person.key_cell.filter(|_| is_ahead(row)), key_cell);
-            let is_nameless = |row: &Entry| is_ahead(row) && row.person.name.is_none();
-            group.pair_by(Moved, |row| is_nameless(row).then_some(()), |one| may_move(one).then_some(()));
-            // A corrected name must not shed a hold or a doubt.
-            let fits_anybody = |one: &Earlier<'_>| {
-                one.person.name.is_none()
-                    || one.known.is_changeable()
-                        && (one.known.status != Some(Status::Pending) || one.known.was_requested)
-            };
-            group.pair_by(
-                Moved,
-                |row| is_ahead(row).then_some(()),
-                |one| (may_move(one) && fits_anybody(one)).then_some(()),
-            );
-        }
-    }
-
-    /// In which order messages are taken for those from which a row has moved. One that can return never is: it may have gone in a
-    /// history that a restore has lost, and the vendor's record of its id would then pass for that of the new appointment.
-    fn mobility(&self, one: &Earlier<'_>) -> Option<u8> {
-        let known = one.known;
-        // Once wiped, a removed message would otherwise fit any new booking of its number.
-        let is_only_removed = known.was_removed() && !known.was_requested && !known.facts.was_removed_on_hold;
-        if known.may_return
-            || is_only_removed
-            || self.calendar.is_over(known)
-            || self.unreadable.may_own(one.key, known, one.at)
-        {
-            None
-        } else if known.is_changeable() {
-            Some(0)
-        } else {
-            (known.was_requested || known.content.is_none()).then_some(1)
-        }
-    }
-
-    /// For a message whose appointment is not stored: it is from an earlier release or another server, or was erased or restored.
-    fn may_be_about(&self, row: &Entry, known: &Known) -> bool {
-        let Some((timing, appointment)) = row.times else { return false };
-        let day = |timing: Timing| self.calendar.day(timing.not_before_ms);
-        self.calendar.fits_deadline(appointment, timing, known.timing)
-            || known.content == row.text.map(|text| text.content) && day(timing) == day(known.timing)
-    }
-
-    fn place(&self, number: RowKey, mut group: Group<'_>, pairing: &mut Pairing) {
-        for (row, Earlier { key, known, .. }, likeness) in group.pairs {
-            let is_guessed = match likeness {
-                Likeness::Same => false,
-                // A text that quotes only the time is the same for any companion.
-                Likeness::SameTime => !(self.values_of)(row).is_empty(),
-                Likeness::Moved => true,
-            };
-            pairing.guessed.extend(is_guessed.then_some(row.row));
-            let stays = row.text.is_none() || known.is_changeable() || known.content.is_none();
-            let stays = stays || !self.is_update && known.was_requested;
-            if likeness != Likeness::Moved {
-                pairing.places.insert(row.row, Place::Own(key));
-            } else if stays {
-                pairing.places.insert(row.row, Place::Moved(key));
-            } else {
-                pairing.moved_from.insert(key);
-                group.rows.push(row);
-            }
-        }
-        // The order of the file must not decide, because two servers may take the same rows at once.
-        group.rows.retain(|row| row.text.is_some());
-        group.rows.sort_by_key(|row| (row.at(), row.text.map(|text| text.content)));
-        let mut taken =
-            BTreeSet::from_iter(self.members.range(number.siblings()).map(|(key, _)| key.in_id()));
-        let mut tried = BTreeMap::new();
-        for row in group.rows {
-            let last = tried.entry(row.at()).or_insert(0);
-            let mut keys =
-                std::iter::once(0).chain(*last + 1..).map(|choice| (choice, (self.key_for)(row, choice)));
-            if let Some((choice, key)) = keys.find(|(_, key)| taken.insert(key.in_id())) {
-                *last = choice.max(*last);
-                pairing.places.insert(row.row, Place::Own(key));
-            }
-        }
+        key
     }
 }

@@ -11,7 +11,8 @@ use super::compose::Composer;
 use super::doubts::Doubts;
 use super::identity::Batch;
 use super::key::RowKey;
-use super::members::{Known, Members};
+use super::left_out::{self, LeftOut};
+use super::members::{Known, Marks, Members};
 use super::overlaps::Claims;
 use super::schedule::{self, Appointment, Calendar, Timing};
 use super::unreadable::Unreadable;
@@ -23,10 +24,10 @@ use crate::config::Settings;
 use crate::ingest::render;
 use crate::ingest::table::Row;
 use crate::model::content::MessageType;
+use crate::model::mark;
 use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::admin::former_rows::FormerRow;
 use crate::store::inbox::queue::limits::RecentTexts;
 
 const ROWS_MAX: usize = 200_000;
@@ -53,6 +54,7 @@ pub(super) struct Checked {
 pub(super) struct Plan<'a> {
     pub(super) composer: &'a Composer<'a>,
     pub(super) members: &'a Members,
+    pub(super) marks: &'a Marks,
     /// After a restore, which holds every new, moved and returning row.
     pub(super) may_lack_rows: bool,
     pub(super) restored_at_ms: Option<i64>,
@@ -63,10 +65,7 @@ pub(super) struct Plan<'a> {
     pub(super) additions: Vec<Checked>,
     /// The numbers of the rows that are hidden, or excluded by another condition than the batch's. Their earlier messages stay as they are.
     pub(super) kept: BTreeMap<RowKey, u32>,
-    /// The numbers of the rows that are left out because they may have been reminded.
-    pub(super) unclear: BTreeSet<u32>,
-    /// Rows that may have gone in a missing period, each with the message that is to remember it.
-    pub(super) repeated: Vec<(RowKey, FormerRow)>,
+    pub(super) left_out: LeftOut,
     pub(super) update: Option<Update>,
     pub(super) doubts: Doubts,
     /// Empty unless the rows are appointments.
@@ -102,6 +101,7 @@ impl<'a> Plan<'a> {
         let mut plan = Self {
             composer,
             members: &batch.members,
+            marks: &batch.marks,
             may_lack_rows: batch.may_lack_rows,
             restored_at_ms: batch.restored_at_ms,
             pairing,
@@ -113,8 +113,7 @@ impl<'a> Plan<'a> {
             in_file,
             additions,
             kept,
-            unclear: BTreeSet::new(),
-            repeated: Vec::new(),
+            left_out: LeftOut::read(operator, &batch.definition)?,
             update,
             doubts,
             options,
@@ -122,7 +121,8 @@ impl<'a> Plan<'a> {
             digest: Context::new(&SHA256),
         };
         if composer.has_appointments() {
-            plan.pairing = plan.pair_appointments();
+            plan.pair_appointments();
+            plan.kept.clone_from(&plan.pairing.unsure);
         }
         for row in composer.mailing.titles() {
             let remark =
@@ -144,6 +144,7 @@ impl<'a> Plan<'a> {
         }
         plan.doubt_last_rows();
         plan.summarize();
+        plan.count_notes();
         Ok(plan)
     }
 
@@ -163,35 +164,34 @@ impl<'a> Plan<'a> {
         })
     }
 
-    pub(super) fn count_too_late(&mut self, row: u32) {
+    pub(super) fn count_too_late(&mut self, row: &Checked) {
         self.report.too_late += 1;
-        let remark = remark!(
-            "TOO_LATE",
-            "it is too late: the row's time or its deadline has passed, or comes before its reminder",
-            "알림을 보내기에는 이미 늦은 예약입니다"
-        );
-        self.report.leave_out(row, remark);
-    }
-
-    /// Whether an upcoming row may have another booking's message: that has lost its text, or has a deadline that fits other appointments.
-    pub(super) fn is_paired_by_guess(&self, row: &Checked, known: &Known) -> bool {
-        let day = |timing: Timing| self.calendar.day(timing.not_before_ms);
-        let is_same_message = known.content == Some(row.content)
-            && (self.composer.shows_time() || known.may_still_go() || day(known.timing) == day(row.timing));
-        !is_same_message
-            && row.appointment.is_some_and(|appointment| {
-                !self.calendar.has_passed(Some(appointment.at), row.timing.expires_at_ms)
-                    && (known.content.is_none() || self.calendar.may_be_about_another(known, appointment))
-            })
-    }
-
-    /// Counts a row under its message's state, or lists it if that would be a guess.
-    pub(super) fn count_known(&mut self, row: &Checked, known: &Known) {
-        if self.is_paired_by_guess(row, known) {
-            let is_unsent = !known.was_requested && !known.may_still_go();
-            self.count_changed(row.row, if is_unsent { maybe_stopped() } else { maybe_reminded() });
+        if self.is_upcoming(row) {
+            let remark = remark!(
+                "TOO_LATE",
+                "it is too late for a reminder, although the appointment is still ahead. Tell the customer in another way",
+                "예약은 남아 있지만 알림을 보내기에는 늦었습니다. 고객에게 따로 알려 주세요"
+            );
+            self.report.leave_out_upcoming(row.row, remark);
         } else {
-            self.report.known.add(known);
+            let remark = remark!(
+                "TOO_LATE",
+                "it is too late: the row's time or its deadline has passed",
+                "이미 지난 예약입니다"
+            );
+            self.report.leave_out(row.row, remark);
+        }
+    }
+
+    pub(super) fn is_upcoming(&self, row: &Checked) -> bool {
+        row.appointment.is_some_and(|appointment| self.calendar.is_ahead(mark::time(appointment.at)))
+    }
+
+    /// Counts a row under its message's state.
+    pub(super) fn count_known(&mut self, row: &Checked, known: &Known) {
+        self.report.known.add(known);
+        if let Some(remark) = left_out::why_unreminded(known).filter(|_| self.is_upcoming(row)) {
+            self.report.name_unreminded(row.row, remark);
         }
     }
 
@@ -310,21 +310,4 @@ fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Rema
             "{expected}행이 있어야 하는데 {found}행입니다. 파일이 잘렸을 수 있어 아무것도 바꾸지 않았습니다"
         )),
     }
-}
-
-/// It must not ask for a call: the customer may have opted out.
-fn maybe_stopped() -> Remark {
-    remark!(
-        "CHANGED",
-        "an earlier reminder to this number was cancelled, blocked or too late. It may have been this row's, so the row is not sent",
-        "이 번호의 이전 알림이 취소, 수신 거부 또는 기한 만료로 발송되지 않았습니다. 이 예약의 알림일 수 있어 다시 보내지 않습니다"
-    )
-}
-
-pub(super) fn maybe_reminded() -> Remark {
-    remark!(
-        "ALREADY_REMINDED",
-        "this number has an earlier reminder, and nothing tells whether this row was reminded. If it is a new booking, tell the customer in another way",
-        "이 번호의 이전 알림이 이 예약의 알림인지 알 수 없어 보내지 않습니다. 새 예약이면 고객에게 따로 알려 주세요"
-    )
 }

@@ -81,27 +81,14 @@ impl Plan<'_> {
             self.digest.update(&[0]);
         }
         match self.pairing.places.get(&row.number).copied() {
-            Some(Place::Own(key)) => {
-                checked.key = key;
-                if self.may_lack_rows && self.has_anothers_reminder(&checked) {
-                    self.note_if_repeated(&checked);
-                }
-            }
+            Some(Place::Own(key)) => checked.key = key,
             Some(Place::Moved(key)) => (checked.key, checked.has_moved) = (key, true),
             Some(Place::Repeats(first)) => {
                 self.count_repeat(first, row.number);
                 return None;
             }
-            Some(Place::Unsure(key)) => {
-                self.note_if_repeated(&checked);
-                self.unclear.insert(row.number);
-                self.kept.extend(key.map(|key| (key, row.number)));
-                let remark = remark!(
-                    "ALREADY_REMINDED",
-                    "this number may have been reminded of this time, and nothing tells for which of its rows. Tell the customer in another way",
-                    "이 번호로 이미 알림을 보냈을 수 있는데 어느 행의 알림인지 알 수 없어 보내지 않습니다. 고객에게 따로 알려 주세요"
-                );
-                self.count_changed(row.number, remark);
+            Some(Place::Listed(bar)) => {
+                self.list(row, bar, &outgoing);
                 return None;
             }
             Some(Place::Collides(first)) => {
@@ -111,9 +98,6 @@ impl Plan<'_> {
             None => {}
         }
         let first = *self.in_file.entry(checked.key).or_insert(checked);
-        if self.members.get(&checked.key).is_none_or(|known| known.may_still_go() || known.may_return) {
-            self.doubt_marks(row);
-        }
         match self.members.get(&checked.key) {
             _ if first.row != checked.row
                 && (first.content, first.timing) == (checked.content, checked.timing) =>
@@ -123,7 +107,7 @@ impl Plan<'_> {
             _ if first.row != checked.row => self.reject_collision(first.row, row),
             // A row that a lost upload may have reminded gets a message all the same, to keep that doubt.
             None if self.is_too_late(&checked) && !self.may_have_lost_reminder(&checked) => {
-                self.count_too_late(row.number)
+                self.count_too_late(&checked)
             }
             // Another server may claim the row, and would not hold it.
             None if self.pairing.to_hold.contains(&row.number) && self.calendar.batch.source != OWN => {
@@ -162,6 +146,7 @@ impl Plan<'_> {
     fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
         self.digest.update(format!("invalid {}", row.number).as_bytes());
         self.unreadable.add(self.composer, row);
+        self.note_invalid(row, &problems[0]);
         self.report.reject(problems);
     }
 

@@ -1,6 +1,6 @@
 //! An update's part of the report.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::operations::lists::key::RowKey;
 use crate::operations::lists::plan::{Checked, Plan};
@@ -34,6 +34,15 @@ impl Plan<'_> {
         for (action, key) in all.take(UpdateReport::LISTED_MAX) {
             changes.push(self.describe(operator, &mut outbox, action, key)?);
         }
+        // After the update, only its plan still has the earlier rows.
+        let planned = self.report.update.take().into_iter().flat_map(|planned| planned.changes);
+        let mut earlier = BTreeMap::from_iter(planned.map(|one| ((one.action, one.dedup_key), one.earlier)));
+        for change in &mut changes {
+            if let Some(row) = earlier.remove(&(change.action, change.dedup_key.clone())) {
+                change.earlier = row;
+            }
+        }
+
         changes.sort_by_key(|change| (change.action, change.row.number, change.from_ms));
         let waiting = self.members.values().filter(|known| known.is_changeable()).count();
         self.report.update = Some(UpdateReport {
@@ -58,21 +67,27 @@ impl Plan<'_> {
     ) -> Result<RowChange, Refusal> {
         let (dedup_key, known, in_file) =
             (self.composer.dedup_key(key), self.members.get(&key), self.in_file.get(&key));
-        let (row, recipient) = match in_file {
-            Some(checked) => {
-                (self.composer.sheet_row(&self.row(checked.row)), self.message(checked.row).recipient)
-            }
-            None => (
-                SheetRow {
-                    number: None,
-                    ..sheet_rows::of_key(&*operator.read()?, &dedup_key)?.unwrap_or_default()
-                },
-                outbox
-                    .run(|outbox| batches::with_key(outbox, &dedup_key))?
-                    .map(|(message, _)| message.recipient)
-                    .unwrap_or_default(),
-            ),
+        let listed = self.left_out.calls.get(&key).filter(|_| action == RowAction::Call).map(|call| call.row);
+        let number = listed.or(in_file.map(|checked| checked.row));
+        let earlier_key = match action {
+            RowAction::Add => number.and_then(|number| self.pairing.moved_from.get(&number).copied()),
+            RowAction::Return => None,
+            _ => Some(key),
         };
+        let mut earlier = match earlier_key {
+            Some(key) => sheet_rows::of_key(&*operator.read()?, &self.composer.dedup_key(key))?,
+            None => None,
+        };
+
+        let (row, recipient) = match number {
+            Some(number) => (self.composer.booking(&self.row(number)), self.message(number).recipient),
+            None => {
+                let message = outbox.run(|outbox| batches::with_key(outbox, &dedup_key))?;
+                let row = SheetRow { number: None, ..earlier.take().unwrap_or_default() };
+                (row, message.map(|(message, _)| message.recipient).unwrap_or_default())
+            }
+        };
+
         let upcoming = |timing: Timing| Some(timing.not_before_ms).filter(|time_ms| *time_ms > self.now_ms);
         let changed = self
             .update
@@ -82,6 +97,7 @@ impl Plan<'_> {
         Ok(RowChange {
             action,
             row,
+            earlier,
             recipient: words::masked(&recipient),
             status: known.and_then(|known| known.status),
             from_ms: known.filter(|known| known.is_changeable()).and_then(|known| upcoming(known.timing)),

@@ -4,7 +4,8 @@
 mod apply;
 mod changes;
 
-use std::collections::BTreeSet;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::key::RowKey;
 use super::members::Known;
@@ -12,6 +13,11 @@ use super::plan::{Checked, Plan};
 use super::report::RowRemark;
 use crate::base::text::remark::remark;
 use crate::model::lifecycle::Status;
+
+type SentText = (RowKey, Option<u64>, Option<i64>, RowKey);
+
+/// For each number and name, when its first reminder goes after this update. `None` stands for any name.
+type FirstReminders = BTreeMap<RowKey, BTreeMap<Option<u64>, i64>>;
 
 #[derive(Default)]
 pub(super) struct Update {
@@ -32,6 +38,10 @@ pub(super) struct Update {
     to_call: Vec<RowKey>,
     /// The customer may have another text than the stored one.
     maybe_reached: Vec<RowKey>,
+    /// Their customers were called, but not about the row that is now listed at their slot.
+    to_call_again: Vec<RowKey>,
+    /// In a plain list: the number, text and deadline of each message that may have gone, with its key.
+    sent_texts: Option<BTreeSet<SentText>>,
 }
 
 impl Update {
@@ -69,26 +79,28 @@ impl Plan<'_> {
             && (row.appointment.is_none()
                 || row.has_moved
                 || known.person.is_other_than(self.composer.person(&self.row(row.row))));
+        let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
         if is_misleading {
             self.note_if_reached(row.key, known);
         } else if known.appointment.is_some() && known.was_found_early() && !self.calendar.is_over(known) {
             self.update().restored.extend(known.facts.is_superseded.then_some(row.key));
             self.update().maybe_reached.extend((!known.facts.was_called).then_some(row.key));
+        } else if self.pairing.replaced.contains(&row.key) {
+            // Its call is about another row.
         } else if known.facts.is_superseded
             || known.facts.is_to_call
-                && !is_outdated
+                && (!is_outdated || row.appointment.is_some() && has_arrived)
                 && !known.may_still_go()
-                && !known.may_have_told_another_time()
+                && !known.may_have_told_another_time
         {
             self.update().restored.push(row.key);
         }
-        let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
         if known.may_return && is_too_late {
-            self.count_too_late(row.row);
+            self.count_too_late(&row);
         } else if known.may_return {
             return true;
         } else if known.is_changeable() && differs && is_too_late {
-            self.count_too_late(row.row);
+            self.count_too_late(&row);
             self.update().removed.push(row.key);
         } else if known.is_changeable()
             && is_outdated
@@ -102,12 +114,9 @@ impl Plan<'_> {
             );
             self.report.reject(vec![RowRemark::new(row.row, remark)]);
         } else if known.is_changeable() && differs {
-            self.doubt(&row);
             self.update().changed.push(row);
         } else if row.timing.has_expired(self.now_ms) && self.calendar.is_over(known) {
             self.count_known(&row, known); // too late for a correction
-        } else if is_outdated && has_arrived && !is_misleading && self.is_paired_by_guess(&row, known) {
-            self.count_changed(row.row, super::plan::maybe_reminded());
         } else if is_outdated && has_arrived && !is_misleading {
             let remark = remark!(
                 "CHANGED",
@@ -149,21 +158,22 @@ impl Plan<'_> {
         }
     }
 
-    fn was_sent_under_another_key(&self, row: &Checked) -> bool {
-        self.members.range(row.key.siblings()).any(|(key, known)| {
-            *key != row.key
-                && known.was_requested
-                && (known.content, known.timing.expires_at_ms)
-                    == (Some(row.content), row.timing.expires_at_ms)
-        })
+    fn was_sent_under_another_key(&mut self, row: &Checked) -> bool {
+        let sent = self.members.iter().filter(|(_, known)| known.was_requested);
+        let texts = sent.map(|(key, known)| (key.number(), known.content, known.timing.expires_at_ms, *key));
+        let texts = self.update().sent_texts.get_or_insert_with(|| texts.collect());
+
+        let with_key = |key| (row.key.number(), Some(row.content), row.timing.expires_at_ms, key);
+        let (first, last) = row.key.siblings().into_inner();
+        texts.range(with_key(first)..=with_key(last)).any(|(.., key)| *key != row.key)
     }
 
     pub(super) fn find_removed_rows(&mut self) {
         if self.update.is_none() || self.report.is_stopped_by_rows() {
             return;
         }
-        let opted_out =
-            BTreeSet::from_iter(self.additions.iter().filter(|row| row.is_opted_out).map(|row| row.key));
+
+        let mut outdated = Vec::new();
         for (key, known) in Vec::from_iter(self.missing()) {
             if self.may_be_invalid(*key, known) {
                 self.update()
@@ -177,33 +187,85 @@ impl Plan<'_> {
                 && known.content.is_some()
                 && !self.calendar.is_over(known)
             {
-                let has_moved = known.facts.is_superseded || self.pairing.moved_from.contains(key);
-                if has_moved
-                    && !known.may_have_told_another_time()
-                    && !known.was_found_early()
-                    && self.is_put_right(*key, known, &opted_out)
-                {
-                    self.update().superseded.extend((!known.facts.is_superseded).then_some(*key));
-                } else if !known.facts.was_called {
-                    self.update().to_call.push(*key);
-                }
+                outdated.push((*key, known));
             }
+        }
+
+        let mut update = std::mem::take(self.update());
+        self.find_calls(&outdated, &mut update);
+        self.update = Some(update);
+    }
+
+    /// `outdated` are the messages without a row that may have gone.
+    fn find_calls(&self, outdated: &[(RowKey, &Known)], update: &mut Update) {
+        let moved = BTreeSet::from_iter(self.pairing.moved_from.values());
+        let first_reminders = LazyCell::new(|| self.first_reminders());
+        let begins_later = LazyCell::new(|| self.begins_after_today());
+        let is_before_the_file = |known: &Known| {
+            self.calendar.appointment_of(known).is_some_and(|at| at.date() == self.calendar.day(self.now_ms))
+                && *begins_later
+        };
+
+        update
+            .maybe_reached
+            .retain(|key| self.in_file.contains_key(key) || !is_before_the_file(&self.members[key]));
+        for (key, known) in
+            outdated.iter().filter(|(_, known)| known.may_still_go() || !is_before_the_file(known))
+        {
+            let is_put_right = (known.facts.is_superseded || moved.contains(key))
+                && !known.may_have_told_another_time
+                && !known.was_found_early()
+                && self.is_reminded_in_time(*key, known, &first_reminders);
+            if is_put_right {
+                update.superseded.extend((!known.facts.is_superseded).then_some(*key));
+            } else if !known.facts.was_called {
+                update.to_call.push(*key);
+            }
+        }
+
+        for (key, call) in &self.left_out.calls {
+            let was_called = self.members[key].facts.was_called;
+            update.to_call_again.extend((was_called && call.is_new).then_some(*key));
+            update.maybe_reached.extend((!was_called || call.is_new).then_some(*key));
         }
     }
 
-    /// Whether another reminder to the same person goes before the appointment of an outdated one.
-    fn is_put_right(&self, key: RowKey, outdated: &Known, opted_out: &BTreeSet<RowKey>) -> bool {
-        self.in_file.range(key.siblings()).any(|(key, row)| {
+    /// An export of the coming days says nothing about today's appointments. Rows that are left out count too.
+    fn begins_after_today(&self) -> bool {
+        let mailing = &self.composer.mailing;
+        let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+        let first = rows.filter_map(|row| Some(self.composer.appointment(&row)?.1.at.date())).min();
+        first > Some(self.calendar.day(self.now_ms))
+    }
+
+    fn first_reminders(&self) -> FirstReminders {
+        let opted_out =
+            BTreeSet::from_iter(self.additions.iter().filter(|row| row.is_opted_out).map(|row| row.key));
+        let mut all = FirstReminders::new();
+        for (key, row) in &self.in_file {
             let goes = self.members.get(key).map_or(!self.is_too_late(row), |known| {
                 known.may_return
                     || matches!(known.status, Some(Status::Pending | Status::Sending | Status::Sent))
             });
-            goes && !opted_out.contains(key)
+            if goes
+                && self.is_upcoming(row)
+                && !opted_out.contains(key)
                 && !self.pairing.to_hold.contains(&row.row)
-                && Some(self.calendar.local(row.timing.not_before_ms))
-                    < self.calendar.appointment_of(outdated)
-                && !outdated.person.is_other_than(self.composer.person(&self.row(row.row)))
-        })
+            {
+                let names = all.entry(key.number()).or_default();
+                for name in [None, self.composer.person(&self.row(row.row)).name] {
+                    let first_ms = names.entry(name).or_insert(i64::MAX);
+                    *first_ms = row.timing.not_before_ms.min(*first_ms);
+                }
+            }
+        }
+        all
+    }
+
+    /// Whether another reminder to the same person goes before the appointment of an outdated one.
+    fn is_reminded_in_time(&self, key: RowKey, outdated: &Known, all: &FirstReminders) -> bool {
+        let first_ms = all.get(&key.number()).and_then(|names| names.get(&outdated.person.name));
+        first_ms.is_some_and(|ms| Some(self.calendar.local(*ms)) < self.calendar.appointment_of(outdated))
     }
 
     pub(super) fn set_returning_rows_apart(&mut self) {

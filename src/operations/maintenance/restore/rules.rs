@@ -179,18 +179,32 @@ pub(super) const INBOX: &[Table] = &[
         "INSERT OR IGNORE INTO main.wiped_recipient (message_id, digest, at_ms)
          SELECT new_message_id, digest, at_ms FROM replaced.wiped_recipient JOIN merged ON old_message_id = message_id",
     )),
-    // Never for a message that is wiped. A row without a message may have been erased since the backup. If the files disagree about an
-    // appointment, the message may have the text of either.
+    // Also the marks that the replaced messages show by their state, unless the backup has the same row for them.
+    table("mark", Rule::Union(
+        "INSERT OR IGNORE INTO main.mark SELECT * FROM replaced.mark;
+         INSERT OR IGNORE INTO main.mark
+         SELECT dedup_key, iif(status IN ('SENDING', 'SENT', 'FAILED', 'ERROR'), 'REMINDED', 'IN_DOUBT') AS shown,
+                unixepoch(substr(appointment, 1, 19)), 0, ifnull(name_digest, 0), 0
+           FROM replaced.inbox CROSS JOIN replaced.sheet_row AS r USING (dedup_key)
+          WHERE appointment IS NOT NULL AND (shown = 'REMINDED' OR id IN (SELECT message FROM replaced.doubt) AND not_before_ms <= updated_at_ms)
+            AND (appointment, name_digest) IS NOT (SELECT appointment, name_digest FROM main.sheet_row WHERE dedup_key = r.dedup_key);
+         UPDATE OR REPLACE main.mark SET name_digest = 0
+          WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')
+             OR dedup_key || '-' IN (SELECT rtrim(dedup_key, '0123456789abcdef') FROM main.mark WHERE kind = 'ERASED')",
+    )),
+    // Never for a message that is wiped. A row without a message may have been erased since the backup. A message that is as the replaced
+    // file has it gets that file's row. If the files disagree about any other, it may have the text of either.
     table("sheet_row", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.sheet_row SELECT * FROM replaced.sheet_row;
-         UPDATE main.sheet_row SET appointment = NULL FROM replaced.sheet_row AS r
-          WHERE r.dedup_key = sheet_row.dedup_key AND r.appointment IS NOT sheet_row.appointment;
-         UPDATE main.sheet_row SET starts_held = sheet_row.starts_held OR r.starts_held,
-                former = (SELECT nullif(json_group_array(json(value)), '[]')
-                            FROM (SELECT value FROM json_each(sheet_row.former) UNION SELECT value FROM json_each(r.former)))
-           FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key AND (r.former IS NOT NULL OR r.starts_held);
+         UPDATE main.sheet_row SET (appointment, name, name_digest) = (r.appointment, r.name, r.name_digest)
+           FROM replaced.inbox AS theirs CROSS JOIN replaced.sheet_row AS r USING (dedup_key) CROSS JOIN main.inbox AS ours USING (source, dedup_key)
+          WHERE r.dedup_key = sheet_row.dedup_key AND r.appointment IS NOT NULL
+            AND (ours.revision, ours.payload, ours.expires_at_ms) IS (theirs.revision, theirs.payload, theirs.expires_at_ms);
+         UPDATE main.sheet_row SET appointment = iif(r.appointment IS sheet_row.appointment, r.appointment, NULL),
+                name_digest = iif(r.name_digest IS sheet_row.name_digest, r.name_digest, NULL), starts_held = sheet_row.starts_held OR r.starts_held
+           FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key;
          DELETE FROM main.sheet_row WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')",
-        "UPDATE main.sheet_row SET (number, key_cell, name) = (r.number, r.key_cell, r.name)
+        "UPDATE main.sheet_row SET (number, key_cell, key_digest, name) = (r.number, r.key_cell, r.key_digest, r.name)
            FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key;
          DELETE FROM main.sheet_row WHERE dedup_key NOT IN (SELECT dedup_key FROM replaced.sheet_row)
             AND dedup_key NOT IN (SELECT dedup_key FROM main.inbox WHERE dedup_key GLOB 'batch:*')",

@@ -17,7 +17,8 @@ pub(crate) use self::review::unfinished_steps;
 use crate::base::kill;
 use crate::engine::dispatcher::{Event, RequestProgress};
 use crate::ingest::route;
-use crate::operations::{Kind, Operator, Refusal, Request, lists};
+use crate::operations::lists::with_two_secrets;
+use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy;
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::doubt::trace;
@@ -69,7 +70,7 @@ impl Request for Adopt {
         let mut adopted = take_all(operator, &by)?;
         if is_copy {
             hold(operator, None, false)?;
-            for batch in lists::with_two_secrets(operator)? {
+            for batch in with_two_secrets(operator)? {
                 operator.write(move |turn| turn.hold_batch_with_two_secrets(&batch))?;
             }
         }

@@ -12,11 +12,17 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::admin::sources::OWN;
 use crate::store::inbox::doubt::{Cause, trace};
-use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key, records};
+use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key};
 
 pub(crate) const REMOVED: &str = "ROW_REMOVED: an update of its list no longer has the row";
 
 impl Record {
+    fn is_changeable(&self) -> bool {
+        (self.status.is_waiting() && !self.wiped || self.may_return())
+            && self.relation.is_none()
+            && self.doubt != Some(Cause::Retry)
+    }
+
     /// Whether an update of its list has cancelled it, so that another can bring it back.
     pub(crate) fn may_return(&self) -> bool {
         self.status == Status::Cancelled
@@ -41,6 +47,8 @@ impl Turn<'_> {
     pub(crate) fn update_row(&self, new: &Message, rendered: &Rendered, by: &By) -> rusqlite::Result<bool> {
         let Some(record) = self.untouched(&new.dedup_key, by)? else { return Ok(false) };
         let Record { id, status, ref message, .. } = record;
+        self.keep_marks(id)?;
+
         let holds = record.holds().without(ReasonCode::RowInvalid);
         let to = match status {
             Status::Held if record.holds().has(ReasonCode::RowInvalid) => holds.status(),
@@ -191,21 +199,19 @@ impl Turn<'_> {
         Ok(())
     }
 
+    pub(crate) fn is_changeable(&self, key: &str) -> rusqlite::Result<bool> {
+        Ok(event_group::members(self, OWN, key)?.first().is_some_and(Record::is_changeable))
+    }
+
     /// The message, if it could still go and may be changed. Otherwise stops it.
     fn untouched(&self, key: &str, by: &By) -> rusqlite::Result<Option<Record>> {
         match event_group::members(self, OWN, key)?.into_iter().next() {
-            Some(record)
-                if (record.status.is_waiting() && !record.wiped || record.may_return())
-                    && record.relation.is_none()
-                    && record.doubt != Some(Cause::Retry) =>
-            {
-                Ok(Some(record))
-            }
+            Some(record) if record.is_changeable() => Ok(Some(record)),
             _ => self.stop_row(key, by).map(|()| None),
         }
     }
 
-    /// The message is rendered again when it is released or claimed. Its appointment is unknown until an update stores it again.
+    /// The message is rendered again when it is released or claimed. Its appointment and name are unknown until an update stores them again.
     pub(in crate::store::inbox) fn set_content(
         &self,
         id: i64,
@@ -213,9 +219,8 @@ impl Turn<'_> {
         payload: &str,
         expires_at_ms: Option<i64>,
     ) -> rusqlite::Result<()> {
-        records(self, &[id])?.iter().try_for_each(|record| self.keep_former_row(record))?;
         self.revise(id, Edit::Content)?;
-        self.prepare_cached("UPDATE sheet_row SET appointment = NULL WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)")?
+        self.prepare_cached("UPDATE sheet_row SET appointment = NULL, name_digest = NULL WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)")?
             .execute([id])?;
         self.prepare_cached(
             "UPDATE inbox SET class = ?2, payload = ?3, expires_at_ms = ?4, rendered_payload = NULL, rendered_class = NULL, message_type = NULL

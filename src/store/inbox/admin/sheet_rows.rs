@@ -5,11 +5,11 @@ use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
 use super::batches::PREFIX;
-use crate::model::message::Message;
+use crate::model::mark::Identity;
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{OWN, Turn, records};
+use crate::store::inbox::{OWN, Turn};
 
 /// The row of a list from which a message was made.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -32,7 +32,7 @@ impl SheetRow {
     }
 }
 
-fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
+pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
     let column = row.as_ref().column_index("appointment").ok(); // not before format 19
     let appointment = column.map(|column| row.lossy(column)).transpose()?.flatten();
     Ok(SheetRow {
@@ -41,6 +41,25 @@ fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
         name: row.lossy("name")?,
         appointment,
     })
+}
+
+/// `None` before format 23.
+fn read_identity(row: &rusqlite::Row<'_>) -> Option<Identity> {
+    Some(Identity { name: row.get("name_digest").ok()?, key_cell: row.get("key_digest").ok()? })
+}
+
+/// The beginning that all keys of one number have in a batch.
+pub(crate) fn number_of(key: &str) -> &str {
+    let digests = key.splitn(3, ':').nth(2).unwrap_or_default();
+    let rest = digests.trim_start_matches(|digit: char| digit.is_ascii_hexdigit());
+    &key[..key.len() - rest.len()]
+}
+
+pub(super) fn with_identity(inbox: &Connection, key: &str) -> rusqlite::Result<Option<(SheetRow, Identity)>> {
+    inbox
+        .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key = ?1")?
+        .query_row([key], |row| Ok((read(row)?, read_identity(row).unwrap_or_default())))
+        .optional()
 }
 
 /// A command may read a file that has not been migrated.
@@ -68,7 +87,8 @@ pub(crate) fn in_order(
 ) -> rusqlite::Result<Vec<(String, SheetRow)>> {
     inbox
         .prepare_cached(
-            "SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' ORDER BY number NULLS LAST, dedup_key LIMIT ?3 OFFSET ?2",
+            "SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND NOT instr(dedup_key, '!')
+              ORDER BY number NULLS LAST, dedup_key LIMIT ?3 OFFSET ?2",
         )?
         .query_map((batch_key, skip, limit), |row| Ok((row.lossy("dedup_key")?, read(row)?)))?
         .collect()
@@ -78,7 +98,7 @@ pub(crate) fn in_order(
 pub(crate) fn visit(
     inbox: &Connection,
     batch_key: &str,
-    mut visit: impl FnMut(&str, &SheetRow),
+    mut visit: impl FnMut(&str, &SheetRow, Option<Identity>),
 ) -> rusqlite::Result<()> {
     if !has_table(inbox)? {
         return Ok(());
@@ -87,7 +107,7 @@ pub(crate) fn visit(
         .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'")?;
     let mut rows = select.query([batch_key])?;
     while let Some(row) = rows.next()? {
-        visit(&row.lossy::<String>("dedup_key")?, &read(row)?);
+        visit(&row.lossy::<String>("dedup_key")?, &read(row)?, read_identity(row));
     }
     Ok(())
 }
@@ -100,53 +120,35 @@ pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<b
 }
 
 impl Turn<'_> {
-    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure. Without `appointment`, the stored one stays.
+    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure. Without an appointment, the stored one stays.
     pub(crate) fn store_sheet_row(
         &self,
         key: &str,
         row: &SheetRow,
+        identity: Identity,
         send_time_ms: i64,
-        appointment: Option<DateTime>,
     ) -> rusqlite::Result<()> {
-        let renamed: Option<i64> = self
-            .prepare_cached(
-                "SELECT id FROM sheet_row CROSS JOIN inbox USING (dedup_key)
-                  WHERE dedup_key = ?1 AND source = ?2 AND iif(name IS NULL, status = 'HELD' AND key_cell IS NOT ?4, name IS NOT ?3)",
-            )?
-            .query_row(params![key, OWN, row.name, row.key_cell], |row| row.get(0))
-            .optional()?;
-        if let Some(id) = renamed {
-            records(self, &[id])?.iter().try_for_each(|record| self.keep_former_row(record))?;
+        let is_renamed = "SELECT 1 FROM sheet_row WHERE dedup_key = ?1 AND name_digest <> ?2";
+        if self.prepare_cached(is_renamed)?.exists(params![key, identity.name])? {
+            self.keep_marks_of(key)?;
         }
-        self.overwrite_sheet_row(key, row, send_time_ms, appointment)
-    }
 
-    /// Gives its new row to a message that [`Turn::update_row`] has just changed.
-    pub(crate) fn reassign_sheet_row(
-        &self,
-        message: &Message,
-        row: &SheetRow,
-        appointment: Option<DateTime>,
-    ) -> rusqlite::Result<()> {
-        self.overwrite_sheet_row(&message.dedup_key, row, message.not_before_ms, appointment)?;
-        self.resume_former_row(message)
-    }
-
-    fn overwrite_sheet_row(
-        &self,
-        key: &str,
-        row: &SheetRow,
-        send_time_ms: i64,
-        appointment: Option<DateTime>,
-    ) -> rusqlite::Result<()> {
         self.prepare_cached(&format!(
-            "INSERT INTO sheet_row (dedup_key, number, key_cell, name, due_ms, appointment)
-             SELECT ?1, ?2, ?3, ?4, ?5, ?6
+            "INSERT INTO sheet_row (dedup_key, number, key_cell, name, due_ms, appointment, name_digest, key_digest)
+             SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8
               WHERE NOT EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key = ?1 AND fingerprint IS NOT NULL)
-             ON CONFLICT DO UPDATE SET number = ?2, key_cell = ?3, name = ?4, due_ms = ?5, appointment = ifnull(?6, appointment)"
+                 ON CONFLICT DO UPDATE SET number = ?2, key_cell = ?3, name = ?4, due_ms = ?5, appointment = ifnull(?6, appointment),
+                                           name_digest = ?7, key_digest = ?8"
         ))?
-        .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms), appointment.map(|at| at.to_string())])
+        .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms), row.appointment, identity.name, identity.key_cell])
         .map(drop)
+    }
+
+    fn keep_marks_of(&self, key: &str) -> rusqlite::Result<()> {
+        self.prepare_cached("SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2")?
+            .query_row([OWN, key], |row| row.get(0))
+            .optional()?
+            .map_or(Ok(()), |id| self.keep_marks(id))
     }
 
     /// For a message that is about to be inserted, because an outbox row cannot ask for a hold.
@@ -163,6 +165,10 @@ impl Turn<'_> {
     }
 
     pub(crate) fn renumber_sheet_row(&self, key: &str, number: Option<u32>) -> rusqlite::Result<()> {
+        if number.is_none() {
+            self.keep_marks_of(key)?;
+        }
+
         self.prepare_cached("UPDATE sheet_row SET number = ?2 WHERE dedup_key = ?1")?
             .execute((key, number))
             .map(drop)
@@ -170,6 +176,7 @@ impl Turn<'_> {
 
     /// Deletes the rows whose keys begin with `prefix`.
     pub(crate) fn delete_sheet_rows(&self, prefix: &str) -> rusqlite::Result<()> {
+        self.make_marks_nameless(prefix)?;
         self.prepare_cached("DELETE FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'")?
             .execute([prefix])
             .map(drop)

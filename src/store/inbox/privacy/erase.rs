@@ -4,6 +4,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
+use crate::model::mark::MarkKind;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::RecipientSearch;
@@ -48,6 +49,9 @@ impl Turn<'_> {
         let Some(before) = status.optional()?.filter(|status| *status != Status::Sending) else {
             return Ok(None);
         };
+        self.keep_last_marks(id, MarkKind::Erased)?;
+        self.erase_left_out(id)?;
+
         if !before.is_finished() {
             self.move_on(id, before, Status::Cancelled, Some(&cancel_reason()))?;
         }

@@ -13,6 +13,7 @@ use crate::config::RetentionSettings;
 use crate::model::content::Native;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
+use crate::model::mark::MarkKind;
 use crate::model::message::MessageId;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
@@ -69,7 +70,12 @@ impl Turn<'_> {
         }
         let more_hashes = self.forget_recipient_hashes(ROWS)?;
         let more_rows = self.age_sheet_rows(self.now_ms - ms(settings.bodies), ROWS)?;
-        Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget || more_hashes || more_rows })
+        let more_marks = self.age_marks(ROWS)?;
+        Ok(Aged {
+            wiped,
+            forgotten,
+            more: more_to_wipe || more_to_forget || more_hashes || more_rows || more_marks,
+        })
     }
 
     /// The change number at the start of the last day that began at or before `ms`.
@@ -139,6 +145,7 @@ impl Turn<'_> {
             .optional()?;
         let Some((fingerprint, message_type)) = kept else { return Ok(false) };
         self.keep_recipient_hash(id)?;
+        self.keep_last_marks(id, MarkKind::Wiped)?;
         self.prepare_cached(
             "DELETE FROM sheet_row WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)",
         )?

@@ -82,6 +82,9 @@ impl Turn<'_> {
         let real = |record: &Record| record.holds().only(|code| !code.implies_doubt()).to_string();
         match records(self, &[before.id])?.pop() {
             Some(now) if now.status.is_waiting() && real(&now) != real(before) => {
+                if before.holds().has(ReasonCode::Hold) && !now.holds().has(ReasonCode::Hold) {
+                    self.end_stops(&now.message.dedup_key)?;
+                }
                 self.revise(now.id, Edit::Holds)
             }
             _ => Ok(()),

@@ -212,7 +212,7 @@ impl Turn<'_> {
             if has_other_content {
                 self.take_content(id, theirs)?;
             } else if has_other_time {
-                self.keep_former_row(record)?;
+                self.keep_marks(id)?;
             }
             if has_other_time {
                 self.set_send_time(id, theirs.not_before_ms)?;
@@ -232,6 +232,7 @@ impl Turn<'_> {
     }
 
     fn take_content(&self, id: i64, row: &Message) -> rusqlite::Result<()> {
+        self.keep_marks(id)?;
         self.set_content(id, row.class.as_str(), &row.payload, row.expires_at_ms)
     }
 

@@ -346,6 +346,9 @@ impl Merger<'_> {
             None => theirs.is_removed() == ours.revision.merged(&theirs.revision).is_removal(),
         };
         let (winner, loser) = if takes_theirs { (theirs, ours) } else { (ours, theirs) };
+        if has_changed && !is_current {
+            self.turn.keep_marks(ours.id)?;
+        }
         if has_changed && takes_theirs {
             let place =
                 Place { key: ours.dedup_key.clone(), role: ours.role.clone(), parent: ours.parent.clone() };
