@@ -255,6 +255,11 @@ impl<'a> Mailing<'a> {
         self.sheet().rows_from(self.layout.heading_row + 1)
     }
 
+    /// Without the free slots of an appointment book.
+    pub(crate) fn rows_with_phone(&self) -> impl Iterator<Item = Row<'a>> {
+        self.rows().filter(|row| row.cell_in(self.phone_column).is_some())
+    }
+
     /// The rows above the headings. Hidden ones are not among them.
     pub(crate) fn titles(&self) -> impl Iterator<Item = Row<'a>> {
         self.sheet().rows().take_while(|row| row.number < self.layout.heading_row)

@@ -24,6 +24,7 @@ pub(crate) struct Sheet {
     hidden_cells: Vec<StoredCell>,
 }
 
+#[derive(Clone)]
 struct StoredCell {
     row: u32,
     column: u32,
@@ -32,7 +33,11 @@ struct StoredCell {
     time_len: u8,
     flaw: Option<Flaw>,
     is_struck: bool,
+    is_from_above: bool,
 }
+
+/// The rows, from 1, and the first column of cells that are merged.
+pub(super) type Merge = (RangeInclusive<u32>, u32);
 
 /// Why a cell's text may not be what the person sees.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -58,7 +63,7 @@ pub(super) struct Shown {
     pub(super) is_hidden: bool,
 }
 
-/// Has at least one cell.
+/// Has at least one cell. They are in the order of their columns.
 pub(crate) struct Row<'a> {
     /// As a spreadsheet shows it: from 1, counting empty rows.
     pub(crate) number: u32,
@@ -71,7 +76,7 @@ impl<'a> Row<'a> {
     }
 
     pub(crate) fn cell_in(&self, column: u32) -> Option<&Cell<'a>> {
-        self.cells.iter().find(|cell| cell.column == column)
+        self.cells.binary_search_by_key(&column, |cell| cell.column).ok().map(|index| &self.cells[index])
     }
 }
 
@@ -85,6 +90,8 @@ pub(crate) struct Cell<'a> {
     pub(crate) time: Option<&'a str>,
     pub(crate) flaw: Option<Flaw>,
     pub(crate) is_struck: bool,
+    /// It is a lower part of a cell that is merged over several rows.
+    pub(crate) is_from_above: bool,
 }
 
 pub(super) struct Usage {
@@ -133,7 +140,15 @@ impl Sheet {
         let start = self.text.len() as u32;
         self.text.push_str(text);
         let text = start..self.text.len() as u32;
-        self.cells.push(StoredCell { row, column, text, time_len: 0, flaw: None, is_struck: false });
+        self.cells.push(StoredCell {
+            row,
+            column,
+            text,
+            time_len: 0,
+            flaw: None,
+            is_struck: false,
+            is_from_above: false,
+        });
         Ok(())
     }
 
@@ -154,6 +169,48 @@ impl Sheet {
         (cell.time_len, cell.flaw, cell.is_struck) = (time.len() as u8, shown.flaw, shown.is_struck);
         if shown.is_hidden {
             self.hidden_cells.extend(self.cells.pop());
+        }
+        Ok(())
+    }
+
+    /// A workbook may store a row's cells in any order.
+    pub(super) fn sort_columns(&mut self) {
+        for cells in [&mut self.cells, &mut self.hidden_cells] {
+            cells.chunk_by_mut(|a, b| a.row == b.row).for_each(|row| row.sort_by_key(|cell| cell.column));
+        }
+    }
+
+    /// Gives a merged cell's value to each of its rows that has other content. A different value that it hides stays, with its flaw.
+    pub(super) fn fill_merges(&mut self, merges: &[Merge], usage: &mut Usage) -> io::Result<()> {
+        self.sort_columns();
+        let place = |cell: &StoredCell| (cell.row, cell.column);
+        let text = |cell: &StoredCell| &self.text[cell.text.start as usize..cell.text.end as usize];
+        let mut parts = [(&mut self.cells, Vec::new()), (&mut self.hidden_cells, Vec::new())];
+
+        for (rows, column) in merges {
+            let find_top = |cells: &[StoredCell]| {
+                Some(cells[cells.binary_search_by_key(&(*rows.start(), *column), place).ok()?].clone())
+            };
+            let Some(top) = parts.iter().find_map(|(cells, _)| find_top(cells)) else { continue };
+            usage.add(rows.end().saturating_sub(*rows.start()) as usize, 0)?;
+
+            for row in rows.clone().skip(1) {
+                let copy = StoredCell { row, is_from_above: true, ..top.clone() };
+                for (cells, added) in &mut parts {
+                    match cells.binary_search_by_key(&(row, *column), place) {
+                        Ok(index) if text(&cells[index]) == text(&top) => cells[index] = copy.clone(),
+                        Err(_) if cells.binary_search_by_key(&row, |cell| cell.row).is_ok() => {
+                            added.push(copy.clone())
+                        }
+                        _ => {}
+                    }
+                }
+            }
+        }
+
+        for (cells, added) in parts {
+            cells.extend(added);
+            cells.sort_unstable_by_key(place);
         }
         Ok(())
     }
@@ -202,6 +259,7 @@ impl Sheet {
                 time: (stored.time_len > 0).then(|| &self.text[end..end + usize::from(stored.time_len)]),
                 flaw: stored.flaw,
                 is_struck: stored.is_struck,
+                is_from_above: stored.is_from_above,
             }
         };
         let rows = cells.chunk_by(|a, b| a.row == b.row);

@@ -40,6 +40,7 @@ fn xlsx_sheets(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
             };
             sheet.push(row.saturating_add(1), column, &text, &mut usage)?;
         }
+        sheet.sort_columns();
         sheets.push(sheet);
     }
     Ok(sheets)

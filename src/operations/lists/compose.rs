@@ -16,7 +16,7 @@ use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::ingest::list::mailing::{self, Mailing};
-use crate::ingest::table::Row;
+use crate::ingest::table::{Cell, Row};
 use crate::ingest::validate;
 use crate::model::content::{Neutral, Number, Template, variables};
 use crate::model::mark::{self, Digest, Identity};
@@ -255,6 +255,36 @@ impl<'a> Composer<'a> {
     /// The used columns, except those that only leave out some values. They may have another word for the same thing.
     pub(super) fn decided_columns(&self) -> Vec<u32> {
         self.used.iter().copied().filter(|column| !self.mailing.filter.passes_any_other(*column)).collect()
+    }
+
+    /// A row of an appointment book without a name and a number. Without a column of names, any cell with letters may be one.
+    pub(super) fn is_free_slot(&self, row: &Row<'_>) -> bool {
+        let may_be_name = |cell: &Cell<'_>| match self.name_columns[..] {
+            [] => {
+                !self.is_time(cell.column) && !cell.is_from_above && cell.text.contains(char::is_alphabetic)
+            }
+            _ => self.name_columns.contains(&cell.column),
+        };
+        self.has_appointments()
+            && row.cell_in(self.mailing.phone_column).is_none()
+            && !row.cells.iter().any(may_be_name)
+            && self.has_cells_in_place(row)
+    }
+
+    /// A long appointment has its name and number merged over several slots of one day.
+    pub(super) fn continues_row_above(&self, row: &Row<'_>) -> bool {
+        let is_merged = |column: &u32| row.cell_in(*column).is_some_and(|cell| cell.is_from_above);
+        if self.name_columns.is_empty()
+            || !is_merged(&self.mailing.phone_column)
+            || !self.name_columns.iter().all(is_merged)
+        {
+            return false;
+        }
+
+        let day = |row: &Row<'_>| self.appointment(row).map(|(_, appointment)| appointment.at.date());
+        let above =
+            self.mailing.sheet().rows_from(row.number - 1).next().filter(|above| above.number < row.number);
+        above.is_some_and(|above| day(row).is_some() && day(&above) == day(row))
     }
 
     pub(super) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {

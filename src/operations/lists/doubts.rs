@@ -36,6 +36,8 @@ pub(super) enum Doubt {
     Night,
     /// Such as `2:30` for the afternoon.
     EarlyAppointment,
+    /// The text quotes a time in another zone.
+    OtherZone,
 }
 
 #[derive(Default)]
@@ -94,6 +96,11 @@ impl Plan<'_> {
             (Doubt::Takeover, !is_held && self.pairing.exchanged.contains(&checked.row)),
             (Doubt::OtherKey, self.pairing.spared.contains(&checked.row)),
             (Doubt::HeldAgain, self.pairing.to_hold.contains(&checked.row)),
+            (
+                Doubt::OtherZone,
+                self.composer.shows_time()
+                    && self.composer.row_times.as_ref().is_some_and(|times| times.has_other_zone(&row)),
+            ),
             (Doubt::Short, mailing.is_short(&row)),
             (
                 Doubt::Landline,
@@ -167,6 +174,8 @@ impl Doubt {
             Self::TimePassed => ("SENT_AT_ONCE", "these reminders are overdue, and go at once. Check that their text still holds", "보낼 시각이 이미 지나 바로 발송합니다. 내용이 여전히 맞는지 확인해 주세요"),
             Self::EarlyAppointment => ("EARLY_APPOINTMENT", "these appointments are read as between 01:00 and 06:59. For the afternoon, write 14:30 or 2:30 PM",
                                        "예약 시각을 새벽(01:00~06:59)으로 읽었습니다. 오후라면 ‘14:30’이나 ‘오후 2:30’처럼 적어 주세요"),
+            Self::OtherZone => ("OTHER_TIME_ZONE", "these texts quote a time in another time zone, which is not the local time of the appointment. Export local times",
+                "내용에 들어가는 시각이 다른 시간대 기준이어서 실제 예약 시각과 다릅니다. 현지 시각으로 적어 주세요"),
             Self::Night => ("NIGHT", "these messages would go out at night, between 21:00 and 08:00", "밤(21:00~08:00)에 발송됩니다"),
         }
     }

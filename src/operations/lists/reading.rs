@@ -18,6 +18,8 @@ use crate::model::message::Message;
 pub(super) enum Skip {
     Struck,
     Footer,
+    FreeSlot,
+    Continued,
     Excluded { column: u32, keeps_message: bool },
 }
 
@@ -64,6 +66,10 @@ impl Plan<'_> {
             Some(Skip::Struck)
         } else if mailing.is_footer(row) {
             Some(Skip::Footer)
+        } else if self.composer.is_free_slot(row) && !mailing.is_annotation(row) {
+            Some(Skip::FreeSlot)
+        } else if self.composer.continues_row_above(row) {
+            Some(Skip::Continued)
         } else {
             let keeps_message = self.update.as_ref().is_none_or(|update| !update.removes_excluded_rows);
             mailing

@@ -6,7 +6,9 @@ use jiff::{Span, ToSpan, ZonedDateTime};
 
 use super::ListOptions;
 use super::schedule::{Appointment, SENDING_DAY, Timing, end_of_day, has_hours, send_time};
+use super::survey::COLUMNS_MAX;
 use crate::base::clock;
+use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, DateOrder};
 use crate::ingest::list::mailing::{self, Mailing};
@@ -93,8 +95,8 @@ impl RowTimes {
 
     /// The first column that has mostly dates, some of them ahead. If they have no time of day, also the nearest column that has one.
     pub(super) fn propose(mailing: &Mailing<'_>, zone: &TimeZone) -> Vec<u32> {
-        let (rows, now) =
-            (Vec::from_iter(mailing.rows().take(SAMPLE_ROWS)), clock::local(clock::wall_ms(), zone));
+        let rows = Vec::from_iter(mailing.rows_with_phone().take(SAMPLE_ROWS));
+        let now = clock::local(clock::wall_ms(), zone);
         let read = |columns: Vec<u32>| {
             let (order, before) =
                 (date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]), Some(Span::new()));
@@ -107,7 +109,9 @@ impl RowTimes {
         let upcoming = |column| {
             Some((column, read(vec![column]).filter(|found| found.iter().any(|at| *at > now.datetime()))?))
         };
-        let Some((day, found)) = mailing.columns().find_map(upcoming) else { return Vec::new() };
+        let Some((day, found)) = mailing.columns().take(COLUMNS_MAX).find_map(upcoming) else {
+            return Vec::new();
+        };
         let is_time = |column: &u32| {
             let is_count =
                 |row: &Row<'_>| row.text_in(*column).is_some_and(|text| text.parse::<u32>().is_ok());
@@ -117,10 +121,35 @@ impl RowTimes {
         };
         let time = mailing
             .columns()
+            .take(COLUMNS_MAX)
             .filter(|_| !has_hours(&found))
             .filter(is_time)
             .min_by_key(|column| (*column < day, column.abs_diff(day)));
         [day].into_iter().chain(time).collect()
+    }
+
+    /// A column that has a part of the appointments' time, but is not read: their time of day, or AM and PM.
+    pub(super) fn unread_column(&self, mailing: &Mailing<'_>) -> Option<u32> {
+        let rows = mailing.rows_with_phone().take(SAMPLE_ROWS);
+        let rows = Vec::from_iter(rows.filter_map(|row| Some((self.of(&row).ok()?.1?, row))));
+        let is_unread = |column: u32, appointment: &Appointment, row: &Row<'_>| {
+            let Some(cell) = row.cell_in(column) else { return false };
+            // A reminder on an earlier day cannot be late.
+            if appointment.ends_ms > appointment.starts_ms {
+                let time = Some(cell.time.unwrap_or(cell.text));
+                return time::in_cell("2000-01-01", time, None, &self.now).is_ok()
+                    && !cell.text.bytes().all(|byte| byte.is_ascii_digit());
+            }
+            (1..12).contains(&appointment.at.hour()) && is_match!(r"(?i)^(p\.?m\.?|오후)$", cell.text)
+        };
+
+        let dismissed = Vec::from_iter(mailing.ignored_columns().chain(self.columns.iter().copied()));
+        let mut others = mailing.columns().take(COLUMNS_MAX).filter(|column| !dismissed.contains(column));
+        others.find(|column| rows.iter().any(|(appointment, row)| is_unread(*column, appointment, row)))
+    }
+
+    pub(super) fn has_other_zone(&self, row: &Row<'_>) -> bool {
+        row.text_in(self.columns[0]).is_some_and(|text| time::has_other_zone(text, &self.now))
     }
 
     /// The row's times, or the column that is wrong.

@@ -17,7 +17,7 @@ use crate::operations::Operator;
 
 const FIRST_ROWS: usize = 5;
 const ROWS_MAX: usize = 30;
-const COLUMNS_MAX: usize = 40;
+pub(super) const COLUMNS_MAX: usize = 40;
 const CELL_CHARS_MAX: usize = 60;
 
 #[derive(Serialize)]

@@ -42,7 +42,7 @@ impl Plan<'_> {
                 self.on_hold().filter(|_| adds_rows)
             });
             all.extend(self.limit_warnings(excess));
-            all.extend([self.past_deadline(), self.wrong_day(), self.relative_day()]);
+            all.extend([self.unread_time(), self.past_deadline(), self.wrong_day(), self.relative_day()]);
             all.push(self.policy());
             if self.members.is_empty() && !self.may_lack_rows {
                 all.push(restored(inbox)?);
@@ -90,6 +90,16 @@ impl Plan<'_> {
             "HIDDEN_COLUMN",
             "column {name} is used, although it is hidden",
             "숨겨진 {name} 열의 값을 사용합니다"
+        ))
+    }
+
+    fn unread_time(&self) -> Option<Remark> {
+        let mailing = &self.composer.mailing;
+        let name = mailing.describe(self.composer.row_times.as_ref()?.unread_column(mailing)?);
+        Some(remark!(
+            "UNREAD_TIME",
+            "column {name} seems to be part of the appointment's time, but is not read as that. A reminder may go at the wrong time, even after its appointment",
+            "{name} 열도 예약 시각으로 보이지만 읽지 않습니다. 알림이 엉뚱한 시각이나 예약이 지난 뒤에 발송될 수 있습니다"
         ))
     }
 

@@ -1,6 +1,7 @@
 //! Sending to a list, on the real program.
 
 mod appointments;
+mod books;
 mod cells;
 mod durability;
 mod formats;

@@ -5,7 +5,7 @@ use jiff::{Span, Timestamp, ToSpan, ZonedDateTime};
 
 use super::error::TimeError;
 use super::numeric::{DateOrder, Numeric};
-use super::{date, has_local_offset, looks_like_a_range, of_day, relative};
+use super::{date, has_local_offset, looks_like_a_range, of_day, relative, span};
 use crate::base::text::normalize;
 use crate::base::text::pattern::{captures, is_match};
 
@@ -19,15 +19,25 @@ pub(crate) fn in_cell(
     order: Option<DateOrder>,
     now: &ZonedDateTime,
 ) -> Result<(Date, Option<Time>), TimeError> {
-    let written = date_and_time(&normalize::for_parsing(text), order, now)?;
+    let text = span::without_end(&fold(text)).unwrap_or_else(|| normalize::for_parsing(text).to_string());
+    let written = date_and_time(&text, order, now).map_err(TimeError::in_cell)?;
     // Exports write a date as its midnight.
     let own_time = Some(written.time()).filter(|time| *time != Time::MIN);
     let Some(time) = time.map(fold) else { return Ok((written.date(), own_time)) };
-    let time = Time::MIN.checked_add(of_day::after_date(&time)?)?;
+    let time = span::without_end(&time).unwrap_or(time);
+    let time = Time::MIN.checked_add(of_day::after_date(&time).map_err(TimeError::in_cell)?)?;
     if own_time.is_some_and(|own| own != time) {
-        return Err(TimeError::Unrecognized);
+        return Err(TimeError::TwoTimes);
     }
     Ok((written.date(), Some(time)))
+}
+
+/// Whether a cell has an offset from UTC that makes its local time another than the one that it shows.
+pub(crate) fn has_other_zone(text: &str, now: &ZonedDateTime) -> bool {
+    let text = normalize::for_parsing(text);
+    text.parse::<Timestamp>().is_ok()
+        && !has_local_offset(&text, now)
+        && span::without_end(&fold(&text)).is_none()
 }
 
 fn date_and_time(text: &str, order: Option<DateOrder>, now: &ZonedDateTime) -> Result<DateTime, TimeError> {

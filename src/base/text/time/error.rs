@@ -4,6 +4,10 @@
 pub(crate) enum TimeError {
     #[error("is not a time. Use a form like 2h, 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'")]
     Unrecognized,
+    #[error("is not a date or time. Write it as 2027-01-05 14:30, or as 14:30 in a column of times")]
+    UnrecognizedCell,
+    #[error("has another time than the cell with the date")]
+    TwoTimes,
     #[error("names a date or time that does not exist")]
     OutOfRange,
     #[error("is ambiguous. Start with the four-digit year, as in 2026-12-01")]
@@ -16,6 +20,13 @@ pub(crate) enum TimeError {
     MissingTime,
     #[error("has a weekday that does not match its date")]
     WrongWeekday,
+}
+
+impl TimeError {
+    /// A cell cannot have the relative forms of an option.
+    pub(super) fn in_cell(self) -> Self {
+        if self == Self::Unrecognized { Self::UnrecognizedCell } else { self }
+    }
 }
 
 impl From<jiff::Error> for TimeError {

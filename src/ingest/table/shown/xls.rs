@@ -9,7 +9,7 @@ use calamine::{Reader, Xls};
 use super::format::CellFormat;
 use super::is_visible;
 use crate::base::text::limits::invalid;
-use crate::ingest::table::sheet::{Flaw, Sheet, Usage};
+use crate::ingest::table::sheet::{Flaw, Merge, Sheet, Usage};
 use crate::ingest::table::workbook::{check_xls_area, unreadable, xls_records};
 use crate::model::recipient::Region;
 
@@ -24,6 +24,7 @@ const COLUMNS: u16 = 0x007d;
 const COLUMNS_ARE_HIDDEN: u16 = 0x01;
 const FORMULA: u16 = 0x0006;
 const CALCULATE_ON_LOAD: u16 = 0x02;
+const MERGED_CELLS: u16 = 0x00e5;
 const ROW: u16 = 0x0208;
 const ROW_IS_HIDDEN: u16 = 0x20;
 const ROW_OF_NUMBERS: u16 = 0x00bd;
@@ -67,6 +68,7 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
                 appearance.uncalculated.contains(&place).then_some(Flaw::Uncalculated).or(shown.flaw);
             sheet.push_shown(row + 1, column, &shown, &mut usage)?;
         }
+        sheet.fill_merges(&appearance.merges, &mut usage)?;
         sheet.hidden_columns = appearance.hidden_columns;
         sheets.push(sheet);
     }
@@ -79,6 +81,7 @@ struct Appearance {
     styles: BTreeMap<(u16, u16), u16>,
     hidden_rows: BTreeSet<u16>,
     hidden_columns: Vec<RangeInclusive<u32>>,
+    merges: Vec<Merge>,
     uncalculated: BTreeSet<(u16, u16)>,
 }
 
@@ -91,6 +94,11 @@ impl Appearance {
                 sheet.hidden_rows.insert(row);
             } else if kind == COLUMNS && word(data, 8) & COLUMNS_ARE_HIDDEN != 0 {
                 sheet.hidden_columns.push(word(data, 0).into()..=word(data, 2).into());
+            } else if kind == MERGED_CELLS {
+                for range in data.get(2..).unwrap_or_default().as_chunks::<8>().0 {
+                    let [top, bottom, left] = [0, 2, 4].map(|offset| u32::from(word(range, offset)));
+                    sheet.merges.push((top + 1..=bottom + 1, left));
+                }
             } else if kind == ROW_OF_NUMBERS {
                 let cells = (column..=u16::MAX).zip(data.get(4..).unwrap_or_default().as_chunks::<6>().0);
                 sheet.styles.extend(cells.map(|(column, cell)| ((row, column), word(cell, 0))));

@@ -9,7 +9,7 @@ use super::format::CellFormat;
 use super::is_visible;
 use super::xlsx_marks::{Archive, BookMarks};
 use crate::base::text::limits;
-use crate::ingest::table::sheet::{Sheet, Usage};
+use crate::ingest::table::sheet::{Flaw, Sheet, Usage};
 use crate::ingest::table::workbook::{check_unpacked_size, unreadable};
 use crate::model::recipient::Region;
 
@@ -38,13 +38,19 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
                 style.and_then(|style| style.font.as_ref()).is_some_and(|font| font.has_strikethrough());
             shown.is_hidden = marks.hidden_rows.contains(&row);
             shown.flaw = marks.flaws.get(&(row, column)).copied().or(shown.flaw);
-            sheet.push_shown(row, column, &shown, &mut usage)?;
+            if shown.flaw != Some(Flaw::Covered) || !shown.text.trim().is_empty() {
+                sheet.push_shown(row, column, &shown, &mut usage)?;
+            }
         }
+        if !sheet.is_sorted() {
+            return Err(unreadable(()));
+        }
+        sheet.fill_merges(&marks.merges, &mut usage)?;
         (sheet.hidden_columns, sheet.strikes_conditionally) =
             (marks.hidden_columns, marks.strikes_conditionally);
         sheets.push(sheet);
     }
-    if sheets.iter().all(Sheet::is_sorted) { Ok(sheets) } else { Err(unreadable(())) }
+    Ok(sheets)
 }
 
 /// The library keeps these parts in memory, at several times their size.

@@ -9,7 +9,7 @@ use quick_xml::XmlVersion;
 use quick_xml::events::{BytesStart, Event};
 
 use crate::base::text::limits;
-use crate::ingest::table::Flaw;
+use crate::ingest::table::sheet::{Flaw, Merge};
 use crate::ingest::table::workbook::unreadable;
 
 pub(super) type Archive<'a> = zip::ZipArchive<Cursor<&'a [u8]>>;
@@ -33,6 +33,7 @@ pub(super) struct SheetMarks {
     pub(super) hidden_columns: Vec<RangeInclusive<u32>>,
     /// By row from 1 and column from 0.
     pub(super) flaws: BTreeMap<(u32, u32), Flaw>,
+    pub(super) merges: Vec<Merge>,
     pub(super) strikes_conditionally: bool,
 }
 
@@ -87,11 +88,15 @@ impl BookMarks {
                 "strike" => cell.has_struck_part |= flag(element, "val") != Some(false),
                 "mergeCell" => {
                     let room = limits::UPLOADED_CELLS.saturating_sub(merged_cells);
-                    for covered in cells_of(&attribute(element, "ref").unwrap_or_default()).skip(1).take(room)
-                    {
+                    let mut cells = cells_of(&attribute(element, "ref").unwrap_or_default());
+                    let (top, column) = cells.next().unwrap_or_default();
+                    let mut bottom = top;
+                    for covered in cells.take(room) {
                         merged_cells += 1;
+                        bottom = covered.0;
                         sheet.flaws.insert(covered, Flaw::Covered);
                     }
+                    sheet.merges.extend((bottom > top).then_some((top..=bottom, column)));
                 }
                 "cfRule" => {
                     let style = number(element, "dxfId");

@@ -3,6 +3,7 @@
 use super::{Checked, Plan};
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::Row;
+use crate::model::mark;
 use crate::model::message::Message;
 use crate::operations::lists::RowRemark;
 use crate::operations::lists::appointments::Place;
@@ -17,10 +18,23 @@ impl Plan<'_> {
         match self.skip_of(row) {
             Some(Skip::Struck) => {
                 self.doubts.note(Doubt::Struck, row.number);
-                self.report.skip(
-                    row.number,
-                    remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"),
+                self.skip(row, remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"));
+            }
+            Some(Skip::FreeSlot) => {
+                let remark = remark!(
+                    "FREE_SLOT",
+                    "the row has neither a name nor a number",
+                    "이름과 번호가 없는 빈 시간입니다"
                 );
+                self.report.skip(row.number, remark);
+            }
+            Some(Skip::Continued) => {
+                let remark = remark!(
+                    "CONTINUED",
+                    "the name and number are merged with the row above, so both are one appointment",
+                    "이름과 번호가 윗행과 병합되어 한 예약으로 봅니다"
+                );
+                self.skip(row, remark);
             }
             Some(Skip::Footer) => self.report.skip(row.number, not_a_customer()),
             Some(Skip::Excluded { column, keeps_message }) => {
@@ -30,15 +44,25 @@ impl Plan<'_> {
                     "column {name} does not meet the condition",
                     "{name} 열이 조건에 맞지 않습니다"
                 );
-                if keeps_message { self.keep(row, remark) } else { self.report.skip(row.number, remark) }
+                if keeps_message { self.keep(row, remark) } else { self.skip(row, remark) }
             }
             None => return false,
         }
         true
     }
 
+    /// A sheet's past rows must not crowd an upcoming one out of the report.
+    fn skip(&mut self, row: &Row<'_>, remark: Remark) {
+        if self.composer.appointment(row).is_some_and(|(_, own)| self.calendar.is_ahead(mark::time(own.at))) {
+            *self.report.skipped.entry(remark.code.clone()).or_default() += 1;
+            self.report.leave_out_upcoming(row.number, remark);
+        } else {
+            self.report.skip(row.number, remark);
+        }
+    }
+
     pub(super) fn keep(&mut self, row: &Row<'_>, remark: Remark) {
-        self.report.skip(row.number, remark);
+        self.skip(row, remark);
         let key = if self.composer.has_appointments() {
             self.pairing.key_of(row.number)
         } else {
