@@ -16,8 +16,8 @@ use crate::base::clock;
 use crate::base::text::limits;
 use crate::model::lifecycle::Status;
 use crate::operations::lists::{
-    ListBatches, ListOptions, ListReport, PreviewList, RelatedReminder, RowAction, RowChange, RowRemark,
-    SendList, ShowBatch, explain,
+    Line, ListBatches, ListOptions, ListReport, PreviewList, RelatedReminder, RowAction, RowChange,
+    RowRemark, SendList, ShowBatch, explain,
 };
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
@@ -116,7 +116,7 @@ fn upload(
         report.warnings.iter().for_each(|warning| outln!("Warning: {}.", explain(warning)));
     }
     if let Some(update) = &report.update {
-        let to_call = Vec::from_iter(update.changes.iter().filter(|change| change.action == RowAction::Call));
+        let to_call = Vec::from_iter(update.lines().into_iter().filter(|line| line.call.is_some()));
         print_changes("Call these customers", &to_call, zone);
         outln!("Updated {}, brought back {}, cancelled {}.", update.updated, update.returned, update.removed);
     }
@@ -179,7 +179,13 @@ fn review(
 
 /// For an upload that changes no message.
 fn to_remember(report: &ListReport) -> &'static str {
-    if report.has_new_options { "the new options" } else { "the rows left out" }
+    if report.has_new_options {
+        "the new options"
+    } else if report.new_duplicates + report.new_doubts > 0 {
+        "the rows left out"
+    } else {
+        "its rows as they now are"
+    }
 }
 
 fn agrees(report: &ListReport) -> Result<bool, Refusal> {
@@ -249,10 +255,11 @@ pub(super) fn print_preview(report: &ListReport, zone: &TimeZone) {
         sample.texts.iter().for_each(|text| outln!("\nRow {}, to {}: {text}", sample.row, sample.recipient));
     }
     if let Some(update) = &report.update {
-        print_changes("Changes", &Vec::from_iter(&update.changes), zone);
+        print_changes("Changes", &update.lines(), zone);
     }
     print_related(report, zone);
     print_rows("Left out", &report.left_out);
+    print_rows("Also without a reminder", &report.unreminded);
     print_rows("Problems", &report.problems);
     outln!();
     report.warnings.iter().for_each(|warning| outln!("Warning: {}.", explain(warning)));
@@ -271,57 +278,84 @@ fn when(time_ms: Option<i64>, zone: &TimeZone) -> String {
     time_ms.map_or("now".to_owned(), |time_ms| print::time(time_ms, zone))
 }
 
-fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
-    if !changes.is_empty() {
+fn print_changes(title: &str, lines: &[Line<'_>], zone: &TimeZone) {
+    if !lines.is_empty() {
         outln!("\n{title}:");
     }
-    for RowChange {
-        action, row, recipient, status, from_ms, to_ms, has_new_text, is_held, dedup_key, ..
-    } in changes
-    {
+    for line in lines {
+        let RowChange { row, recipient, .. } = line.change;
         let number = row.number.map(|number| format!("row {number}"));
         let who = Vec::from_iter(
             [&number, &row.name, &row.key_cell].into_iter().flatten().chain([recipient]).map(String::as_str),
         );
-        let (from, to) = (when(*from_ms, zone), when(*to_ms, zone));
-        let what = match action {
-            RowAction::Call if status.is_some_and(Status::is_waiting) => {
-                "the earlier text may have been sent already. Call the customer".to_owned()
-            }
-            RowAction::Call => {
-                let (change, status) = (
-                    if number.is_some() {
-                        "changed"
-                    } else if row.appointment.is_some() {
-                        "removed or moved"
-                    } else {
-                        "removed"
-                    },
-                    status.map_or("not queued", |status| status.as_str()),
-                );
-                format!(
-                    "{change}, but the earlier message is {status} and is not sent again. Call the customer"
-                )
-            }
-            RowAction::Hold => "put on hold, because its row may be an invalid one".to_owned(),
-            RowAction::Remove => "cancelled".to_owned(),
-            RowAction::Update if from_ms != to_ms => {
-                format!("moves from {from} to {to}{}", if *has_new_text { ", with a new text" } else { "" })
-            }
-            RowAction::Update => (if *has_new_text {
-                "new text"
-            } else {
-                "new deadline or class, or no longer held for its row"
-            })
-            .to_owned(),
-            RowAction::Return if *is_held => "returns".to_owned(),
-            RowAction::Add if *is_held => "new".to_owned(),
-            RowAction::Return => format!("returns, to be sent {to}"),
-            RowAction::Add => format!("new, to be sent {to}"),
-        };
-        let hold = if *is_held { format!("; on hold as {dedup_key}") } else { String::new() };
-        outln!("  {}: {what}{hold}", who.join(", "));
+
+        let mut parts = Vec::from_iter(appointments(line));
+        let old_name = line
+            .old_row()
+            .and_then(|old| old.name.as_deref())
+            .filter(|name| Some(*name) != row.name.as_deref());
+        parts.extend(old_name.into_iter().chain(line.old_recipient()).map(|old| format!("was {old}")));
+        if line.replaced.is_some_and(|old| old.action == RowAction::Remove) {
+            parts.push("the earlier message is cancelled".to_owned());
+        }
+        let change = Some(line.change).filter(|change| change.action != RowAction::Call);
+        parts.extend(change.into_iter().chain(line.call).map(|change| outcome(change, zone)));
+        let advice = if line.call.is_some() { what_to_tell(line) } else { "" };
+        outln!("  {}: {}{advice}", who.join(", "), parts.join("; "));
     }
+}
+
+fn appointments(line: &Line<'_>) -> Option<String> {
+    let [old, new] = [line.old_row(), line.new_row()]
+        .map(|row| Some(row?.appointment()?.strftime("%F %H:%M").to_string()));
+    match (old, new) {
+        (Some(old), Some(new)) if old != new => Some(format!("appointment {old} becomes {new}")),
+        (old, new) => new.or(old).map(|at| format!("appointment {at}")),
+    }
+}
+
+fn what_to_tell(line: &Line<'_>) -> &'static str {
+    match [line.old_row(), line.new_row()].map(|row| row?.appointment()) {
+        [None, None] => "",
+        _ if line.old_recipient().is_some() => {
+            " at the old number, and say that the text may not have been for them"
+        }
+        [_, None] => ", and say that it is no longer booked",
+        [old, new] if old != new => ", and give the new time",
+        _ => ", and say who is booked at that time",
+    }
+}
+
+fn outcome(change: &RowChange, zone: &TimeZone) -> String {
+    let RowChange { action, status, from_ms, to_ms, has_new_text, is_held, dedup_key, .. } = change;
+    let (from, to) = (when(*from_ms, zone), when(*to_ms, zone));
+    let what = match action {
+        RowAction::Call if status.is_some_and(Status::is_waiting) => {
+            "the earlier text may have been sent already. Call the customer".to_owned()
+        }
+        RowAction::Call => {
+            let what = if change.row.number.is_some() { "changed" } else { "removed or moved" };
+            let status = status.map_or("not queued", |status| status.as_str());
+            format!("{what}, but the earlier message is {status} and is not sent again. Call the customer")
+        }
+        RowAction::Hold => "put on hold, because its row may be an invalid one".to_owned(),
+        RowAction::Remove => "cancelled".to_owned(),
+        RowAction::Update if from_ms != to_ms => {
+            format!(
+                "the send time moves from {from} to {to}{}",
+                if *has_new_text { ", with a new text" } else { "" }
+            )
+        }
+        RowAction::Update => {
+            (if *has_new_text { "new text" } else { "new deadline or class, or no longer held for its row" })
+                .to_owned()
+        }
+        RowAction::Return if *is_held => "returns".to_owned(),
+        RowAction::Add if *is_held => "new".to_owned(),
+        RowAction::Return => format!("returns, to be sent {to}"),
+        RowAction::Add => format!("new, to be sent {to}"),
+    };
+    if *is_held { format!("{what}; on hold as {dedup_key}") } else { what }
 }
 
 fn print_related(report: &ListReport, zone: &TimeZone) {
@@ -344,9 +378,10 @@ fn print_rows(title: &str, rows: &[RowRemark]) {
     if !rows.is_empty() {
         outln!("\n{title}:");
     }
-    for RowRemark { row, column, remark, .. } in rows {
+    for RowRemark { row, column, name, remark, .. } in rows {
         let column = column.as_ref().map(|column| format!(", column {column}")).unwrap_or_default();
-        outln!("  row {row}{column}: {}", remark.text);
+        let name = name.as_ref().map(|name| format!(" ({name})")).unwrap_or_default();
+        outln!("  row {row}{column}: {}{name}", remark.text);
     }
 }
 
@@ -413,6 +448,14 @@ pub(super) fn batch(context: &Context, args: BatchArgs) -> Result<(), Refusal> {
         progress.states.into_iter().map(|(status, count)| vec![status, count.to_string()]),
     );
     progress.reasons.iter().for_each(|(reason, count)| outln!("{count} x {reason}"));
+    let left_out = progress.left_out.into_iter().map(|one| RowRemark {
+        row: one.row.number.unwrap_or(0),
+        column: None,
+        name: one.row.name,
+        appointment: None,
+        remark: one.remark,
+    });
+    print_rows("Rows without a message", &Vec::from_iter(left_out));
     if can_resend {
         print::command(
             "Once the cause is fixed",

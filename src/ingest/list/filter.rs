@@ -26,8 +26,8 @@ struct Values {
 /// `COLUMN=VALUE` or `COLUMN!=VALUE`.
 pub(crate) struct Condition<'a> {
     pub(crate) column: &'a str,
-    value: &'a str,
-    is_wanted: bool,
+    pub(crate) value: &'a str,
+    pub(crate) is_wanted: bool,
 }
 
 impl<'a> Condition<'a> {
@@ -86,7 +86,8 @@ impl RowFilter {
                     .join(", ");
             let is_silent_consent = layout.columns[column].title.is_some_and(is_consent)
                 && found.contains("")
-                && !values.unwanted.contains("");
+                && !values.unwanted.contains("")
+                && (values.wanted.is_empty() || values.wanted.contains(""));
             let column = layout.describe(*column);
             if has_seen_values { is_silent_consent } else { is_absent || passing > 1 }.then(|| {
                 remark!(
@@ -126,6 +127,7 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
         })
 }
 
-fn fold(text: &str) -> String {
+/// Conditions compare values in this form.
+pub(crate) fn fold(text: &str) -> String {
     normalize::for_parsing(text).trim().to_lowercase()
 }

@@ -94,10 +94,39 @@ pub(super) fn is_name(title: &str) -> bool {
 }
 
 /// Whether a cell says that its row no longer applies.
-pub(super) fn is_void(text: &str) -> bool {
+pub(crate) fn is_void(text: &str) -> bool {
     text.len() < 40
         && is_match!(
             "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
             &comparable(text)
         )
+}
+
+/// What a column with few values seems to be about. It decides how prominently a person is asked.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Topic {
+    Status,
+    Unknown,
+    Notes,
+    /// Who, where or what, such as the doctor.
+    Detail,
+}
+
+pub(super) fn topic(title: &str) -> Topic {
+    let text = comparable(title);
+    if is_match!("status|state$|cancel|confirm|상태|현황|취소|확정|예약여부", &text) {
+        Topic::Status
+    } else if is_match!("note|memo|comment|remark|비고|메모|특이|참고", &text) {
+        Topic::Notes
+    } else if is_match!(
+        concat!(
+            "doctor|dentist|physician|provider|therapist|stylist|staff|room|chair|department|treatment|service|procedure|gender",
+            "|^(no|nr|id|dr|age|sex|(week)?day|duration)?$|의사|담당|원장|진료|시술|치료|성별|나이|요일|번호|순번|연번"
+        ),
+        &text
+    ) {
+        Topic::Detail
+    } else {
+        Topic::Unknown
+    }
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
 use super::heading::{self, Heading, comparable, is_annotation};
+pub(crate) use super::heading::{Topic, is_void};
 use super::layout::Layout;
 use super::phone_column;
 pub(crate) use super::value::{check_readable, value, without_text_mark};
@@ -132,7 +133,7 @@ impl<'a> Mailing<'a> {
         Err(remark!(
             "CONSENT_COLUMN",
             "column {name} seems to say who wants messages. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",
-            "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보내지 않을 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
+            "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
         ))
     }
 
@@ -234,6 +235,10 @@ impl<'a> Mailing<'a> {
 
     fn title(&self, column: u32) -> Option<&'a str> {
         self.layout.columns.get(&column)?.title
+    }
+
+    pub(crate) fn topic(&self, column: u32) -> Topic {
+        self.title(column).map_or(Topic::Unknown, heading::topic)
     }
 
     /// A name that finds the column again in a later version of the file.

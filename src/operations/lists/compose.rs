@@ -303,6 +303,7 @@ impl<'a> Composer<'a> {
         RowRemark {
             row: row.number,
             name: None,
+            appointment: None,
             column: column.map(|column| self.mailing.describe(column)),
             remark: unfit_character(character),
         }
@@ -343,6 +344,7 @@ impl<'a> Composer<'a> {
             let in_cell = |(column, remark)| RowRemark {
                 row: row.number,
                 name: None,
+                appointment: None,
                 column: Some(self.mailing.describe(column)),
                 remark,
             };

@@ -1,5 +1,7 @@
 //! What a batch remembers of an upload's options.
 
+use std::collections::BTreeSet;
+
 use jiff::Span;
 
 use super::compose::Composer;
@@ -74,6 +76,8 @@ pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
     };
     let upcoming_ms = |one: &Definition| one.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
     let differs = old.is_advertising != new.is_advertising
+        || plan.options.has_picked_values
+            && BTreeSet::from_iter(&old.written.conditions) != BTreeSet::from_iter(&new.written.conditions)
         || deadline(old) != deadline(new)
         || row_times(old) != row_times(new)
         || old.at != new.at && upcoming_ms(old) != upcoming_ms(new);

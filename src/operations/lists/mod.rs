@@ -12,6 +12,7 @@ mod forecast;
 mod identity;
 mod key;
 mod left_out;
+mod lines;
 mod members;
 mod options;
 mod overlaps;
@@ -24,6 +25,7 @@ mod schedule;
 mod send;
 mod sheet_rows;
 mod single;
+mod statuses;
 mod summary;
 mod survey;
 mod unreadable;
@@ -34,6 +36,7 @@ pub(crate) mod witness;
 pub(crate) use self::compose::DEFAULT_KIND;
 pub(crate) use self::identity::with_two_secrets;
 pub(crate) use self::key::BatchName;
+pub(crate) use self::lines::Line;
 pub(crate) use self::options::ListOptions;
 pub(crate) use self::progress::{BatchRow, Batches, ListBatches, Progress, ShowBatch};
 pub(crate) use self::report::{ListReport, RelatedReminder, RowAction, RowChange, RowRemark};
@@ -42,7 +45,8 @@ pub(super) use self::send::UPLOAD;
 pub(crate) use self::send::{PreviewList, SendList};
 pub(super) use self::sheet_rows::erase_sheet_rows;
 pub(crate) use self::single::SingleMessage;
-pub(crate) use self::survey::Survey;
+pub(crate) use self::statuses::SeenValues;
+pub(crate) use self::survey::{Column, Survey};
 use super::{Kind, Refusal};
 use crate::base::text::remark::Remark;
 
@@ -88,6 +92,7 @@ pub(crate) fn explain(remark: &Remark) -> String {
         "NOT_IN_FILE" | "OTHER_TIME" => ". To make the batch follow the file, add --update",
         "RELATED_REMINDERS" => ". To cancel them too, add --cancel-related",
         "RELATIVE_DAY" => " (--expires sending-day)",
+        "STATUS_CHANGED" => ". To cancel one, delete its row and update",
         "CANCELS_MOST" => " with --cancel-most",
         _ => "",
     };

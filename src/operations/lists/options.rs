@@ -62,7 +62,7 @@ pub(crate) struct ListOptions {
     #[arg(skip)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_job: bool,
-    /// A person has seen every value of the conditions' columns, and ticked those to leave out. An update then removes their rows.
+    /// A person has seen every value of the conditions' columns, and ticked those to send. An update then removes the other rows.
     #[arg(skip)]
     #[serde(skip)]
     pub(crate) has_picked_values: bool,
@@ -111,6 +111,7 @@ impl ListOptions {
             sheet,
             conditions,
             ignored,
+            skip_invalid,
             filtered: _,
             has_varied: _,
         } = batch.written;
@@ -131,6 +132,7 @@ impl ListOptions {
             ignored,
             column,
             sheet,
+            skip_invalid,
             ..Self::default()
         }
     }
@@ -222,6 +224,7 @@ impl ListOptions {
                 .filter_map(|text| Some(Condition::parse(text).ok()?.column.to_owned()))
                 .collect(),
             ignored: self.ignored.clone(),
+            skip_invalid: self.skip_invalid,
             has_varied: None,
         }
     }

@@ -10,11 +10,12 @@ use super::identity::{local_definitions, shared_definitions};
 use super::key::RowKey;
 use super::members::Known;
 use super::report::Counts;
-use super::{BatchName, ListOptions, members};
+use super::{BatchName, ListOptions, SeenValues, members};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::admin::batches::{MemberQuery, PREFIX};
+use crate::store::inbox::admin::left_out::{self, LeftOutRow};
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
@@ -92,6 +93,9 @@ pub(crate) struct Progress {
     /// Why messages have not arrived and will not go by themselves, as `CODE: detail`. The 20 most frequent reasons.
     #[serde(default)]
     pub(crate) reasons: BTreeMap<String, u32>,
+    /// Rows that were skipped as invalid, and appointments that were listed instead of reminded.
+    #[serde(default)]
+    pub(crate) left_out: Vec<LeftOutRow>,
     /// Messages that were rejected or reported as undelivered.
     #[serde(skip)]
     pub(crate) failed: u32,
@@ -118,6 +122,10 @@ impl ShowBatch {
     /// The options of the batch's last upload, as far as they are kept.
     pub(crate) fn options(&self, operator: &Operator) -> Result<ListOptions, Refusal> {
         self.definition(operator).map(ListOptions::of_batch)
+    }
+
+    pub(crate) fn seen_values(&self, operator: &Operator) -> Result<SeenValues, Refusal> {
+        SeenValues::read(operator, &self.definition(operator)?)
     }
 
     fn definition(&self, operator: &Operator) -> Result<Definition, Refusal> {
@@ -183,6 +191,7 @@ impl ShowBatch {
                 .zip(due_times().max())
                 .filter(|(_, last_ms)| *last_ms > clock::wall_ms()),
             reasons: frequent_reasons(members.values()),
+            left_out: left_out::with_prefix(&*operator.read()?, &format!("{batch_key}:"))?,
             failed: members.values().filter(|known| has_failed(known)).count() as u32,
             failures: frequent_reasons(
                 members.values().filter(|known| has_failed(known) || has_ended_unsent(known)),

@@ -44,6 +44,9 @@ pub(crate) struct ListReport {
     /// Rows that are no customers to send to, by the code of the reason.
     #[serde(default)]
     pub(crate) skipped: BTreeMap<String, u32>,
+    /// Those of them that are above the headings.
+    #[serde(skip)]
+    pub(crate) titles: u32,
     pub(crate) rows: u32,
     pub(crate) new: u32,
     /// The new rows by message type.
@@ -332,6 +335,9 @@ pub(crate) struct RowRemark {
     /// The customer's, if the sheet has a column for it.
     #[serde(default)]
     pub(crate) name: Option<String>,
+    /// Its local time, if that can be read.
+    #[serde(default)]
+    pub(crate) appointment: Option<String>,
     #[serde(flatten)]
     pub(crate) remark: Remark,
 }
@@ -349,7 +355,7 @@ impl RowRemark {
     }
 
     pub(super) fn new(row: u32, remark: Remark) -> Self {
-        Self { row, column: None, name: None, remark }
+        Self { row, column: None, name: None, appointment: None, remark }
     }
 
     pub(super) fn from_reason(row: u32, reason: &str) -> Self {

@@ -84,6 +84,28 @@ impl RowTimes {
         }))
     }
 
+    /// Reads appointments from one or two columns, before a lead time is chosen.
+    pub(super) fn of_appointments(columns: &[u32], mailing: &Mailing<'_>, zone: &TimeZone) -> Option<Self> {
+        let order = date_order(mailing.rows(), *columns.first()?);
+        let now = clock::local(clock::wall_ms(), zone);
+        Some(Self {
+            columns: columns.to_vec(),
+            before: Some(Span::new()),
+            time_of_day: None,
+            ends_with_day: false,
+            order,
+            now,
+        })
+    }
+
+    pub(super) fn appointment(&self, row: &Row<'_>) -> Option<DateTime> {
+        Some(self.of(row).ok()?.1?.at)
+    }
+
+    pub(super) fn is_upcoming(&self, row: &Row<'_>) -> bool {
+        self.appointment(row).is_some_and(|at| at > self.now.datetime())
+    }
+
     pub(super) fn columns(options: &ListOptions, mailing: &Mailing<'_>) -> Result<Vec<u32>, Remark> {
         match &options.at_columns[..] {
             [both] if mailing.column(both).is_err() => {
@@ -102,7 +124,7 @@ impl RowTimes {
                 (date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]), Some(Span::new()));
             let times =
                 Self { columns, before, time_of_day: None, ends_with_day: false, order, now: now.clone() };
-            let found = Vec::from_iter(rows.iter().filter_map(|row| Some(times.of(row).ok()?.1?.at)));
+            let found = Vec::from_iter(rows.iter().filter_map(|row| times.appointment(row)));
             Some(found).filter(|found| 2 * found.len() > rows.len())
         };
         let has_hours = |found: &[DateTime]| found.iter().any(|at| at.time() != Time::MIN);

@@ -134,7 +134,8 @@ impl ListOptions {
             )));
         }
         let excess = plan.forecast(&*operator.read()?).map_err(Refusal::from)?;
-        plan.report.warnings = plan.warnings(&*operator.read()?, &excess).map_err(Refusal::from)?;
+        let others = plan.warnings(&*operator.read()?, &excess).map_err(Refusal::from)?;
+        plan.report.warnings = [plan.status_warnings(operator)?, others].concat();
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
         review_new_times(&mut plan, &batch.definition, times);
@@ -213,6 +214,7 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
         plan.store_marks(operator)?;
         plan.apply_update(operator, who)?;
         plan.store_sheet_rows(operator)?;
+        plan.store_statuses(operator)?;
         plan.store_left_out(operator)?;
         let inserted = insert(operator, plan, &definition.source)?;
         // A backup that was made meanwhile has only some of the keys.

@@ -107,7 +107,7 @@ impl Plan<'_> {
     }
 }
 
-fn write_each<T: Send + Sync + 'static>(
+pub(super) fn write_each<T: Send + Sync + 'static>(
     operator: &Operator,
     items: impl Iterator<Item = T>,
     write: fn(&Turn<'_>, &T) -> rusqlite::Result<()>,

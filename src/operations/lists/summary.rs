@@ -1,11 +1,11 @@
 //! The totals and the sample texts of a finished plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::left_out;
 use super::members::Known;
 use super::plan::Plan;
-use super::report::Sample;
+use super::report::{RowRemark, Sample};
 use super::update::Update;
 use crate::ingest::render;
 use crate::operations::text::words;
@@ -26,6 +26,12 @@ impl Plan<'_> {
         self.set_returning_rows_apart();
         self.report.left_out.sort_by_key(|remark| remark.row);
         let (composer, sheet) = (self.composer, self.composer.mailing.sheet());
+        let is_hidden = |remark: &&RowRemark| remark.remark.code == "HIDDEN";
+        let listed =
+            BTreeSet::from_iter(self.report.left_out.iter().filter(is_hidden).map(|remark| remark.row));
+        let mut hidden = BTreeMap::from_iter(
+            sheet.hidden_rows().filter(|row| listed.contains(&row.number)).map(|row| (row.number, row)),
+        );
         for remark in self
             .report
             .left_out
@@ -33,12 +39,13 @@ impl Plan<'_> {
             .chain(&mut self.report.problems)
             .chain(&mut self.report.unreminded)
         {
-            let row = sheet
-                .rows_from(remark.row)
-                .next()
-                .filter(|row| row.number == remark.row && remark.remark.code != "NOT_A_CUSTOMER");
-            remark.name = row.and_then(|row| composer.sheet_row(&row).name);
+            let row = hidden.remove(&remark.row).or_else(|| sheet.rows_from(remark.row).next());
+            if let Some(row) = row.filter(|_| remark.remark.code != "NOT_A_CUSTOMER") {
+                let booking = composer.booking(&row);
+                (remark.name, remark.appointment) = (booking.name, booking.appointment);
+            }
         }
+
         for row in &self.additions {
             if row.is_opted_out {
                 self.report.opted_out += 1;

@@ -83,6 +83,8 @@ pub(crate) struct Written {
     /// The columns of all conditions.
     pub(crate) filtered: Vec<String>,
     pub(crate) ignored: Vec<String>,
+    /// Only the page proposes it again.
+    pub(crate) skip_invalid: bool,
     /// Whether its uploads have had different conditions. Releases before 0.4.0 do not record it.
     pub(crate) has_varied: Option<bool>,
 }

@@ -174,6 +174,7 @@ impl Visit<'_> {
         Ok(context! {
             url => self.message_url(&one.message_id), time => words.day_at(self.send_time(one)?), icon, state, kind => words.kind(one),
             to => one.recipient.as_str(), name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()),
+            appointment_at => one.sheet_row.as_ref().and_then(|row| row.appointment.as_deref()),
             calls => one.status.needs_a_person(), happened
         })
     }

@@ -215,7 +215,10 @@ impl<'a> Visit<'a> {
 
     fn remark(&self, Remark { code, text, korean }: &Remark) -> String {
         match self.words.ko {
-            false => sentence(text),
+            // The commands call a list a batch.
+            false => sentence(&["the", "this", "that", "a", "no"].iter().fold(text.clone(), |text, word| {
+                text.replace(&format!("{word} batch"), &format!("{word} list"))
+            })),
             true if korean.is_empty() => {
                 format!("{}.", self.words.explain(Reason::parse(&format!("{code}: {text}"))))
             }
@@ -361,6 +364,10 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("download.html", include_str!("download.html")),
             ("lists/batch.html", include_str!("lists/batch.html")),
             ("lists/batches.html", include_str!("lists/batches.html")),
+            ("lists/call.html", include_str!("lists/call.html")),
+            ("lists/line.html", include_str!("lists/line.html")),
+            ("lists/question.html", include_str!("lists/question.html")),
+            ("lists/summary.html", include_str!("lists/summary.html")),
             ("lists/change.html", include_str!("lists/change.html")),
             ("lists/changes.html", include_str!("lists/changes.html")),
             ("lists/compose.html", include_str!("lists/compose.html")),

@@ -11,6 +11,7 @@ use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, Reason, ReasonCode, legacy};
 use crate::operations::messages::show::Story;
 use crate::operations::{Action, Refusal, Request, Show};
+use crate::store::inbox::actions::list_update::OUTDATED;
 use crate::store::inbox::{Attempt, AuditEntry, Did};
 use crate::store::outbox::OWN;
 
@@ -43,11 +44,11 @@ impl Visit<'_> {
                 list => Some(self.meant("", self.shown())).filter(|list| !list.is_empty()),
                 program => Some(one.source.as_str()).filter(|source| *source != OWN),
                 is_kept => one.status.needs_a_person(),
-                asked => words.time(asked, words.say("%-d %b, %H:%M:%S", "%-m월 %-d일 %H:%M:%S")),
+                asked => words.day(asked) + &words.time(asked, words.say(", %H:%M:%S", " %H:%M:%S")),
                 can_release => can("release"), can_cancel => can("cancel"), can_hold => can("hold"),
                 can_reschedule => can("reschedule"),
                 can_resend => can("resend"), copy => resend::copy_id(&story), copy_of => resend::original_id(&story),
-                conflict => self.conflict(one, reveal)?,
+                conflict => self.conflict(one, reveal)?, call => self.call(one)?,
                 can_handle => !problems.is_empty(), to_call => problems.contains(&ProblemKind::ToCall), is_overdue,
                 is_too_late => story.details.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= words.now_ms),
                 kind => words.kind_name(&one.kind), has_generated_key => has_generated_key(one),
@@ -88,11 +89,10 @@ impl Visit<'_> {
         }
         steps.extend(story.audit.iter().map(|action| self.action(action)));
         steps.sort_by_key(|(at_ms, ..)| *at_ms);
-        let day = |ms: i64| words.time(ms, words.say("%-d %b", "%-m월 %-d일"));
-        let mut last = day(words.now_ms);
+        let mut last = words.day(words.now_ms);
         let mut rows: Vec<Value> = Vec::new();
         for (at_ms, icon, text, details) in steps {
-            let (time, day) = (words.time(at_ms, "%H:%M:%S"), day(at_ms));
+            let (time, day) = (words.time(at_ms, "%H:%M:%S"), words.day(at_ms));
             let new_day = (day != last).then(|| day.clone());
             last = day;
             rows.push(context! { time, new_day, icon, text, details });
@@ -160,7 +160,13 @@ impl Visit<'_> {
             Some("PENDING") => words.say("Never received", "받은 적 없음"),
             _ => words.say("Refused", "거절했음"),
         };
+        let is_outdated = action.note.as_deref() == Some(OUTDATED);
         let did = match known {
+            Some(Did::Cancel | Did::LateCancel) if is_outdated => say!(
+                words,
+                "updated the list, which made this message out of date",
+                "명단을 다시 올려 이 안내가 맞지 않게 됨"
+            ),
             Some(Did::Hold) => say!(words, "put it on hold", "확인 대기로 돌림"),
             Some(Did::Release) => say!(words, "decided to send it", "보내기로 결정"),
             Some(Did::Cancel) => say!(words, "cancelled it", "보내지 않기로 결정"),
@@ -193,7 +199,7 @@ impl Visit<'_> {
             return (action.at_ms, "person", format!("업체 자동 조회 결과: {answer}"), Vec::new());
         }
         let who = words.person(&action.who);
-        let note = action.note.as_deref().map(|note| match note {
+        let note = action.note.as_deref().filter(|_| !is_outdated).map(|note| match note {
             legacy::ASKED => words.say("asked the vendor", "업체에 직접 확인").to_owned(),
             note => note.to_owned(),
         });

@@ -16,7 +16,8 @@ use crate::operations::{Kind, Operator, Refusal};
 const FILE: &str = "file";
 const CARRIED: &str = "file_base64";
 const CARRIED_NAME: &str = "file_name";
-const PARTS_MAX: usize = 100;
+/// The form of a list has a tick for each value of up to 40 columns.
+const PARTS_MAX: usize = 2_000;
 
 pub(super) struct Upload<'a> {
     pub name: String,
@@ -112,7 +113,7 @@ impl Visit<'_> {
         })
     }
 
-    fn chosen_file(&self) -> Option<Upload<'_>> {
+    pub(super) fn chosen_file(&self) -> Option<Upload<'_>> {
         let part = parts(self.head, self.body)?.into_iter().find(|part| part.name == FILE)?;
         Some(Upload { name: part.file_name.filter(|name| !name.is_empty())?, bytes: part.content.into() })
     }

@@ -1,6 +1,7 @@
 //! The page's wording for times and states, in English and Korean.
 
 use jiff::Unit;
+use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use minijinja::value::Object;
 
@@ -63,10 +64,44 @@ impl Words {
         self.time(ms, "%F") == self.time(self.now_ms, "%F")
     }
 
+    /// `17 Dec`, and in another year `5 Jan 2027`.
+    pub fn date(&self, date: Date) -> String {
+        let is_this_year = date.year() == clock::local(self.now_ms, &self.zone).year();
+        let form = if is_this_year {
+            self.say("%-d %b", "%-m월 %-d일")
+        } else {
+            self.say("%-d %b %Y", "%Y년 %-m월 %-d일")
+        };
+        date.strftime(form).to_string()
+    }
+
+    pub fn day(&self, ms: i64) -> String {
+        self.date(clock::local(ms, &self.zone).date())
+    }
+
+    /// `Thu 17 Dec`.
+    pub fn weekday_and_date(&self, date: Date) -> String {
+        let korean =
+            ["월", "화", "수", "목", "금", "토", "일"][date.weekday().to_monday_zero_offset() as usize];
+        let (english, date) = (date.strftime("%a"), self.date(date));
+        say!(self, "{english} {date}", "{date}({korean})")
+    }
+
+    /// `Thu 17 Dec 11:00`. An appointment without a time is stored as its midnight.
+    pub fn booked(&self, at: DateTime) -> String {
+        let day = self.weekday_and_date(at.date());
+        if at.time() == Time::MIN { day } else { format!("{day} {}", at.strftime("%H:%M")) }
+    }
+
+    pub fn is_ahead(&self, appointment: DateTime) -> bool {
+        let now = clock::local(self.now_ms, &self.zone).datetime();
+        appointment > now || appointment == now.date().to_datetime(Time::MIN)
+    }
+
     /// `16:43`, `17 Dec 08:00`.
     pub fn at(&self, ms: i64) -> String {
-        let form = if self.is_today(ms) { "%H:%M" } else { self.say("%-d %b %H:%M", "%-m월 %-d일 %H:%M") };
-        self.time(ms, form)
+        let time = self.time(ms, "%H:%M");
+        if self.is_today(ms) { time } else { format!("{} {time}", self.day(ms)) }
     }
 
     /// `Today 16:43`, `17 Dec 08:00`.
@@ -75,16 +110,10 @@ impl Words {
         format!("{day}{}", self.at(ms))
     }
 
-    /// `Appointment 30 Dec 11:00`, from what a sheet row has.
+    /// `Appointment Wed 30 Dec 11:00`, from what a sheet row has.
     pub fn appointment(&self, stored: &str) -> String {
-        let Ok(at) = stored.parse::<jiff::civil::DateTime>() else { return String::new() };
-        let day = at.strftime(self.say("%-d %b", "%-m월 %-d일"));
-        let time = if at.time() == jiff::civil::Time::MIN {
-            String::new()
-        } else {
-            at.strftime(" %H:%M").to_string()
-        };
-        say!(self, "Appointment {day}{time}", "{day}{time} 예약")
+        let Ok(at) = stored.parse().map(|at| self.booked(at)) else { return String::new() };
+        say!(self, "Appointment {at}", "{at} 예약")
     }
 
     /// `34 min`.

@@ -221,3 +221,14 @@ fn each_refusal_has_its_own_korean_sentence() {
         );
     }
 }
+
+#[test]
+fn a_date_in_another_year_shows_its_year() {
+    let page = clinic(&[]);
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let year = super::lists::in_seoul(world.now_ms()).year() + 1;
+    upload(world, "flu", &[("Kim", "0001")], &["--at", &format!("{year}-01-01 10:00")]);
+    for path in ["/list?q=0001", "/batches?batch=flu", &format!("/message?id={}", id(world, "0001"))] {
+        assert!(korean(&browser, path).contains(&format!("{year}년 1월 1일 10:00")), "{path}");
+    }
+}

@@ -24,7 +24,7 @@ impl Desk<'_> {
     }
 
     /// Leads to the second screen.
-    fn choose(&self, file: &str, visits: &[Visit], start: Option<&str>) {
+    fn choose(&self, file: &str, visits: &[Visit]) {
         let line = |(name, number, days, time, status): &Visit| {
             let phone = if number.is_empty() { String::new() } else { format!("010-2000-{number}") };
             format!("{name},{phone},{},{time},{status}\r\n", self.date(*days))
@@ -34,7 +34,6 @@ impl Desk<'_> {
         go(self.browser, ".jobs [href='/batches']", &[]);
         go(self.browser, "[href='/send']", &["명단 파일"]);
         self.browser.write("[name=file]", &self.world.path(file).display().to_string());
-        start.into_iter().for_each(|start| self.browser.click(&format!("[value='{start}']")));
         picture(self.browser, "week-1-file");
         go(self.browser, NEXT, &["열과 내용을 확인", visits[0].0]);
     }
@@ -68,8 +67,9 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
         ("다온", "0002", 5, "09:30", "확정"),
         ("바다", "", 4, "16:00", "확정"),
         ("새롬", "0006", 5, "16:30", "확정"),
+        ("아라", "0008", 5, "17:00", "확정"),
     ];
-    desk.choose("이번 주.csv", &visits, None);
+    desk.choose("이번 주.csv", &visits);
     assert!(browser.is("document.querySelector('.cells .wrong').parentElement.innerText.includes('바다')"));
     browser.click("[data-inserts]");
     browser.write("[name=text]", "님, 내일 #{시간} 진료 예약이 있습니다.");
@@ -78,13 +78,13 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     go(
         browser,
         NEXT,
-        &["7건을 정한 시각에", "가람님, 내일 14:00", "10:00", "보내는 날까지", "잘못된 1개 행"],
+        &["8건을 정한 시각에", "가람님, 내일 14:00", "10:00", "보내는 날까지", "보내지 않는 고객", "바다"],
     );
     assert!(
         browser.is("document.querySelector('[name=confirm]').getBoundingClientRect().bottom <= innerHeight")
     );
     picture(browser, "week-3-preview");
-    go(browser, "[name=confirm]", &["7건 중 0건 발송"]);
+    go(browser, "[name=confirm]", &["8건 중 0건 발송", "1개 행에는 보내지 않았습니다", "바다"]);
     desk.next_morning(4);
 
     browser.write("#q", "마루");
@@ -93,23 +93,40 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     go(browser, "[href^='/cancel']", &["취소할까요"]);
     go(browser, NEXT, &["취소했습니다"]);
 
-    desk.choose("동료의 사본.csv", &visits, None);
-    browser.click("[name=skip_invalid]");
-    go(browser, NEXT, &["새로 보낼 메시지가 없습니다", "‘이번-주’ 명단에 같은 알림"]);
+    // From here on, the clerk accepts every proposal.
+    desk.choose("동료의 사본.csv", &visits);
+    go(browser, NEXT, &["새로 보낼 메시지가 없습니다", "이번-주", "마루"]);
     picture(browser, "week-4-copy");
 
-    (visits[3].2, visits[6].1, visits[7].4) = (4, "0005", "고객 취소");
-    desk.choose("이번 주.csv", &visits, Some("again:이번-주"));
-    browser.click("[value='상태!=고객 취소']");
-    go(browser, NEXT, &["전화로 알릴 고객 1건", "취소 1건", "추가 2건"]);
+    (visits[1].0, visits[3].2, visits[6].1) = ("자람", 4, "0005");
+    (visits[7].4, visits[8].4) = ("고객 취소", "Postponed");
+    desk.choose("이번 주.csv", &visits);
+    assert_eq!(browser.ask("document.querySelectorAll('fieldset small.call').length"), 2);
+    picture(browser, "week-5-columns");
+    go(browser, NEXT, &["5건을 반영할까요", "나래 → 자람", "바뀐 시각을 전화로"]);
     picture(browser, "week-5-changes");
+    assert_eq!(browser.ask("document.querySelectorAll('#changes li').length"), 5);
+    assert!(browser.is("document.querySelector('main').getBoundingClientRect().bottom <= 2 * innerHeight"));
+    browser.click("[name=cancel_most]");
     go(browser, "[name=confirm]", &["반영했습니다"]);
-    go(browser, ".home", &["1건을 확인해 주세요", "라희"]);
+
+    // The sister who took a reminded slot gets her text by hand, and only once.
+    go(browser, "[data-change=call] a", &["고객에게 알릴 내용", "나래", "자람"]);
+    picture(browser, "week-6-tell");
+    let call = browser.ask("location.href").as_str().expect("a URL").to_owned();
+    for _ in 0..2 {
+        browser.open(&call);
+        go(browser, "[name=listed]", &["한 건 보내기"]);
+        go(browser, NEXT, &["자람님, 내일 14:30"]);
+        go(browser, "[name=confirm]", &[]);
+    }
+    world.hurry("it has arrived", || world.ask("inbox", "SELECT count(delivery) FROM inbox") == Some(5));
+    go(browser, ".home", &["2건을 확인해 주세요", "라희"]);
     picture(browser, "week-6-call");
-    go(browser, "[href^='/handled']", &["처리 완료"]);
+    go(browser, ".bulk [href^='/handled']", &["처리 완료"]);
     go(browser, NEXT, &[]);
-    [4, 6, 7].into_iter().for_each(|sent| desk.next_morning(sent));
-    desk.next_morning(7);
+    [5, 7, 8].into_iter().for_each(|sent| desk.next_morning(sent));
+    desk.next_morning(8);
 
     let mut received = Vec::from_iter(world.vendor.ledger().all().into_iter().map(|(id, counts)| {
         let request = world.vendor.last_request(&id).expect("a request").fields()["messages"][0].clone();
@@ -120,6 +137,7 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     let expected = [
         (1, "가람", "14:00"),
         (1, "나래", "14:30"),
+        (1, "자람", "14:30"),
         (2, "다온", "09:30"),
         (2, "다온", "09:30"),
         (3, "라희", "11:00"),
@@ -139,7 +157,6 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     desk.choose(
         "이번 주.csv",
         &[("가람", "0001", 9, "14:00", "확정"), ("하늘", "0007", 9, "15:00", "고객 취소")],
-        None,
     );
     go(browser, NEXT, &["1건을 정한 시각에", "가람님, 내일 14:00", "보내는 날까지"]);
     go(browser, "[name=confirm]", &["1건 중 0건 발송"]);

@@ -128,6 +128,7 @@ impl<'a> Plan<'a> {
             let remark =
                 remark!("NOT_A_CUSTOMER", "the row is above the headings", "열 제목보다 위에 있는 행입니다");
             plan.report.skip(row.number, remark);
+            plan.report.titles += 1;
         }
         let mut rows = composer.mailing.rows().peekable();
         while rows.peek().is_some() {

@@ -15,6 +15,7 @@ use crate::store::inbox::doubt::{Cause, trace};
 use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key};
 
 pub(crate) const REMOVED: &str = "ROW_REMOVED: an update of its list no longer has the row";
+pub(crate) const OUTDATED: &str = "its row has changed or was removed";
 
 impl Record {
     fn is_changeable(&self) -> bool {
@@ -160,7 +161,7 @@ impl Turn<'_> {
     /// Keeps an outdated message from being retried or resent, and cancels its waiting copies.
     pub(crate) fn stop_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
         let (reason, by) =
-            (ReasonCode::Cancel.with("its row has changed or was removed"), by.doing(Did::Cancel));
+            (ReasonCode::Cancel.with(OUTDATED), By::new(&by.who, Did::Cancel, Some(OUTDATED.to_owned())));
         for record in event_group::members(self, OWN, key)?.iter().filter(|record| !record.may_return()) {
             self.cancel(record, Some(&reason), &by)?;
         }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::batches::PREFIX;
 use crate::model::mark::Identity;
 use crate::store::db::Lossy;
+use crate::store::db::migrate::INBOX;
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::queries::filter::SOURCES;
 use crate::store::inbox::{OWN, Turn};
@@ -112,6 +113,33 @@ pub(crate) fn visit(
     Ok(())
 }
 
+/// Visits the keys of a batch's current rows with `sheet_row.statuses`.
+pub(crate) fn visit_statuses(
+    inbox: &Connection,
+    batch_key: &str,
+    mut visit: impl FnMut(&str, &[u8]),
+) -> rusqlite::Result<()> {
+    if INBOX.version(inbox)? < 23 {
+        return Ok(());
+    }
+
+    let mut select = inbox.prepare_cached(
+"SELECT dedup_key, statuses FROM sheet_row
+          WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND number IS NOT NULL AND statuses IS NOT NULL")?;
+    let mut rows = select.query([batch_key])?;
+    while let Some(row) = rows.next()? {
+        visit(&row.lossy::<String>("dedup_key")?, row.get_ref("statuses")?.as_blob()?);
+    }
+    Ok(())
+}
+
+/// The rows that the latest upload had for the number of `key`, except those left out. The earliest appointment is first.
+pub(crate) fn of_number(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<SheetRow>> {
+    inbox.prepare_cached(
+"SELECT * FROM sheet_row WHERE dedup_key > ?1 || '-' AND dedup_key < ?1 || '.' AND number IS NOT NULL ORDER BY appointment")?
+.query_map([number_of(key)], read)?.collect()
+}
+
 pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<bool> {
     Ok(has_table(inbox)?
         && inbox
@@ -142,6 +170,12 @@ impl Turn<'_> {
         ))?
         .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms), row.appointment, identity.name, identity.key_cell])
         .map(drop)
+    }
+
+    pub(crate) fn store_statuses(&self, key: &str, digests: &[u8]) -> rusqlite::Result<()> {
+        self.prepare_cached("UPDATE sheet_row SET statuses = ?2 WHERE dedup_key = ?1 AND statuses IS NOT ?2")?
+            .execute((key, digests))
+            .map(drop)
     }
 
     fn keep_marks_of(&self, key: &str) -> rusqlite::Result<()> {

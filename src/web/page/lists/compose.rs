@@ -23,6 +23,12 @@ impl Visit<'_> {
 
     pub(in crate::web::page) fn send_message(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
+        if let Some(key) = self.field("listed") {
+            return self
+                .listed_message(key)?
+                .map_or_else(|| self.nothing(), |form| Ok(self.message_form(&form, context! {})));
+        }
+
         let message = self.single_message();
         if message.form_id.is_empty() {
             return self.ask_for_message();

@@ -6,6 +6,7 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use super::statuses;
 use crate::base::text::time;
 use crate::operations::lists::{
     BatchName, DEFAULT_KIND, ListBatches, ListError, ListOptions, RowRemark, ShowBatch, Survey,
@@ -45,12 +46,18 @@ impl Visit<'_> {
 
     /// The second screen, with an earlier batch's options as far as they fit the file, and otherwise with proposals.
     pub(super) fn propose(&self, file: &Upload<'_>, start: &str) -> Result<Answer, ListError> {
-        let again = start.strip_prefix(AGAIN).and_then(|name| self.options_of(name));
+        let is_decided = start.starts_with(AGAIN) || self.field("separate").is_some();
+        let matching = if is_decided { None } else { Survey::matching_list(self.operator, &file.bytes)? };
+        let again = matching.as_deref().or(start.strip_prefix(AGAIN)).and_then(|name| self.options_of(name));
         let like = start.strip_prefix(LIKE).and_then(|name| self.options_of(name));
         let (is_again, is_first) = (again.is_some(), again.is_none() && like.is_none());
+        let model = again.as_ref().or(like.as_ref()).map(|options| ShowBatch { name: options.batch.clone() });
+        let seen = model.map(|batch| batch.seen_values(self.operator)).transpose()?;
+
         let mut form = again.unwrap_or_else(|| ListOptions {
             batch: self.unused_name(&file.name),
             update: false,
+            skip_invalid: false,
             // The new text decides.
             expires: None,
             ..like.unwrap_or_default()
@@ -60,16 +67,19 @@ impl Visit<'_> {
         if !is_again {
             form.key_columns.retain(|name| has(name));
             form.ignored.retain(|name| has(name));
+            form.conditions
+                .retain(|text| survey.columns.iter().any(|column| statuses::is_about(text, &column.name)));
         }
         if is_first || !form.at_columns.is_empty() {
-            form.at_columns = survey.time_columns.unwrap_or(survey.proposed_time_columns);
+            form.at_columns = survey.time_columns.as_ref().unwrap_or(&survey.proposed_time_columns).clone();
         }
         if is_first && !form.at_columns.is_empty() {
             (form.before, form.at) = (Some("1d".to_owned()), Some("10:00".to_owned()));
         }
+        form.conditions.extend(statuses::propose(&form, &survey, seen.as_ref()));
         (form.column, form.sheet) =
             (survey.phone_column, Some(survey.sheet).filter(|_| survey.sheets.len() > 1));
-        self.columns_form(&form, file, None, context! {})
+        self.columns_form(&form, file, None, context! { instead => matching.map(|_| start) })
     }
 
     /// A file that is exported each week may always have the same name.
@@ -97,20 +107,30 @@ impl Visit<'_> {
         };
         let survey =
             form.survey(self.operator, &file.bytes, &problems.iter().map(|problem| problem.row).collect())?;
-        let (statuses, ticks) = statuses(form, &survey);
-        let untick = |values: &[String]| {
-            Vec::from_iter(values.iter().filter(|value| !ticks.contains(*value)).cloned())
-        };
+        let questions = statuses::questions(form, &survey);
+        let (mut conditions, mut ignored) = (form.conditions.clone(), form.ignored.clone());
+        conditions.retain(|text| !questions.iter().any(|question| statuses::is_about(text, question.name)));
+        ignored.retain(|name| !questions.iter().any(|question| question.name == name));
+
         let time_of_day =
             form.at.as_deref().and_then(time::time_of_day).map(|time| time.strftime("%H:%M").to_string());
         let values = context! {
             form => Serde(form), offers => self.offers(DEFAULT_KIND), file_name => file.name.as_str(), fields => Serde(file.fields()),
-            table => self.table(&survey, &problems), survey => Serde(&survey), statuses, invalid, rows => self.row_remarks(&problems),
-            conditions => untick(&form.conditions), ignored => untick(&form.ignored), time_of_day, keys => form.key_columns.clone(),
+            table => self.table(&survey, &problems), survey => Serde(&survey), questions => Serde(&questions), invalid, rows => self.row_remarks(&problems),
+            conditions, ignored, time_of_day, keys => form.key_columns.clone(),
             is_known => self.options_of(&form.batch).is_some(),
             ..findings
         };
         Ok(self.render("lists/send.html", values))
+    }
+
+    /// A corrected file can have a status that its form did not show.
+    pub(super) fn has_new_status(&self, form: &ListOptions, file: &Upload<'_>) -> Result<bool, ListError> {
+        if self.field("picked").is_none() || self.chosen_file().is_none() {
+            return Ok(false);
+        }
+        let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
+        Ok(statuses::questions(form, &survey).iter().any(statuses::Question::is_open))
     }
 
     /// The invalid rows, as far as they can be told before the form is complete.
@@ -135,17 +155,17 @@ impl Visit<'_> {
 
     fn table(&self, survey: &Survey, problems: &[RowRemark]) -> Vec<Value> {
         let row = |(number, cells): &(u32, Vec<String>)| {
-            let problem = |column: Option<&str>| {
-                let found = problems
+            let wrong = Vec::from_iter(
+                problems
                     .iter()
-                    .find(|problem| problem.row == *number && problem.column.as_deref() == column);
-                found.map(|problem| self.remark(&problem.remark))
-            };
+                    .filter(|problem| problem.row == *number)
+                    .map(|problem| problem.column.as_ref()),
+            );
             let cells = cells
                 .iter()
                 .zip(&survey.columns)
-                .map(|(text, column)| context! { text, problem => problem(Some(&column.label)) });
-            context! { number, cells => Vec::from_iter(cells), problem => problem(None) }
+                .map(|(text, column)| context! { text, is_wrong => wrong.contains(&Some(&column.label)) });
+            context! { number, cells => Vec::from_iter(cells), is_wrong => !wrong.is_empty() }
         };
         survey.rows.iter().map(row).collect()
     }
@@ -169,8 +189,9 @@ impl Visit<'_> {
             expect_rows: None,
             is_job: false,
             is_trial: false,
-            has_picked_values: field("picked").is_some()
-                && conditions.iter().all(|condition| condition.contains("!=")),
+            // The preview posts the ticks as conditions.
+            has_picked_values: self.field("picked") == Some("all")
+                || field("picked").is_some() && conditions.iter().all(|condition| condition.contains("!=")),
             ignored: self.lines("ignored"),
             key_columns: self.lines("key_column"),
             column: field("column"),
@@ -179,7 +200,7 @@ impl Visit<'_> {
             kind: None,
             destination: field("destination"),
             at_columns,
-            conditions,
+            conditions: [conditions, self.ticked_conditions()].concat(),
         };
         // The second screen also posts the fields that it hides.
         if self.fields.iter().any(|(name, _)| name == "time_of_day") {
@@ -193,29 +214,4 @@ impl Visit<'_> {
         }
         options
     }
-}
-
-/// The columns that may be a status, with a tick for each value that can be left out. Also returns the values of all ticks.
-fn statuses(form: &ListOptions, survey: &Survey) -> (Vec<Value>, BTreeSet<String>) {
-    let (mut statuses, mut ticks) = (Vec::new(), BTreeSet::new());
-    for column in survey.columns.iter().filter(|column| !column.values.is_empty() || column.is_consent) {
-        let start = format!("{}!=", column.name);
-        let mut values = Vec::from_iter(column.values.iter().map(|one| (one.value.as_str(), one.rows)));
-        // An earlier list's choice still counts, although no row has the value yet.
-        for value in form.conditions.iter().filter_map(|condition| condition.strip_prefix(&start)) {
-            values.extend(column.values.iter().all(|one| one.value != value).then_some((value, 0)));
-        }
-        values.retain(|(value, _)| !value.contains(['=', '＝', '\n', '\r']));
-        ticks.extend(
-            values
-                .iter()
-                .map(|(value, _)| format!("{start}{value}"))
-                .chain(column.is_consent.then(|| column.name.clone())),
-        );
-        let values = values
-            .into_iter()
-            .map(|(value, rows)| context! { value, rows, condition => format!("{start}{value}") });
-        statuses.push(context! { name => column.name.as_str(), is_consent => column.is_consent, values => Vec::from_iter(values) });
-    }
-    (statuses, ticks)
 }

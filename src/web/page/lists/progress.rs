@@ -79,7 +79,12 @@ impl Visit<'_> {
                 (*progress.states.get(status.as_str())?, self.words.state(status, None));
             Some(context! { count, icon, name, status => status.as_str() })
         });
+        let left_out = progress
+            .left_out
+            .iter()
+            .map(|one| context! { why => self.remark(&one.remark), ..Value::from(Serde(&one.row)) });
         let values = context! {
+            left_out => Vec::from_iter(left_out),
             states => Vec::from_iter(states),
             batch => Serde(&progress),
             reasons => Serde(Vec::from_iter(reasons)),

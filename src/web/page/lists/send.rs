@@ -1,11 +1,10 @@
 //! The preview of a list, and its confirmation. Each step posts the file and all options again.
 
-use jiff::civil::Date;
 use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use crate::operations::lists::{ListError, ListOptions, ListReport, RowRemark, SENDING_DAY};
+use crate::operations::lists::{ListError, ListOptions, SENDING_DAY};
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
@@ -32,6 +31,10 @@ impl Visit<'_> {
             form.upload(self.operator, &file.bytes, self.field("confirm"), &self.login.who)
         };
         let mut form = self.list_options();
+        if self.has_new_status(&form, file)? {
+            return self.columns_form(&form, file, None, context! {});
+        }
+
         let mut report = upload(&form)?;
         // The preview shows this proposal, and its form confirms it.
         if report.queued.is_none()
@@ -97,58 +100,5 @@ impl Visit<'_> {
             status: kind.codes().1,
             ..self.columns_form(&self.list_options(), file, None, findings)?
         })
-    }
-
-    fn preview(&self, file: &Upload<'_>, form: &ListOptions, report: &ListReport) -> Answer {
-        let day = |(day, count): (&String, &u32)| {
-            let (format, hour) =
-                (self.words.say("%a %-d %b", "%-m월 %-d일"), |ms| self.words.time(ms, "%H:%M"));
-            let hours = report.hours.get(day).map(|(first, last)| (hour(*first), hour(*last)));
-            let hours =
-                hours.map(|(first, last)| if first == last { first } else { format!("{first}–{last}") });
-            (day.parse::<Date>().map_or(day.clone(), |date| date.strftime(format).to_string()), hours, *count)
-        };
-        let changes = report.update.iter().flat_map(|update| &update.changes).map(|change| {
-            let state = change.status.map(|status| self.words.state(status, None).1);
-            context! { state, ..Value::from(Serde(change)) }
-        });
-        let values = context! {
-            report => Serde(report),
-            time => report.not_before_ms.map(|time_ms| self.full_time(time_ms)),
-            deadline => report.expires_at_ms.map(|time_ms| self.full_time(time_ms)),
-            days => Serde(Vec::from_iter(report.days.iter().map(day))),
-            changes => Vec::from_iter(changes),
-            file_rows => report.file_rows(),
-            stopped => self.words.all_stopped(&self.overview),
-            rows => self.row_remarks(&report.left_out),
-            warnings => Vec::from_iter(report.warnings.iter().map(|warning| self.remark(warning))),
-            form => Serde(form),
-            picked => form.has_picked_values,
-            problems => self.row_remarks(&report.problems),
-            file_name => file.name.as_str(),
-            fields => Serde(file.fields()),
-        };
-        self.render("lists/preview.html", values)
-    }
-
-    /// Rows with the same remark are listed together.
-    pub(super) fn row_remarks(&self, rows: &[RowRemark]) -> Vec<Value> {
-        let mut groups: Vec<Vec<&RowRemark>> = Vec::new();
-        for row in rows {
-            match groups
-                .iter_mut()
-                .find(|group| (&group[0].column, &group[0].remark.text) == (&row.column, &row.remark.text))
-            {
-                Some(group) => group.push(row),
-                None => groups.push(vec![row]),
-            }
-        }
-        let describe = |group: &Vec<&RowRemark>| {
-            context! {
-                numbers => Vec::from_iter(group.iter().map(|row| row.row)), names => Vec::from_iter(group.iter().filter_map(|row| row.name.clone())),
-                column => group[0].column.as_deref(), text => self.remark(&group[0].remark),
-            }
-        };
-        groups.iter().map(describe).collect()
     }
 }

@@ -59,7 +59,7 @@ impl Visit<'_> {
         let (peak, total) = (counts.iter().copied().max().unwrap_or(0), counts.iter().sum::<u32>());
         let days = dates.iter().zip(counts).map(|(date, sent)| {
             let percent = (100 * u64::from(sent)).div_ceil(peak.max(1).into()).max(2);
-            context! { label => date.strftime(words.say("%-d %b", "%-m월 %-d일")).to_string(), sent, percent }
+            context! { label => words.date(*date), sent, percent }
         });
         Ok(context! { days => Vec::from_iter(days), peak, total })
     }

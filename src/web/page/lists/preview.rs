@@ -1,0 +1,103 @@
+//! The preview of a list. It speaks of customers and appointments, and folds away whatever needs no decision.
+
+use jiff::civil::{Date, DateTime};
+use minijinja::context;
+use minijinja::value::{Serde, Value};
+use onceward_wire::Answer;
+
+use crate::operations::lists::{Line, ListOptions, ListReport, RowRemark};
+use crate::store::inbox::admin::sheet_rows::SheetRow;
+use crate::web::page::Visit;
+use crate::web::page::upload::Upload;
+
+/// The preview names these rows instead.
+const WARNINGS_OF_LEFT_OUT_ROWS: [&str; 3] = ["HIDDEN_ROWS", "STRUCK_ROWS", "IN_OTHER_BATCH"];
+/// Nobody misses a message because of these.
+const HARMLESS_ROWS: [&str; 3] = ["NOT_A_CUSTOMER", "FREE_SLOT", "REPEATED"];
+
+impl Visit<'_> {
+    pub(super) fn preview(&self, file: &Upload<'_>, form: &ListOptions, report: &ListReport) -> Answer {
+        let day = |(day, count): (&String, &u32)| {
+            let hour = |ms| self.words.time(ms, "%H:%M");
+            let hours = report.hours.get(day).map(|(first, last)| (hour(*first), hour(*last)));
+            let hours =
+                hours.map(|(first, last)| if first == last { first } else { format!("{first}–{last}") });
+            (day.parse::<Date>().map_or(day.clone(), |date| self.words.weekday_and_date(date)), hours, *count)
+        };
+
+        let lines = report.update.as_ref().map(|update| update.lines()).unwrap_or_default();
+        let rows = report.left_out.iter().chain(&report.unreminded);
+        let (mut unsent, others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
+        let described = Vec::from_iter(lines.iter().map(|line| self.line(line, &mut unsent)));
+        let warnings =
+            report.warnings.iter().filter(|one| !WARNINGS_OF_LEFT_OUT_ROWS.contains(&one.code.as_str()));
+
+        let values = context! {
+            report => Serde(report),
+            time => report.not_before_ms.map(|time_ms| self.full_time(time_ms)),
+            deadline => report.expires_at_ms.map(|time_ms| self.full_time(time_ms)),
+            days => Serde(Vec::from_iter(report.days.iter().map(day))),
+            lines => described,
+            file_rows => report.file_rows() - report.titles,
+            stopped => self.words.all_stopped(&self.overview),
+            unsent => self.row_remarks(report.problems.iter().chain(unsent)),
+            rows => self.row_remarks(others.into_iter().skip(report.titles as usize)),
+            warnings => Vec::from_iter(warnings.map(|warning| self.remark(warning))),
+            form => Serde(form),
+            picked => form.has_picked_values,
+            file_name => file.name.as_str(),
+            fields => Serde(file.fields()),
+        };
+        self.render("lists/preview.html", values)
+    }
+
+    /// Whether the row's customer may expect a message.
+    fn is_missed(&self, row: &RowRemark) -> bool {
+        let at = row.appointment.as_deref().and_then(|at| at.parse::<DateTime>().ok());
+        !HARMLESS_ROWS.contains(&row.remark.code.as_str()) && at.is_none_or(|at| self.words.is_ahead(at))
+    }
+
+    /// Takes the line's row out of `unsent`, so that a customer is shown once.
+    fn line(&self, line: &Line<'_>, unsent: &mut Vec<&RowRemark>) -> Value {
+        let row = &line.change.row;
+        let is_its = |remark: &&RowRemark| match row.number {
+            Some(number) => remark.row == number,
+            None => {
+                row.name.is_some() && (&remark.name, &remark.appointment) == (&row.name, &row.appointment)
+            }
+        };
+        let why = unsent.iter().position(is_its).map(|index| self.remark(&unsent.remove(index).remark));
+
+        let time = |row: Option<&SheetRow>| Some(self.words.booked(row?.appointment()?));
+        let old_name = line
+            .old_row()
+            .and_then(|old| old.name.as_deref())
+            .filter(|name| Some(*name) != row.name.as_deref());
+        context! {
+            old => time(line.old_row()), new => time(line.new_row()), old_name, old_recipient => line.old_recipient(), why,
+            call => line.call.map(|call| call.dedup_key.as_str()), has_story => line.call.is_some_and(|call| call.status.is_some()),
+            ..Value::from(Serde(line.change))
+        }
+    }
+
+    /// Rows with the same remark are listed together.
+    pub(super) fn row_remarks<'r>(&self, rows: impl IntoIterator<Item = &'r RowRemark>) -> Vec<Value> {
+        let mut groups: Vec<Vec<&RowRemark>> = Vec::new();
+        for row in rows {
+            match groups
+                .iter_mut()
+                .find(|group| (&group[0].column, &group[0].remark.text) == (&row.column, &row.remark.text))
+            {
+                Some(group) => group.push(row),
+                None => groups.push(vec![row]),
+            }
+        }
+        let describe = |group: &Vec<&RowRemark>| {
+            context! {
+                numbers => Vec::from_iter(group.iter().map(|row| row.row)), names => Vec::from_iter(group.iter().filter_map(|row| row.name.clone())),
+                column => group[0].column.as_deref(), text => self.remark(&group[0].remark),
+            }
+        };
+        groups.iter().map(describe).collect()
+    }
+}

@@ -1,0 +1,131 @@
+//! Asks which values of a column to send. The answers are conditions: `COLUMN=VALUE` for a ticked status, and `COLUMN!=VALUE` for any
+//! value without a tick. So a status that appears later has neither, is not sent, and is asked about.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::ingest::list::filter::{Condition, fold};
+use crate::ingest::list::mailing::{Topic, is_void};
+use crate::operations::lists::{Column, ListOptions, SeenValues, Survey};
+use crate::web::page::Visit;
+
+#[derive(Serialize)]
+pub(super) struct Question<'a> {
+    pub(super) name: &'a str,
+    pub(super) is_consent: bool,
+    /// Otherwise it is folded away, and a new value is sent.
+    is_status: bool,
+    choices: Vec<Choice<'a>>,
+}
+
+#[derive(Serialize)]
+struct Choice<'a> {
+    value: &'a str,
+    rows: u32,
+    /// `None` until somebody has decided.
+    is_sent: Option<bool>,
+}
+
+impl Question<'_> {
+    pub(super) fn is_open(&self) -> bool {
+        self.is_status && !self.is_consent && self.choices.iter().any(|choice| choice.is_sent.is_none())
+    }
+}
+
+pub(super) fn is_about(condition: &str, column: &str) -> bool {
+    Condition::parse(condition).is_ok_and(|condition| fold(condition.column) == fold(column))
+}
+
+/// By folded value.
+fn answers<'a>(form: &'a ListOptions, column: &Column) -> BTreeMap<String, Condition<'a>> {
+    let own = form.conditions.iter().filter(|text| is_about(text, &column.name));
+    own.filter_map(|text| Condition::parse(text).ok()).map(|one| (fold(one.value), one)).collect()
+}
+
+pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Question<'a>> {
+    let mut all = Vec::new();
+    for column in survey.columns.iter().filter(|column| !column.values.is_empty() || column.is_consent) {
+        let answers = answers(form, column);
+        let has_wanted = answers.values().any(|answer| answer.is_wanted);
+        let is_ignored = form.ignored.contains(&column.name);
+        // `Doctor=Kim` may select a part of the list, which must not cancel the other parts.
+        if !column.is_consent && (is_ignored || has_wanted && column.topic > Topic::Unknown) {
+            continue;
+        }
+
+        let is_status = column.is_consent || column.topic == Topic::Status || has_wanted;
+        let in_file = column.values.iter().map(|one| (one.value.as_str(), one.rows));
+        let mut choices: Vec<Choice<'_>> = Vec::new();
+        // An earlier answer still counts, although no row has the value now.
+        for (value, rows) in in_file.chain(answers.values().map(|answer| (answer.value, 0))) {
+            if let Some(same) = choices.iter_mut().find(|choice| fold(choice.value) == fold(value)) {
+                same.rows += rows;
+            } else if can_be_a_condition(value) {
+                let is_sent =
+                    answers.get(&fold(value)).map(|answer| answer.is_wanted).or((!is_status).then_some(true));
+                choices.push(Choice { value, rows, is_sent });
+            }
+        }
+        all.push(Question { name: &column.name, is_consent: column.is_consent, is_status, choices });
+    }
+    all
+}
+
+fn can_be_a_condition(value: &str) -> bool {
+    !value.contains(['=', '＝', '\n', '\r'])
+}
+
+/// Proposes ticks for each status that has none: the values that an earlier list has sent, or else the usual one.
+pub(super) fn propose(form: &ListOptions, survey: &Survey, seen: Option<&SeenValues>) -> Vec<String> {
+    let mut conditions = Vec::new();
+    for column in survey.columns.iter().filter(|column| !form.ignored.contains(&column.name)) {
+        let (name, answers) = (&column.name, answers(form, column));
+        let values = || column.values.iter().map(|one| &one.value);
+        let seen = seen.filter(|seen| seen.count(name) > 0);
+        let has_begun_to_vary =
+            seen.is_some_and(|seen| seen.count(name) == 1 && values().any(|value| !seen.has(name, value)));
+        let is_status = match column.topic {
+            _ if column.is_consent => !answers.is_empty(),
+            Topic::Status => true,
+            Topic::Unknown => has_begun_to_vary || values().any(|value| is_void(value)),
+            Topic::Notes | Topic::Detail => false,
+        };
+        if !is_status || answers.values().any(|answer| answer.is_wanted) {
+            continue;
+        }
+
+        let is_sent = |value: &&String| match seen {
+            Some(seen) => seen.has(name, value),
+            None if form.at_columns.is_empty() => !is_void(value),
+            None => column.usual_value.as_ref() == Some(*value),
+        };
+        let open = values().filter(|value| can_be_a_condition(value) && !answers.contains_key(&fold(value)));
+        conditions.extend(open.filter(is_sent).map(|value| format!("{name}={value}")));
+    }
+    conditions
+}
+
+impl Visit<'_> {
+    /// The conditions that the form's ticks stand for.
+    pub(super) fn ticked_conditions(&self) -> Vec<String> {
+        let [ticked, statuses, consents, ignored] =
+            ["sends", "statuses", "consents", "ignored"].map(|name| self.lines(name));
+        let mut conditions = Vec::new();
+        for choice in self.lines("asked") {
+            let Ok(Condition { column, value, .. }) = Condition::parse(&choice) else { continue };
+            let is_in = |columns: &[String]| columns.iter().any(|name| name == column);
+            // Without an answer about consent, the upload asks for one.
+            if is_in(&ignored) || is_in(&consents) && !ticked.iter().any(|other| is_about(other, column)) {
+                continue;
+            }
+
+            if !ticked.contains(&choice) {
+                conditions.push(format!("{column}!={value}"));
+            } else if is_in(&statuses) {
+                conditions.push(choice);
+            }
+        }
+        conditions
+    }
+}
