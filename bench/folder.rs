@@ -144,7 +144,7 @@ impl Folder {
 
     /// The cookie of a browser that has opened a link to the page.
     pub fn log_in(&self) -> String {
-        let link = self.command(&["page"]);
+        let link = self.command(&["page", "--send-lists"]);
         let path = link.trim().splitn(4, '/').nth(3).expect("a path");
         let answer = self.get(&format!("/{path}"), "");
         let cookie = answer.split("Set-Cookie: ").nth(1).and_then(|rest| rest.split(';').next());

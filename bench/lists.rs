@@ -9,7 +9,7 @@ use crate::folder::{Folder, INSERT, PAYLOAD, median, ms, percentile};
 use crate::sink::sink;
 
 const PROBE_EVERY: Duration = Duration::from_millis(50);
-const NEUTRAL: &str =
+pub const NEUTRAL: &str =
     "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\n[[route]]";
 
 pub fn run() {

@@ -23,6 +23,7 @@ mod sink;
 mod slow_vendor;
 mod soak;
 mod trace;
+mod updates;
 mod work;
 
 /// For the PostgreSQL of the tests.
@@ -320,6 +321,7 @@ fn main() {
         ("history", history),
         ("idle", idle),
         ("lists", lists::run),
+        ("updates", updates::run),
         ("jobs", jobs::run),
         ("opt-outs", opt_outs::run),
         ("shared", shared::run),

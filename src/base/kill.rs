@@ -3,7 +3,7 @@
 //! `ONCEWARD_KILL_AT=POINT[:N]` sends SIGKILL at the Nth pass (default 1).
 //! `ONCEWARD_FAIL_AT=POINT[:N[:COUNT]]` fails COUNT passes (default 1) from the Nth on, like a full disk.
 //! `ONCEWARD_PANIC_AT=POINT[:N[:COUNT]]` panics at those passes.
-//! `ONCEWARD_WAIT_AT=POINT:FILE` blocks until FILE exists.
+//! `ONCEWARD_WAIT_AT=POINT:FILE` creates FILE.reached, and blocks until FILE exists.
 
 /// An injected failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,6 +73,7 @@ mod imp {
         if let Some((point, file)) = wait
             && point == name
         {
+            let _ = std::fs::write(format!("{file}.reached"), "");
             while !std::path::Path::new(file).exists() {
                 std::thread::sleep(std::time::Duration::from_millis(2));
             }

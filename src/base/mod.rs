@@ -7,6 +7,7 @@ pub mod disk;
 pub(crate) mod health;
 pub mod json;
 pub mod kill;
+pub(crate) mod memory;
 pub(crate) mod named;
 pub(crate) mod standard_webhooks;
 pub(crate) mod systemd;

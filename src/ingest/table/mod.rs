@@ -8,6 +8,7 @@ mod workbook;
 
 use std::io::{self, Read};
 
+use self::sheet::Usage;
 pub(crate) use self::sheet::{Cell, Flaw, Row, Sheet, column_name};
 use crate::base::text::limits;
 
@@ -15,13 +16,26 @@ const XLSX: &[u8] = b"PK\x03\x04";
 const XLS: &[u8] = b"\xd0\xcf\x11\xe0";
 
 /// Reads all sheets, including hidden ones. Errors in the content have the kind `InvalidData`.
-pub(crate) fn read(mut input: impl Read) -> io::Result<Vec<Sheet>> {
+pub(crate) fn read(input: impl Read) -> io::Result<Vec<Sheet>> {
+    read_within(input, Usage::default())
+}
+
+/// The same within the agent's memory.
+pub(crate) fn read_upload(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+    limits::UPLOAD.check("the file", bytes.len() as u64)?;
+    if bytes.starts_with(XLSX) {
+        workbook::check_loaded_parts(bytes)?;
+    }
+    read_within(bytes, Usage::in_agent())
+}
+
+fn read_within(mut input: impl Read, usage: Usage) -> io::Result<Vec<Sheet>> {
     let mut signature = Vec::new();
     input.by_ref().take(4).read_to_end(&mut signature)?;
     let input = signature.chain(input);
     match &signature[..] {
-        XLSX => workbook::read_xlsx(&limits::TABLE_FILE.read(input)?),
-        XLS => workbook::read_xls(&limits::TABLE_FILE.read(input)?),
+        XLSX => workbook::read_xlsx(&limits::TABLE_FILE.read(input)?, usage),
+        XLS => workbook::read_xls(&limits::TABLE_FILE.read(input)?, usage),
         _ => Ok(vec![delimited::read(input)?]),
     }
 }

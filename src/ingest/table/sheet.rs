@@ -94,6 +94,7 @@ pub(crate) struct Cell<'a> {
     pub(crate) is_from_above: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct Usage {
     cells: usize,
     bytes: u64,
@@ -223,6 +224,11 @@ impl Sheet {
 
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
         self.rows_from(0)
+    }
+
+    /// In memory.
+    pub(crate) fn bytes(&self) -> usize {
+        self.text.len() + (self.cells.len() + self.hidden_cells.len()) * size_of::<StoredCell>()
     }
 
     pub(super) fn set_width(&mut self, row: u32, fields: u32) {

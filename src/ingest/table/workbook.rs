@@ -8,14 +8,16 @@ use calamine::{Data, Reader, SheetType, Xls, Xlsx};
 use super::sheet::{Sheet, Usage};
 use crate::base::text::limits::{self, invalid};
 
-pub(super) fn read_xlsx(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+pub(super) fn read_xlsx(bytes: &[u8], usage: Usage) -> io::Result<Vec<Sheet>> {
     check_unpacked_size(bytes)?;
-    catch_unwind(|| xlsx_sheets(bytes)).map_err(unreadable)?
+    catch_unwind(|| xlsx_sheets(bytes, usage)).map_err(unreadable)?
 }
 
-pub(super) fn read_xls(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
-    catch_unwind(|| check_xls_area(&xls_records(bytes)?, Usage::default()).and_then(|()| xls_sheets(bytes)))
-        .map_err(unreadable)?
+pub(super) fn read_xls(bytes: &[u8], usage: Usage) -> io::Result<Vec<Sheet>> {
+    catch_unwind(|| {
+        check_xls_area(&xls_records(bytes)?, usage.clone()).and_then(|()| xls_sheets(bytes, usage))
+    })
+    .map_err(unreadable)?
 }
 
 /// The library's errors name its internals and may quote cells.
@@ -25,9 +27,9 @@ pub(super) fn unreadable<E>(_: E) -> io::Error {
     )
 }
 
-fn xlsx_sheets(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+fn xlsx_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
-    let (mut sheets, mut usage) = (Vec::new(), Usage::default());
+    let mut sheets = Vec::new();
     for name in worksheet_names(workbook.sheets_metadata())? {
         let mut cells = workbook.worksheet_cells_reader(&name).map_err(unreadable)?;
         let mut sheet = Sheet::named(name);
@@ -46,9 +48,9 @@ fn xlsx_sheets(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
     Ok(sheets)
 }
 
-fn xls_sheets(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+fn xls_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
     let mut workbook = Xls::new(Cursor::new(bytes)).map_err(unreadable)?;
-    let (mut sheets, mut usage) = (Vec::new(), Usage::default());
+    let mut sheets = Vec::new();
     for name in worksheet_names(workbook.sheets_metadata())? {
         let range = workbook.worksheet_range(&name).map_err(unreadable)?;
         let (top, left) = range.start().unwrap_or_default();
@@ -142,6 +144,21 @@ pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()>
             (rows, columns) = (0, 0);
         }
         at = end;
+    }
+    Ok(())
+}
+
+/// The library keeps these parts in memory, at several times their size.
+pub(super) fn check_loaded_parts(bytes: &[u8]) -> io::Result<()> {
+    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
+    for index in 0..archive.len() {
+        let part = archive.by_index(index).map_err(unreadable)?;
+        let name = String::from_utf8_lossy(part.name_raw()).to_lowercase();
+        if name.ends_with("styles.xml") {
+            limits::UPLOADED_STYLES.check("the workbook's list of styles", part.size())?;
+        } else if name.ends_with("sharedstrings.xml") {
+            limits::UPLOADED_TEXT.check("the text in the table", part.size())?;
+        }
     }
     Ok(())
 }

@@ -10,6 +10,7 @@ use super::plan::Plan;
 use super::row_times::RowTimes;
 use super::schedule::Common;
 use super::{ListOptions, SENDING_DAY};
+use crate::base::clock;
 use crate::base::text::remark::remark;
 use crate::base::text::time;
 use crate::model::message::Class;
@@ -38,6 +39,8 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
         definition.leads = definition.all_leads();
         definition.leads.insert(Lead { before, at: options.at.clone() });
         definition.deadlines_ms.extend(definition.expires_at_ms.into_iter().chain(plan.report.expires_at_ms));
+        let oldest_ms = plan.now_ms - clock::ms(plan.settings.retention.keys);
+        definition.deadlines_ms.retain(|deadline_ms| *deadline_ms > oldest_ms);
         definition.has_had_sending_day |= [&definition.written.expires, &options.expires]
             .iter()
             .any(|text| text.as_deref() == Some(SENDING_DAY));

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::members::{self, Marks, Members};
+use super::plan::{Checked, Plan};
 use super::witness::{Stage, Witness};
 use super::{BatchName, ListError, ListOptions};
 use crate::base::clock;
@@ -203,14 +204,30 @@ fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
             "이 발송의 기록은 설정에서 빠진 {source}에 있습니다. 서버 담당자에게 알려 주세요"
         ));
     }
-    if is_too_old(operator, batch) {
-        return Err(remark!(
-            "TOO_OLD",
-            "this batch is older than [retention] keys, so its recipients are no longer known. Use a new name",
-            "보관 기간이 지나 누구에게 보냈는지 알 수 없는 발송입니다. 새 이름을 사용해 주세요"
-        ));
+    if is_too_old(operator, batch) && batch.written.before.is_none() {
+        return Err(too_old());
     }
     Ok(())
+}
+
+/// A list of appointments can go on for years, because a reminder that was due within the retention of keys is still known.
+pub(super) fn check_age(operator: &Operator, plan: &Plan<'_>) -> Result<(), ListError> {
+    let oldest_ms = plan.now_ms - clock::ms(operator.settings.retention.keys);
+    let may_be_forgotten = |row: &Checked| {
+        row.appointment.is_none_or(|own| plan.calendar.first_due_ms(own, row.timing) < oldest_ms)
+    };
+    if is_too_old(operator, plan.calendar.batch) && plan.to_send().any(may_be_forgotten) {
+        return Err(ListError::Conflict(too_old()));
+    }
+    Ok(())
+}
+
+fn too_old() -> Remark {
+    remark!(
+        "TOO_OLD",
+        "this batch is older than [retention] keys, so its recipients are no longer known. Use a new name",
+        "보관 기간이 지나 누구에게 보냈는지 알 수 없는 발송입니다. 새 이름을 사용해 주세요"
+    )
 }
 
 /// Only this agent's inbox can tell, in the same step as the change, that a message has not been claimed.

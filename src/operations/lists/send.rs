@@ -1,7 +1,7 @@
 //! Previews a list, and queues it. Nothing is stored between the two: the confirmation is a digest of the previewed messages.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
@@ -9,12 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::compose::Composer;
 use super::definition::{has_new_options, key_names, redefine, review_new_times};
 use super::identity::{self, Batch};
+use super::locks::{UPLOAD, Writing};
 use super::plan::Plan;
 use super::report::ColumnRoles;
 use super::schedule::Common;
 use super::update::Update;
 use super::witness::Stage;
-use super::{ListError, ListOptions, ListReport, confirmation, warnings};
+use super::{ListError, ListOptions, ListReport, confirmation, memory, warnings};
 use crate::base::text::remark::{Remark, remark};
 use crate::base::{disk, kill};
 use crate::ingest::list::mailing::Mailing;
@@ -36,9 +37,6 @@ const FILE_ORDER_MAX: usize = 2_000;
 
 const PARTLY_QUEUED: &str =
     "Some rows may be queued. Upload the file again under the same name to add the rest";
-
-/// One file at a time bounds the agent's memory, and lets a double click see the result of the first.
-pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
 
 /// Checks a list without queueing anything.
 #[derive(Serialize, Deserialize)]
@@ -85,6 +83,8 @@ impl ListOptions {
         who: &str,
     ) -> Result<ListReport, ListError> {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writing = confirmation.map(|_| Writing::begin(self.key()));
+
         let agent = &operator.settings.agent;
         let sheets = read_sheets(file, agent.region)?;
         let mut mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
@@ -104,7 +104,12 @@ impl ListOptions {
         let update = self
             .update
             .then(|| Update::new(becomes_advertising, options.has_conditions_of(&batch.definition)));
+        if self.update {
+            memory::check(&composer, &batch, &sheets, file)?;
+        }
         let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
+        identity::check_age(operator, &plan)?;
+        let _ = kill::point(if confirmation.is_some() { "list-planned" } else { "list-previewed" });
         plan.report_update(operator)?;
         plan.report.has_new_options = has_new_options(&plan, &batch);
         describe(&mut plan, &batch.definition, times, confirmation);

@@ -7,9 +7,10 @@ use std::sync::PoisonError;
 use serde::Serialize;
 
 use super::key::RowKey;
+use super::locks::UPLOAD;
 use super::report::ValueCount;
 use super::row_times::RowTimes;
-use super::send::{UPLOAD, read_sheets};
+use super::send::read_sheets;
 use super::{ListError, ListOptions, identity};
 use crate::base::clock;
 use crate::base::text::remark::Remark;

@@ -53,7 +53,8 @@ impl Witness {
         let reader = operator.read()?;
         let (agent, is_copy) = (inbox::agent_id(&reader)?, inbox::needs_adopt(&reader)?.is_some());
         Ok(witness.revision <= definition.revision
-            && witness.rows <= members.len()
+            // Retention deletes the keys of an old batch.
+&& (witness.rows <= members.len() || super::identity::is_too_old(operator, definition))
             && witness.origin.is_none_or(|known| known == origin(definition))
             && witness.uploader.is_none_or(|uploader| uploader == agent && !is_copy))
     }

@@ -1,12 +1,10 @@
 //! Holds or cancels the rows of a batch that are still in `outbox.db`. Each is ingested and stopped in one turn, so it is never
 //! claimed. The relay later finds it to be a duplicate, and writes its status back.
 
-use std::sync::PoisonError;
-
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{ReasonCode, legacy};
-use crate::operations::lists::UPLOAD;
+use crate::operations::lists::wait_for_upload;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::{Action, Change, Operator, Refusal, Selection};
 use crate::store::inbox::admin::batches::PREFIX;
@@ -41,7 +39,7 @@ pub(super) fn stop_in_outbox(
         _ => return Ok(None),
     };
     // An upload in progress would add rows afterwards.
-    let _no_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
+    wait_for_upload(filter.key.as_deref().unwrap_or_default());
     let stop = Stop {
         to,
         reason: code.with(by.note.as_deref().unwrap_or(legacy::NO_NOTE)),

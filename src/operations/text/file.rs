@@ -4,7 +4,6 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::base::text::limits::UPLOAD;
 use crate::ingest::table::{self, Sheet};
 use crate::operations::{Kind, Refusal};
 
@@ -14,8 +13,7 @@ pub(crate) struct FileBytes(pub Vec<u8>);
 
 impl FileBytes {
     pub(crate) fn sheets(&self) -> Result<Vec<Sheet>, Refusal> {
-        let sheets = UPLOAD.check("the file", self.0.len() as u64).and_then(|()| table::read(&self.0[..]));
-        sheets.map_err(|error| Refusal::new(Kind::BadData, error.to_string()))
+        table::read_upload(&self.0).map_err(|error| Refusal::new(Kind::BadData, error.to_string()))
     }
 }
 

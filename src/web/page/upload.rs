@@ -103,11 +103,11 @@ impl Visit<'_> {
     }
 
     pub(super) fn sheets(&self, file: &Upload<'_>) -> Result<Vec<Sheet>, Refusal> {
-        table::read(&*file.bytes).map_err(|error| {
+        table::read_upload(&file.bytes).map_err(|error| {
             let text = say!(
                 self.words,
                 "{error}",
-                "파일을 읽을 수 없습니다. 암호 없이 xlsx 또는 CSV로 저장해 다시 올려 주세요."
+                "파일을 읽을 수 없습니다. 너무 크면 나누고, 암호 없이 xlsx 또는 CSV로 저장해 다시 올려 주세요."
             );
             Refusal::new(Kind::Usage, text)
         })

@@ -6,6 +6,7 @@ mod cells;
 mod durability;
 mod formats;
 mod former;
+mod growth;
 mod guesses;
 mod households;
 mod lookups;

@@ -8,14 +8,13 @@ use calamine::{Data, Reader, Xlsx};
 use super::format::CellFormat;
 use super::is_visible;
 use super::xlsx_marks::{Archive, BookMarks};
-use crate::base::text::limits;
 use crate::ingest::table::sheet::{Flaw, Sheet, Usage};
-use crate::ingest::table::workbook::{check_unpacked_size, unreadable};
+use crate::ingest::table::workbook::{check_loaded_parts, check_unpacked_size, unreadable};
 use crate::model::recipient::Region;
 
 pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     let mut archive = Archive::new(Cursor::new(bytes)).map_err(unreadable)?;
-    check_loaded_parts(&mut archive)?;
+    check_loaded_parts(bytes)?;
     check_unpacked_size(bytes)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
     let (mut sheets, mut usage, mut formats) = (Vec::new(), Usage::in_agent(), HashMap::new());
@@ -51,18 +50,4 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
         sheets.push(sheet);
     }
     Ok(sheets)
-}
-
-/// The library keeps these parts in memory, at several times their size.
-fn check_loaded_parts(archive: &mut Archive<'_>) -> io::Result<()> {
-    for index in 0..archive.len() {
-        let part = archive.by_index(index).map_err(unreadable)?;
-        let name = String::from_utf8_lossy(part.name_raw()).to_lowercase();
-        if name.ends_with("styles.xml") {
-            limits::UPLOADED_STYLES.check("the workbook's list of styles", part.size())?;
-        } else if name.ends_with("sharedstrings.xml") {
-            limits::UPLOADED_TEXT.check("the text in the table", part.size())?;
-        }
-    }
-    Ok(())
 }
