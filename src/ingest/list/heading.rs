@@ -102,6 +102,11 @@ pub(crate) fn is_void(text: &str) -> bool {
         )
 }
 
+/// Whether a cell is a word for "booked". It only decides what the page proposes.
+pub(crate) fn is_booked(text: &str) -> bool {
+    is_match!("^(booked|confirmed|scheduled|예약(완료|확정)?|확정)$", &comparable(text))
+}
+
 /// What a column with few values seems to be about. It decides how prominently a person is asked.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Topic {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
 use super::heading::{self, Heading, comparable, is_annotation};
-pub(crate) use super::heading::{Topic, is_void};
+pub(crate) use super::heading::{Topic, is_booked, is_void};
 use super::layout::Layout;
 use super::phone_column;
 pub(crate) use super::value::{check_readable, value, without_text_mark};

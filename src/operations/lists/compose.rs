@@ -281,10 +281,18 @@ impl<'a> Composer<'a> {
             return false;
         }
 
-        let day = |row: &Row<'_>| self.appointment(row).map(|(_, appointment)| appointment.at.date());
+        let time = |row: &Row<'_>| self.appointment(row).map(|(_, appointment)| appointment.at);
+        let is_struck = |row: &Row<'_>| {
+            self.used.iter().filter_map(|column| row.cell_in(*column)).any(|cell| cell.is_struck)
+        };
         let above =
             self.mailing.sheet().rows_from(row.number - 1).next().filter(|above| above.number < row.number);
-        above.is_some_and(|above| day(row).is_some() && day(&above) == day(row))
+        let above = above.filter(|above| self.mailing.filter.excludes(above).is_none() && !is_struck(above));
+        above
+            .as_ref()
+            .and_then(time)
+            .zip(time(row))
+            .is_some_and(|(first, own)| first.date() == own.date() && first <= own)
     }
 
     pub(super) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {

@@ -68,8 +68,11 @@ impl<'a> Fallback<'a> {
             && likeliest
                 .and_then(|row| row.times)
                 .is_some_and(|(_, own)| calendar.may_be_about_another(known, own));
+        let is_stopped = known.is_held_by_hand() || known.is_cancelled_by_hand();
+        let stopped_cell = known.identity.key_cell.filter(|_| is_stopped && quoted.is_none());
+        let has_its_cell = |row: &Entry| stopped_cell.is_none() || stopped_cell == row.identity.key_cell;
         let identity = match twin {
-            Some(row) if known.identity.name.is_none() => row.identity,
+            Some(row) if known.identity.name.is_none() && has_its_cell(row) => row.identity,
             _ if is_guess && known.has_gone() => Identity::default(),
             _ => known.identity,
         };

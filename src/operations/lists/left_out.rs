@@ -75,8 +75,13 @@ impl Plan<'_> {
             return false;
         }
 
-        // A row's number changes with the rows above it, so it counts only if nothing else tells whose row this is.
         let row = self.composer.booking(cells);
+        if row.appointment().is_some_and(|at| at.date() < self.calendar.day(self.now_ms)) {
+            return false;
+        }
+
+        // A row's number changes with the rows above it, so it counts only if nothing else tells whose row this is.
+
         let position = row.number.filter(|_| number.is_none() && row.name.is_none());
         let who = serde_json::json!([self.composer.identity(cells).name, row.appointment, position]);
         let number = number.map(|number| number.to_string()).unwrap_or_default();
@@ -87,7 +92,8 @@ impl Plan<'_> {
         );
 
         let is_new = self.left_out.stored.get(&key).is_none_or(|stored| stored.remark.code != remark.code);
-        self.left_out.in_file.insert(key.clone(), LeftOutRow { key, row, remark, text });
+        let name_digest = self.pairing.identities.get(&cells.number).and_then(|identity| identity.name);
+        self.left_out.in_file.insert(key.clone(), LeftOutRow { key, row, remark, text, name_digest });
         is_new
     }
 

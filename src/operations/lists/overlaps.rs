@@ -88,7 +88,7 @@ enum Subject {
 #[derive(Default)]
 struct Household<'a> {
     messages: BTreeMap<Subject, Vec<&'a Known>>,
-    doubts: BTreeSet<Subject>,
+    marks: BTreeSet<(MarkKind, Subject)>,
     /// The upcoming appointments of each name.
     visits: BTreeMap<Option<u64>, BTreeSet<DateTime>>,
 }
@@ -145,15 +145,13 @@ impl Other<'_> {
             }
         }
 
-        for mark in
-            self.marks.range(keys).flat_map(|(_, marks)| marks).filter(|mark| mark.kind == MarkKind::InDoubt)
-        {
+        for mark in self.marks.range(keys).flat_map(|(_, marks)| marks) {
             let subject = if mark.is_deadline {
                 Subject::Deadline(Some(mark.time))
             } else {
                 Subject::Appointment(mark.time)
             };
-            household.doubts.insert(subject);
+            household.marks.insert((mark.kind, subject));
         }
         household
     }
@@ -290,11 +288,20 @@ impl Plan<'_> {
             subjects.extend(deadlines.chain([None]).map(Subject::Deadline));
         }
 
-        let may_have_gone = subjects.iter().any(|subject| household.doubts.contains(subject));
-        let mut alike = Alike { may_have_gone, ..Alike::default() };
+        let has_mark = |kind| subjects.iter().any(|subject| household.marks.contains(&(kind, *subject)));
+        let mut alike = Alike {
+            may_have_gone: has_mark(MarkKind::InDoubt),
+            exists: has_mark(MarkKind::Cancelled),
+            ..Alike::default()
+        };
         for known in subjects.iter().filter_map(|subject| household.messages.get(subject)).flatten() {
             alike.exists = true;
             alike.is_live |= is_live(known);
+            // Release 0.4.0 removed a reminder in doubt without a mark.
+            alike.may_have_gone |= appointment.is_some()
+                && known.was_removed()
+                && known.was_requested
+                && known.timing.not_before_ms <= self.now_ms;
             if appointment.is_some() && self.has_same_day(row, known) {
                 alike.has_same_day = true;
                 alike.texts.extend(Self::makes_a_copy_needless(known).then_some(known.content));

@@ -1,6 +1,6 @@
 //! What one row is by itself: no customer, a message, or a problem. Nothing is counted here, so a file can be read twice.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::RowRemark;
 use super::appointments::Pairing;
@@ -154,7 +154,7 @@ impl Plan<'_> {
         })
     }
 
-    /// Adds the quoted cells to a name that a slot has twice. An unchanged row keeps its reminder's name when a namesake comes or goes.
+    /// Adds the quoted cells to a name that a slot has twice. A row keeps its name when a namesake comes or goes, and when it moves.
     fn tell_namesakes_apart(&self, rows: &mut [Entry]) {
         let is_named = |row: &&mut Entry| row.text.is_some() && row.has_name_cell();
         let mut only_values = BTreeMap::new();
@@ -170,14 +170,21 @@ impl Plan<'_> {
                     known.identity.name?,
                 ))
             }));
+        let marks = self.marks.range(rows[0].key.siblings()).flat_map(|(_, marks)| marks);
+        let used_names =
+            BTreeSet::from_iter(known_names.values().copied().chain(marks.filter_map(|mark| mark.name)));
+
         for row in rows.iter_mut().filter(is_named) {
+            let has_namesake = only_values[&(row.time, row.person.name)].is_none();
             if let Some(name) = known_names.get(&(row.time, row.person.name, row.text)) {
                 row.identity.name = Some(*name);
-            } else if only_values[&(row.time, row.person.name)].is_none() {
+            } else if has_namesake || !used_names.is_empty() {
                 let cells = self.row(row.row);
                 let name = self.composer.sheet_row(&cells).name.unwrap_or_default();
-                row.identity.name =
-                    Some(self.composer.digest(&format!("{name}|{}", self.composer.quoted(&cells))));
+                let long_name = self.composer.digest(&format!("{name}|{}", self.composer.quoted(&cells)));
+                if has_namesake || used_names.contains(&long_name) {
+                    row.identity.name = Some(long_name);
+                }
             }
         }
     }

@@ -216,6 +216,9 @@ pub(crate) struct RowChange {
     pub(crate) from_ms: Option<i64>,
     pub(crate) to_ms: Option<i64>,
     pub(crate) has_new_text: bool,
+    /// An earlier update has asked for this call.
+    #[serde(skip)]
+    pub(crate) is_open_call: bool,
     /// It keeps or gets a person's hold, or stays in doubt.
     #[serde(default)]
     pub(crate) is_held: bool,

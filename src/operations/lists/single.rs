@@ -22,7 +22,7 @@ use crate::store::inbox::{By, Did};
 
 #[derive(Serialize)]
 pub(crate) struct SingleMessage {
-    /// Random, and new each time the empty form is opened.
+    /// Random, and new each time the empty form is opened. For the text of a listed row, that row's key.
     pub(crate) form_id: String,
     pub(crate) number: String,
     pub(crate) template: Option<String>,
@@ -112,10 +112,18 @@ impl SingleMessage {
                 "미리 보기 이후 템플릿이 바뀌어 등록하지 않았습니다. 내용을 다시 확인해 주세요"
             )));
         }
+
+        let form_id = self.form_id.clone();
+        operator.write(move |turn| turn.mark_sent_by_hand(&form_id))?;
+
         match (Enqueue { messages: vec![new] }).answer(operator, who)?.messages.remove(0) {
             Put::New { message_id, .. } => {
                 let (by, target) = (By::new(who, Did::SendOne, None), message_id.clone());
-                operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+                let form_id = self.form_id.clone();
+                operator.write(move |turn| {
+                    turn.end_left_out(&form_id)?;
+                    turn.audit(&by, &target, None, None)
+                })?;
                 Ok(message_id)
             }
             Put::Same { message_id } | Put::OtherContent { message_id } => Ok(message_id),

@@ -14,7 +14,7 @@ use super::send::read_sheets;
 use super::{ListError, ListOptions, identity};
 use crate::base::clock;
 use crate::base::text::remark::Remark;
-use crate::ingest::list::mailing::{Mailing, Topic, is_void};
+use crate::ingest::list::mailing::{Mailing, Topic, is_booked, is_void};
 use crate::ingest::list::statuses;
 use crate::ingest::table::Row;
 use crate::operations::{Operator, Refusal};
@@ -55,7 +55,7 @@ pub(crate) struct Column {
     pub(crate) is_consent: bool,
     #[serde(skip)]
     pub(crate) topic: Topic,
-    /// The most frequent value of the upcoming rows, other than a word for "cancelled". In a tie, the first one.
+    /// Of the upcoming rows: a word for "booked", or else the most frequent value that is no word for "cancelled". In a tie, the first one.
     pub(crate) usual_value: Option<String>,
 }
 
@@ -123,7 +123,7 @@ fn usual_value(rows: &[Row<'_>], column: u32) -> Option<String> {
     counts
         .into_iter()
         .filter(|(value, _)| !is_void(value))
-        .max_by_key(|(_, rank)| *rank)
+        .max_by_key(|(value, rank)| (is_booked(value), *rank))
         .map(|(value, _)| value.to_owned())
 }
 

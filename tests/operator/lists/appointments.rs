@@ -61,7 +61,7 @@ pub(super) fn messages(world: &World) -> Vec<String> {
             && world.ask("inbox", &due) == Some(0)
     });
     assert_eq!(world.vendor.ledger().totals().duplicates, 0);
-    let sql = "SELECT substr(text, 1, instr(text, ':') - 1) || ' ' || substr(text, -5) || ' ' || status FROM (SELECT payload ->> 'text' AS text, status FROM inbox) ORDER BY 1";
+    let sql = "SELECT substr(text, 1, instr(text, ':') - 1) || ' ' || substr(text, -5) || ' ' || status FROM (SELECT payload ->> 'text' AS text, status FROM inbox WHERE payload <> '') ORDER BY 1";
     world.rows("inbox", sql).lines().map(str::to_owned).collect()
 }
 
@@ -504,7 +504,46 @@ fn a_sister_who_takes_a_time_that_was_given_up_gets_a_call() {
         update(&world, &[("Ra", 2, "1 14:00"), ("Da", 2, "1 16:00"), other, ("Na", 1, "1 14:00")], &[]),
         ["call Na"]
     );
-    assert!(world.command(&["status"]).out.contains("to call"));
+    assert_eq!(world.rows("inbox", "SELECT count(*) FROM troubled_message WHERE problem = 'TO_CALL'"), "1");
+}
+
+#[test]
+fn a_cancellation_counts_after_its_row_has_left() {
+    let (world, other) = (clinic(""), ("Ma", 3, "4 14:00"));
+    let _agent = world.start();
+    send(&world, &[("Bob", 1, "4 14:00"), ("Eve", 2, "4 14:00"), other], &[]);
+    let keys = ["Bob", "Eve"].map(|name| key_of(&world, name));
+    update(&world, &[("Bob", 1, "4 tbd"), other], &["--skip-invalid"]);
+    world.exits(0, &["cancel", &keys[0], &keys[1]]);
+
+    update(&world, &[("Bob", 1, "4 14:10"), ("Eve", 2, "4 14:10"), other], &[]);
+    assert_eq!(
+        messages(&world)[..4],
+        ["Bob 14:00 CANCELLED", "Bob 14:10 HELD", "Eve 14:00 CANCELLED", "Eve 14:10 HELD"]
+    );
+}
+
+#[test]
+fn a_hold_follows_the_child_whose_parent_has_two_bookings() {
+    let world = clinic("");
+    let _agent = world.start();
+    let upload = |visits: &[Visit<'_>]| {
+        let csv = sheet(&world, visits).replace("No,Name", "No,Name,Child");
+        json(&run(
+            &world,
+            &csv,
+            &["--text", "#{Child}: #{Visit}", "--key-column", "Child", "--update", "--yes", "--json"],
+        ));
+        messages(&world)
+    };
+    upload(&[("Mom,Na", 1, "4 14:00")]);
+    upload(&[("Mom,Na", 1, "4 14:00"), ("Mom,Ga", 1, "4 14:00")]);
+    world.exits(0, &["hold", &world.rows("inbox", "SELECT dedup_key FROM inbox WHERE payload LIKE '%Ga:%'")]);
+
+    assert_eq!(
+        upload(&[("Mom,Ga", 1, "4 14:10"), ("Mom,Na", 1, "4 14:20")]),
+        ["Ga 14:10 HELD", "Na 14:20 PENDING"]
+    );
 }
 
 #[test]

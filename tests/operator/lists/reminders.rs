@@ -406,7 +406,10 @@ fn a_forgotten_condition_gets_a_warning() {
     let world = clinic("");
     let csv = sheet(&world, &[(1, 3), (2, 3)]).replacen(",ok", ",no", 1);
     says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "1 new");
-    assert_eq!(codes(&json(&upload(&world, &csv, &["--json"]))["warnings"]), ["CONDITION_MISSING"]);
+    assert_eq!(
+        codes(&json(&upload(&world, &csv, &["--json"]))["warnings"]),
+        ["STATUS_CHANGED", "CONDITION_MISSING"]
+    );
 }
 
 #[test]

@@ -114,12 +114,15 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     go(browser, "[data-change=call] a", &["고객에게 알릴 내용", "나래", "자람"]);
     picture(browser, "week-6-tell");
     let call = browser.ask("location.href").as_str().expect("a URL").to_owned();
-    for _ in 0..2 {
-        browser.open(&call);
-        go(browser, "[name=listed]", &["한 건 보내기"]);
-        go(browser, NEXT, &["자람님, 내일 14:30"]);
-        go(browser, "[name=confirm]", &[]);
-    }
+    go(browser, "[name=listed]", &["한 건 보내기"]);
+    go(browser, NEXT, &["자람님, 내일 14:30"]);
+    go(browser, "[name=confirm]", &[]);
+    browser.open(&call);
+    assert_eq!(browser.ask("document.querySelectorAll('[name=listed]').length"), 0);
+    assert_eq!(
+        world.rows("inbox", "SELECT kind FROM mark WHERE dedup_key NOT GLOB 'batch:*:*-*'"),
+        "REMINDED"
+    );
     world.hurry("it has arrived", || world.ask("inbox", "SELECT count(delivery) FROM inbox") == Some(5));
     go(browser, ".home", &["2건을 확인해 주세요", "라희"]);
     picture(browser, "week-6-call");

@@ -49,14 +49,22 @@ pub(super) fn without_end(text: &str) -> Option<String> {
     };
     let start = format!("{}{start}{unit}{}", part("before"), part("after"));
     let has_period = !part("before").is_empty() || !part("after").is_empty();
-    let is_afternoon = !has_period && end_shows_afternoon(&start, end);
-    Some(format!("{date}{start}{}", if is_afternoon { "pm" } else { "" }))
+    let period = if has_period {
+        ""
+    } else if start.starts_with("12") && is_match!(r"^(12|0?1)(:\d\d)? ?a\.?m", end) {
+        "am"
+    } else if end_shows_afternoon(&start, end) {
+        "pm"
+    } else {
+        ""
+    };
+    Some(format!("{date}{start}{period}"))
 }
 
 /// In `2:00-2:30 pm`, the period is that of both times.
 fn end_shows_afternoon(start: &str, end: &str) -> bool {
     let both = of_day::after_date(&format!("{start}pm")).ok().zip(of_day::after_date(end).ok());
-    is_match!(r"p\.?m|오후", end) && both.is_some_and(|(start, end)| start < end)
+    is_match!(r"p\.?m|오후$", end) && both.is_some_and(|(start, end)| start < end)
 }
 
 /// ISO 8601 reads `09:00-10:00` as a time in Hawaii. Programs write such an offset after a `T` or after seconds.
@@ -99,6 +107,8 @@ mod tests {
             ("2:00-2:30 PM", "14:00"),
             ("11:30 - 12:30 pm", "11:30"),
             ("2-3pm", "14:00"),
+            ("12:15-1am", "00:15"),
+            ("9시~오후 10시", "09:00"),
             ("9am to 10am", "09:00"),
             ("오후 2시~3시", "14:00"),
             ("14~15시", "14:00"),

@@ -39,10 +39,15 @@ impl Plan<'_> {
             Some(Skip::Footer) => self.report.skip(row.number, not_a_customer()),
             Some(Skip::Excluded { column, keeps_message }) => {
                 let name = self.composer.mailing.describe(column);
+                // A value with digits may be a phone number.
+                let value = row.text_in(column).filter(|value| !value.contains(char::is_numeric));
+                let value = value
+                    .map(|value| format!(": {:.40}", value.escape_debug().to_string()))
+                    .unwrap_or_default();
                 let remark = remark!(
                     "EXCLUDED",
-                    "column {name} does not meet the condition",
-                    "{name} 열이 조건에 맞지 않습니다"
+                    "column {name} does not meet the condition{value}",
+                    "{name} 열이 조건에 맞지 않습니다{value}"
                 );
                 if keeps_message { self.keep(row, remark) } else { self.skip(row, remark) }
             }

@@ -106,6 +106,9 @@ impl Plan<'_> {
                 .filter(|_| action > RowAction::Remove)
                 .and_then(|row| upcoming(row.timing)),
             has_new_text: known.zip(in_file).is_some_and(|(known, row)| known.content != Some(row.content)),
+            is_open_call: action == RowAction::Call
+                && number.is_none()
+                && known.is_some_and(|known| known.facts.is_to_call && !known.has_row),
             is_held: action > RowAction::Remove && in_file.is_some_and(|row| self.is_held_afterwards(row)),
             dedup_key,
         })

@@ -65,6 +65,7 @@ impl Request for Erase {
             }
             operator.write(move |turn| {
                 turn.erase_unused(&customer)?;
+                turn.erase_left_out()?;
                 turn.audit(&by, &target, None, None).and_then(|()| turn.request_rebuild())
             })?;
             let _ = kill::point("erase-before-rebuild");

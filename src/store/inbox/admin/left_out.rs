@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::sheet_rows::{self, SheetRow};
 use crate::base::text::remark::Remark;
+use crate::model::mark::Digest;
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::Turn;
@@ -20,6 +21,8 @@ pub(crate) struct LeftOutRow {
     /// Only if a person may send it by hand.
     #[serde(skip)]
     pub(crate) text: Option<String>,
+    #[serde(skip)]
+    pub(crate) name_digest: Option<Digest>,
 }
 
 /// Those whose keys begin with `prefix`, in the order of the sheet.
@@ -35,6 +38,7 @@ pub(crate) fn with_prefix(inbox: &Connection, prefix: &str) -> Result<Vec<LeftOu
             row: sheet_rows::read(row)?,
             remark: Remark { code, text, korean },
             text: row.lossy("text")?,
+            name_digest: row.get("name_digest")?,
         })
     };
     inbox
@@ -50,21 +54,35 @@ impl Turn<'_> {
         let SheetRow { number, key_cell, name, appointment } = &one.row;
         let remark = serde_json::json!([one.remark.code, one.remark.text, one.remark.korean]).to_string();
         self.prepare_cached(
-            "INSERT OR REPLACE INTO sheet_row (dedup_key, number, key_cell, name, appointment, due_ms, remark, text)
-             VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+            "INSERT OR REPLACE INTO sheet_row (dedup_key, number, key_cell, name, appointment, due_ms, remark, text, name_digest)
+             VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
         )?
-        .execute(params![one.key, number, key_cell, name, appointment, self.now_ms, remark, one.text])
+        .execute(params![one.key, number, key_cell, name, appointment, self.now_ms, remark, one.text, one.name_digest])
         .map(drop)
     }
 
-    /// A row without a valid number can be found only by the name that a message of its list has.
-    pub(in crate::store::inbox) fn erase_left_out(&self, id: i64) -> Result<()> {
+    /// Before a person sends a listed row's text. Does nothing for any other key.
+    pub(crate) fn mark_sent_by_hand(&self, key: &str) -> Result<()> {
         self.prepare_cached(
-            "WITH own AS (SELECT name, rtrim(dedup_key, '0123456789abcdef-') AS batch FROM main.inbox JOIN main.sheet_row USING (dedup_key) WHERE id = ?1)
-             DELETE FROM main.sheet_row
-              WHERE dedup_key > (SELECT batch || '!' FROM own) AND dedup_key < (SELECT batch || '!~' FROM own) AND name = (SELECT name FROM own)",
+            "INSERT OR IGNORE INTO mark
+             SELECT ?2, 'REMINDED', unixepoch(appointment), 0, ifnull(name_digest, 0), 0
+             FROM sheet_row WHERE dedup_key = ?1 AND text IS NOT NULL",
         )?
-        .execute([id])
+        .execute([key, sheet_rows::number_of(key)])
+        .map(drop)
+    }
+
+    /// After that text is queued.
+    pub(crate) fn end_left_out(&self, key: &str) -> Result<()> {
+        self.execute("DELETE FROM sheet_row WHERE dedup_key = ?1 AND text IS NOT NULL", [key]).map(drop)
+    }
+
+    /// A row without a valid number may be any customer's, so every erasure removes the names of all such rows.
+    pub(crate) fn erase_left_out(&self) -> Result<()> {
+        self.execute(
+            "UPDATE main.sheet_row SET name = NULL, key_cell = NULL WHERE dedup_key GLOB 'batch:*:!*'",
+            [],
+        )
         .map(drop)
     }
 }

@@ -52,7 +52,20 @@ impl Turn<'_> {
         self.reminder(id)?.map_or(Ok(()), |record| self.store_marks(&record, None))
     }
 
-    /// The same before a reminder is wiped or erased, as `ending` says. Its marks lose their names.
+    /// A reminder that has lost its row shows no cancellation, so one that comes later is stored at once.
+    pub(in crate::store::inbox) fn keep_cancellation(&self, record: &Record) -> Result<()> {
+        let key = &record.message.dedup_key;
+        let gone = sheet_rows::with_identity(self, key)?.filter(|(row, _)| row.number.is_none());
+        let Some(((row, identity), deadline_ms)) = gone.zip(record.message.expires_at_ms) else {
+            return Ok(());
+        };
+
+        let time = row.appointment().map(mark::time);
+        let mark = Mark::new(MarkKind::Cancelled, time.unwrap_or(deadline_ms), identity);
+        self.add_mark(key, &Mark { is_deadline: time.is_none(), ..mark })
+    }
+
+    /// Stores them before a reminder is wiped or erased, as `ending` says. Its marks lose their names.
     pub(in crate::store::inbox) fn keep_last_marks(&self, id: i64, ending: MarkKind) -> Result<()> {
         let Some(record) = self.reminder(id)? else { return Ok(()) };
         self.store_marks(&record, Some(ending))?;
@@ -76,7 +89,9 @@ impl Turn<'_> {
         }
 
         self.prepare_cached(
-            "DELETE FROM main.mark WHERE dedup_key >= ?2 AND dedup_key < ?2 || '~' AND (kind, time, name_digest) IN (
+            "DELETE FROM main.mark INDEXED BY mark_time
+             WHERE is_deadline IN (0, 1) AND time IN (SELECT time FROM main.mark WHERE dedup_key = ?1)
+               AND dedup_key >= ?2 AND dedup_key < ?2 || '~' AND (kind, time, name_digest) IN (
                SELECT kind, time, name_digest FROM main.mark WHERE dedup_key = ?1 AND kind IN ('HELD', 'CANCELLED')
                   AND name_digest IN (0, (SELECT name_digest FROM main.sheet_row WHERE dedup_key = ?1)))
                AND (name_digest <> 0 OR dedup_key = ?1)",

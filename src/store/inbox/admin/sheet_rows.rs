@@ -124,8 +124,9 @@ pub(crate) fn visit_statuses(
     }
 
     let mut select = inbox.prepare_cached(
-"SELECT dedup_key, statuses FROM sheet_row
-          WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND number IS NOT NULL AND statuses IS NOT NULL")?;
+        "SELECT dedup_key, statuses FROM sheet_row
+          WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND number IS NOT NULL AND statuses IS NOT NULL",
+    )?;
     let mut rows = select.query([batch_key])?;
     while let Some(row) = rows.next()? {
         visit(&row.lossy::<String>("dedup_key")?, row.get_ref("statuses")?.as_blob()?);
@@ -135,9 +136,13 @@ pub(crate) fn visit_statuses(
 
 /// The rows that the latest upload had for the number of `key`, except those left out. The earliest appointment is first.
 pub(crate) fn of_number(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<SheetRow>> {
-    inbox.prepare_cached(
-"SELECT * FROM sheet_row WHERE dedup_key > ?1 || '-' AND dedup_key < ?1 || '.' AND number IS NOT NULL ORDER BY appointment")?
-.query_map([number_of(key)], read)?.collect()
+    inbox
+        .prepare_cached(
+            "SELECT * FROM sheet_row WHERE dedup_key > ?1 || '-' AND dedup_key < ?1 || '.'
+             AND number IS NOT NULL ORDER BY appointment",
+        )?
+        .query_map([number_of(key)], read)?
+        .collect()
 }
 
 pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<bool> {

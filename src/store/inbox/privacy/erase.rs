@@ -50,7 +50,6 @@ impl Turn<'_> {
             return Ok(None);
         };
         self.keep_last_marks(id, MarkKind::Erased)?;
-        self.erase_left_out(id)?;
 
         if !before.is_finished() {
             self.move_on(id, before, Status::Cancelled, Some(&cancel_reason()))?;

@@ -74,7 +74,7 @@ impl Visit<'_> {
             .and_then(|old| old.name.as_deref())
             .filter(|name| Some(*name) != row.name.as_deref());
         context! {
-            old => time(line.old_row()), new => time(line.new_row()), old_name, old_recipient => line.old_recipient(), why,
+            old => time(line.old_row()), new => time(line.new_row()), old_name, is_open_call => line.change.is_open_call, old_recipient => line.old_recipient(), why,
             call => line.call.map(|call| call.dedup_key.as_str()), has_story => line.call.is_some_and(|call| call.status.is_some()),
             ..Value::from(Serde(line.change))
         }

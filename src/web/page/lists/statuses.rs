@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::ingest::list::filter::{Condition, fold};
-use crate::ingest::list::mailing::{Topic, is_void};
+use crate::ingest::list::mailing::{Topic, is_booked, is_void};
 use crate::operations::lists::{Column, ListOptions, SeenValues, Survey};
 use crate::web::page::Visit;
 
@@ -88,7 +88,7 @@ pub(super) fn propose(form: &ListOptions, survey: &Survey, seen: Option<&SeenVal
         let is_status = match column.topic {
             _ if column.is_consent => !answers.is_empty(),
             Topic::Status => true,
-            Topic::Unknown => has_begun_to_vary || values().any(|value| is_void(value)),
+            Topic::Unknown => has_begun_to_vary || values().any(|value| is_void(value) || is_booked(value)),
             Topic::Notes | Topic::Detail => false,
         };
         if !is_status || answers.values().any(|answer| answer.is_wanted) {
@@ -97,6 +97,7 @@ pub(super) fn propose(form: &ListOptions, survey: &Survey, seen: Option<&SeenVal
 
         let is_sent = |value: &&String| match seen {
             Some(seen) => seen.has(name, value),
+            None if column.is_consent => false,
             None if form.at_columns.is_empty() => !is_void(value),
             None => column.usual_value.as_ref() == Some(*value),
         };

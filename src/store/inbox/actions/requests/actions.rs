@@ -63,6 +63,8 @@ impl Turn<'_> {
             };
             let is_cancelled =
                 self.move_on(record.id, record.status, Status::Cancelled, reason.or(Some(&withdrawn)))?;
+            self.keep_cancellation(record)?;
+
             let after = if is_cancelled { Status::Cancelled } else { Status::Error };
             self.audit(by, message_id.as_str(), Some(record.status.as_str()), Some(after.as_str()))?;
         }
