@@ -64,6 +64,9 @@ impl Verdicts {
             HtmlResponses if problem.severity == Severity::Critical => {
                 (Grade::Bad, format!("destination {subject}"), whole)
             }
+            OffsiteFailing if problem.severity == Severity::Critical => {
+                (Grade::Bad, "off-site copy".into(), whole)
+            }
             Crashed => (Grade::Warning, "agent".into(), whole),
             OutageEnded => (Grade::Warning, "outage".into(), whole),
             ThreadFailed => (Grade::Bad, format!("{subject} thread"), explanation),

@@ -122,13 +122,13 @@ impl Heartbeat {
 }
 
 fn allow_sending(problems: &[Problem], settings: &Settings) -> bool {
-    use ProblemKind::{FailingOver, OptOutsInvalid, Paused};
+    use ProblemKind::{FailingOver, OffsiteFailing, OptOutsInvalid, Paused};
     let has = |kind, name: &str| {
         problems.iter().any(|one| one.kind == kind && Scope::parse(&one.subject).covers(name))
     };
     let stops_messages = |problem: &Problem| {
         problem.severity == Severity::Critical
-            && problem.kind != OptOutsInvalid
+            && !matches!(problem.kind, OptOutsInvalid | OffsiteFailing)
             && !problem.destination().is_some_and(|name| has(FailingOver, name) || has(Paused, name))
     };
     !problems.iter().any(stops_messages) && !settings.destinations.iter().all(|one| has(Paused, &one.name))

@@ -9,6 +9,7 @@ use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::service::last_backup;
 use crate::service::last_crash::Crash;
+use crate::service::offsite::{Record, Step};
 
 /// Brief outages of vendors, outboxes and hooks are normal.
 const GRACE: Duration = Duration::from_secs(30);
@@ -30,6 +31,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,
         ErasureIncomplete | PeriodMissing => REPEAT_EVERY,
+        OffsiteFailing if may_be_an_outage(problem, state_dir) => CATCH_UP,
         OffsiteFailing | InputUnused | JobFailed | JobOverdue | JobGap | JobCancelledMost => Duration::ZERO,
         // After a boot, the timer catches up by then.
         OffsiteOverdue => SLOW,
@@ -63,4 +65,14 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         BackupMissing | FallbackIncomplete => return None,
     };
     Some(Lasting { what: problem.headline.clone(), why: problem.explanation(), after })
+}
+
+/// Whether a failed step of the off-site copy is not overdue yet, so that the next run can make up for it.
+fn may_be_an_outage(problem: &Problem, state_dir: &Path) -> bool {
+    let step = match problem.subject.as_str() {
+        "copy" => Step::Copy,
+        "proof" => Step::Proof,
+        _ => return false,
+    };
+    Record::read(state_dir).is_some_and(|record| !record.is_overdue(step))
 }

@@ -17,6 +17,8 @@ pub(crate) const FILE: &str = "offsite.json";
 /// Snapshots expire at this age.
 pub(crate) const KEPT_DAYS: i64 = 14;
 pub(crate) const TWO_SERVERS: &str = "If both are in use, both may send the same messages";
+pub(crate) const NOT_RESTORED: &str =
+    "The off-site repository has another server's data under this server's name";
 const HOUR_MS: i64 = 3_600_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -64,6 +66,8 @@ pub(crate) struct Record {
     pub(crate) unreadable: Vec<String>,
     /// The branch that another server has continued, and when that was noticed.
     fork: Option<(String, i64)>,
+    /// The branches that had this server's name when it began its own, until it is restored from one.
+    pub(crate) namesakes: Vec<String>,
     /// The snapshot that was read back last.
     pub(crate) proven: Option<String>,
     /// Snapshots may have been removed, but not their data.
@@ -135,6 +139,18 @@ impl Record {
             .as_ref()
             .filter(|(_, ms)| distance_ms(*ms) < 7 * 24 * HOUR_MS)
             .map(|(branch, _)| branch.as_str())
+    }
+
+    pub(crate) fn advice_on_namesakes(&self) -> Option<String> {
+        let argument = match &self.namesakes[..] {
+            [] => return None,
+            [only] => format!(" {only}"),
+            _ => String::new(), // the command lists them
+        };
+        Some(format!(
+            "If this server replaces that one, run `sudo systemctl stop onceward` and `sudo onceward restore --offsite{argument}`. \
+             If it is a new branch, name a repository of its own in restic.env"
+        ))
     }
 
     pub(crate) fn has_snapshots(&self) -> bool {

@@ -3,8 +3,8 @@
 use super::Survey;
 use crate::base::text::format;
 use crate::model::problem::ProblemKind::{OffsiteFailing, OffsiteOverdue};
-use crate::model::problem::Severity::Warning;
-use crate::service::offsite::{Record, Step, TWO_SERVERS};
+use crate::model::problem::Severity::{Critical, Warning};
+use crate::service::offsite::{NOT_RESTORED, Record, Step, TWO_SERVERS};
 use crate::store::inbox;
 use crate::store::inbox::recovery::moving::Retirement;
 
@@ -18,6 +18,11 @@ impl Survey<'_> {
         let Some(record) = Record::read(&self.settings.agent.state_dir) else { return Ok(()) };
         if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {
             return Ok(());
+        }
+        if let Some(advice) = record.advice_on_namesakes() {
+            self.add(OffsiteFailing, Critical, "restore", NOT_RESTORED)
+                .because("this server sends without that one's opt-outs and keys")
+                .advise(&advice);
         }
         if let Some(branch) = record.recent_fork() {
             self.add(

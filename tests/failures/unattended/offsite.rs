@@ -186,6 +186,10 @@ fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
     fs::create_dir(world.path("mnt")).unwrap();
     fails(69, "FAILING copy", "own disk");
     assert!(fs::read_dir(world.path("mnt")).unwrap().next().is_none());
+    let outage_ends_ms = world.now_ms() + 300_000;
+    hurry(&world, "a short outage has passed", || world.now_ms() > outage_ends_ms);
+    assert!(!agent.log().lines().any(|line| line.contains("alert: ") && line.contains("off-site")));
+    world.skip(HOUR);
     alerts("The off-site copy has failed");
 
     repository.give_to(&world);
@@ -213,7 +217,7 @@ fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
         let zeros = vec![0; fs::metadata(pack).unwrap().len() as usize];
         fs::remove_file(pack).and_then(|()| fs::write(pack, zeros)).unwrap();
     }
-    world.skip(7 * DAY);
+    world.skip(9 * DAY);
     fails(69, "FAILING proof", "cannot be read back");
     alerts("The off-site copy cannot be read back");
     world.ends(&world.insert("c"), "SENT", 1);
@@ -426,4 +430,95 @@ fn a_copied_or_damaged_state_is_not_stored() {
         .unwrap();
     assert!(world.exits(74, &["backup", "--offsite"]).contains("outbox.db: is damaged"));
     assert!(repository.branches().is_empty());
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_replacement_is_told_to_restore_until_it_has_or_gets_its_own_repository() {
+    let [lost, replacement, new] = [World::new(), World::new(), World::new()];
+    let repository = Repository::new();
+    repository.give_to(&lost);
+    lost.insert("a");
+    stored(&lost);
+
+    for world in [&replacement, &new] {
+        repository.give_to(world);
+        assert!(store(world).contains("onceward restore --offsite"));
+        assert!(world.exits(0, &["metrics"]).contains(r#"subject="restore",severity="critical""#));
+    }
+
+    let advice = store(&replacement);
+    replacement.insert("b");
+    stored(&replacement);
+    replacement.skip(20 * DAY);
+    store(&replacement);
+    assert_eq!((problems(&replacement), repository.branches()), ("FAILING restore".into(), vec![1, 1]));
+
+    let branch = advice.split("--offsite ").nth(1).unwrap().split('`').next().unwrap();
+    replacement.exits(0, &["restore", "--offsite", branch, "--yes"]);
+    replacement.exits(0, &["adopt"]);
+    assert!(store(&replacement).contains(&format!("of the branch {branch}.")));
+    assert_eq!(problems(&replacement), "");
+
+    // As release 0.4.0 has left a second branch.
+    new.insert("c");
+    stored(&new);
+    let record = fs::read_to_string(new.path("state/offsite.json")).unwrap();
+    new.write("state/offsite.json", &record.replace("namesakes", "unknown"));
+    store(&new);
+    assert_eq!(problems(&new), "");
+
+    new.write("state/offsite.json", &record);
+    let own = Repository::new();
+    own.give_to(&new);
+    stored(&new);
+    assert_eq!(problems(&new), "");
+}
+
+/// Runs a copy that must fail. `script` runs before restic, which it has as `$real`.
+fn fail_with_wrapper(world: &World, script: &str) -> String {
+    let real = crate::support::programs::find("restic");
+    world.write("restic", &format!("#!/bin/sh\nreal={}\n{script}\nexec $real \"$@\"\n", real.display()));
+    fs::set_permissions(world.path("restic"), Permissions::from_mode(0o755)).unwrap();
+
+    let path = format!("{}:/usr/bin:/bin", world.path("").display());
+    let done = world.program(&["backup", "--offsite"]).env("PATH", path).output().unwrap();
+    assert_eq!(done.status.code(), Some(69), "{done:?}");
+    String::from_utf8([done.stdout, done.stderr].concat()).unwrap()
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn an_old_restic_a_lost_race_and_a_refused_deletion_are_named() {
+    let (world, raced, repository) = (World::new(), Repository::new(), Repository::new());
+    raced.give_to(&world);
+    world.insert("a");
+    assert!(fail_with_wrapper(&world, "echo restic 0.11.0 compiled; exit").contains("0.11 is too old"));
+
+    let race = r#"R=$RESTIC_REPOSITORY; [ $1 != init ] || { $real init -r $R-other; $real init; cp -rf $R-other/keys $R-other/config $R; exit; }"#;
+    assert!(fail_with_wrapper(&world, race).contains("may have created it at once"));
+    assert_eq!(problems(&world), "FAILING copy");
+
+    repository.give_to(&world);
+    stored(&world);
+    world.insert("b");
+    world.skip(15 * DAY);
+    let said = fail_with_wrapper(&world, "[ $1 != forget ] || exit 0");
+    assert!(said.contains("still lists") && !said.contains("Removed"), "{said}");
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_server_that_is_no_repository_is_named_before_restic_gives_up() {
+    let (world, server) = (World::new(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let address = server.local_addr().unwrap();
+    std::thread::spawn(move || server.incoming().for_each(drop));
+    write_secret(
+        &world,
+        "restic.env",
+        &format!("RESTIC_REPOSITORY=rest:http://{address}/\nRESTIC_PASSWORD=hunter2"),
+    );
+
+    let said = world.exits(69, &["backup", "--offsite"]);
+    assert!(said.contains(&address.to_string()) && !said.contains("message_type"), "{said}");
 }

@@ -394,7 +394,9 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
             (headline, 30)
         }
         ClockUntrusted | WalBlocked | SettingsInvalid | OffsiteOverdue => (headline, 15 * 60),
-        NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => (headline, 3_600),
+        NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing | OffsiteFailing => {
+            (headline, 3_600)
+        }
         BackupMissing => (headline, 49 * 3_600),
         _ => (headline, 0),
     })

@@ -29,7 +29,7 @@ pub(crate) struct Repository {
 impl Repository {
     pub(crate) fn open(settings_file: &Path) -> Result<Self, Refusal> {
         let restic = Restic(Environment::load(settings_file)?);
-        let snapshots = restic.snapshots(Cache::Bypass)?;
+        let snapshots = restic.open(Cache::Bypass)?;
         if snapshots.newest_of_each().next().is_none() {
             return Err(Refusal::not_found("the repository has no snapshot of Onceward"));
         }
@@ -101,6 +101,7 @@ impl Repository {
         let newest = &self.snapshots.of(&snapshot.branch)[0];
         if record.branch.as_ref() != Some(&newest.branch) {
             record.time = RunningTime::from_ms(newest.label.running_ms);
+            record.namesakes.clear();
         }
         record.continue_from(&newest.id, &newest.branch, store::location(&self.restic), state_dir);
         super::write_record(&record, state_dir)?;

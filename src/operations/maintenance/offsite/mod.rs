@@ -5,6 +5,7 @@
 mod environment;
 pub(crate) mod fetch;
 mod restic;
+mod restic_output;
 mod setup;
 mod snapshots;
 mod state;

@@ -1,18 +1,24 @@
-//! Runs restic, which does all encryption and transport. Everything here works with its release 0.14.
+//! Runs restic, which does all encryption and transport. It is tested with releases 0.14 and 0.18.
 
-use std::io::ErrorKind;
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
+use crossbeam_channel::RecvTimeoutError;
 use jiff::Timestamp;
 
 use super::environment::Environment;
+use super::restic_output::{self as output, cannot_start};
 use super::snapshots::{Label, Snapshot, Snapshots, TAG};
 use super::workspace::Workspace;
 use crate::operations::{Kind, Refusal};
 
-const ERROR_CHARS_MAX: usize = 400;
+/// Earlier releases neither split tags at commas nor prune all unused data.
+const VERSION_MIN: (u32, u32) = (0, 12);
+/// Recent releases retry a wrong key or address for a quarter of an hour.
+const CONTACT_TIMEOUT: Duration = Duration::from_secs(45);
 
 pub(super) struct Restic(pub(super) Environment);
 
@@ -31,17 +37,77 @@ pub(super) enum Cache {
 }
 
 impl Restic {
-    /// Writes nothing to the repository. [`Kind::NotFound`] means that there may be none.
+    /// The first call of a run. [`Kind::NotFound`] means that there may be no repository.
+    pub(super) fn open(&self, cache: Cache) -> Result<Snapshots, Refusal> {
+        let (text, _) = self.run(&["version"], None)?;
+        if let Some((major, minor)) = output::version(&text).filter(|version| *version < VERSION_MIN) {
+            return Err(Refusal::unavailable(format!(
+                "restic {major}.{minor} is too old. Install 0.14 or later"
+            )));
+        }
+
+        if self.0.folder().is_none() {
+            self.make_contact()?;
+        }
+        self.snapshots(cache)
+    }
+
+    /// Reads the repository's smallest file, so that the time limit can be short.
+    fn make_contact(&self) -> Result<(), Refusal> {
+        let mut command = self.command(&["cat", "config", "--no-lock", "--no-cache"]);
+        let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().map_err(cannot_start)?;
+        let pipe = BufReader::new(child.stderr.take().expect("it is piped"));
+        let (sender, lines) = crossbeam_channel::unbounded();
+        std::thread::spawn(move || {
+            pipe.split(b'\n').map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+
+        let deadline = Instant::now() + CONTACT_TIMEOUT;
+        let mut errors = String::new();
+        while !errors.contains(output::NO_BUCKET) {
+            match lines.recv_deadline(deadline) {
+                Ok(line) => errors += &format!("{}\n", String::from_utf8_lossy(&line)),
+                Err(RecvTimeoutError::Disconnected) if child.wait()?.success() => return Ok(()),
+                Err(_) => break,
+            }
+        }
+
+        child.kill()?;
+        // A shared SSH connection keeps the pipe open after restic has ended.
+        if child.wait()?.success() {
+            return Ok(());
+        }
+        Err(output::refusal(
+            "restic cannot open the repository",
+            &self.0.redact(&errors),
+            "it does not answer",
+        ))
+    }
+
+    /// Writes nothing to the repository.
     pub(super) fn snapshots(&self, cache: Cache) -> Result<Snapshots, Refusal> {
         let mut arguments = vec!["snapshots", "--json", "--no-lock", "--tag", TAG];
         arguments.extend(matches!(cache, Cache::Bypass).then_some("--no-cache"));
         let (json, warnings) = self.run(&arguments, None)?;
-        Snapshots::parse(&json, unreadable(&warnings))
+        Snapshots::parse(&json, output::unreadable(&warnings))
     }
 
     /// restic refuses if the repository exists.
     pub(super) fn create(&self) -> Result<(), Refusal> {
-        self.run(&["init"], None).map(drop)
+        self.run(&["init"], None)?;
+        self.require_one_creator()
+    }
+
+    /// Servers that create one repository at the same time each leave a key, and only one of those opens it.
+    pub(super) fn require_one_creator(&self) -> Result<(), Refusal> {
+        let (keys, _) = self.run(&["list", "keys", "--quiet", "--no-lock", "--no-cache"], None)?;
+        if keys.lines().count() > 1 {
+            return Err(Refusal::unavailable(format!(
+                "the new repository has several keys. {}",
+                output::RACE
+            )));
+        }
+        Ok(())
     }
 
     /// Whether the repository is a folder on the file system of the state or of the operating system, as it is when a mount is missing.
@@ -82,7 +148,17 @@ impl Restic {
 
     pub(super) fn forget(&self, snapshots: &[&Snapshot]) -> Result<(), Refusal> {
         let ids = snapshots.iter().map(|snapshot| snapshot.id.as_str());
-        self.run_unlocking(&Vec::from_iter(["forget", "--quiet"].into_iter().chain(ids)), None)
+        self.run_unlocking(&Vec::from_iter(["forget", "--quiet"].into_iter().chain(ids)), None)?;
+
+        // Some releases exit with 0 although they could not delete.
+        let listed = self.snapshots(Cache::Bypass)?;
+        match snapshots.iter().find(|snapshot| listed.find(&snapshot.id).is_some()) {
+            Some(kept) => Err(Refusal::unavailable(format!(
+                "the repository still lists the expired snapshot {}. Give this server the right to delete",
+                kept.short_id()
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Leaves no unused data, because it may be an erased customer's.
@@ -103,54 +179,26 @@ impl Restic {
 
     /// Returns the output and the warnings. [`Kind::TryAgain`] means that the repository is locked.
     fn run(&self, arguments: &[&str], workspace: Option<&Workspace>) -> Result<(String, String), Refusal> {
+        let mut command = self.command(arguments);
+        if let Some(workspace) = workspace {
+            command.current_dir(workspace.contents()).env("TMPDIR", workspace.root());
+        }
+
+        let done = command.output().map_err(cannot_start)?;
+        let errors = output::without_json(&String::from_utf8_lossy(&done.stderr));
+        if done.status.success() {
+            return Ok((String::from_utf8_lossy(&done.stdout).into_owned(), errors));
+        }
+
+        let what = format!("restic {} failed", arguments[0]);
+        Err(output::refusal(&what, &self.0.redact(&errors), &done.status.to_string()))
+    }
+
+    fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new("restic");
         command.args(arguments).env_clear().envs(&self.0.variables).stdin(Stdio::null());
         command.env_remove("RESTIC_REPOSITORY_FILE");
         command.envs([("RESTIC_REPOSITORY", self.0.repository.as_str()), ("TZ", "UTC")]);
-        if let Some(workspace) = workspace {
-            command.current_dir(workspace.contents()).env("TMPDIR", workspace.root());
-        }
-        let output = command.output().map_err(|error| match error.kind() {
-            ErrorKind::NotFound => {
-                Refusal::unavailable("restic is not installed. Install it, as with `sudo apt install restic`")
-            }
-            _ => Refusal::unavailable(format!("restic cannot be started: {error}")),
-        })?;
-        let [out, errors] =
-            [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-        if output.status.success() {
-            return Ok((out, errors));
-        }
-        if errors.contains("repository is already locked") {
-            return Err(Refusal::try_again(
-                "another restic process has locked the repository. The next run tries again",
-            ));
-        }
-        let kind =
-            if errors.contains("Is there a repository at") { Kind::NotFound } else { Kind::Unavailable };
-        let why = summary(&self.0.redact(&errors)).unwrap_or_else(|| output.status.to_string());
-        Err(Refusal::new(kind, format!("restic {} failed: {why}", arguments[0])))
+        command
     }
-}
-
-/// The id of each snapshot that a listing has skipped.
-fn unreadable(warnings: &str) -> Vec<String> {
-    let id = |line: &str| {
-        let id = line.split(|letter: char| !letter.is_ascii_hexdigit()).find(|word| word.len() >= 8);
-        id.unwrap_or("?").to_owned()
-    };
-    let is_skip = |line: &&str| line.contains("could not load snapshot") || line.contains("Ignoring");
-    warnings.lines().filter(is_skip).map(id).collect()
-}
-
-/// The first error, which is usually the cause, and the fatal one.
-fn summary(errors: &str) -> Option<String> {
-    let mut lines =
-        errors.lines().map(str::trim).filter(|line| !line.is_empty() && !line.contains("retrying after"));
-    let first = lines.next()?;
-    let fatal = lines.find(|line| line.starts_with("Fatal:"));
-    let parts = Vec::from_iter(
-        [Some(first), fatal].into_iter().flatten().map(|line| line.trim_start_matches("Fatal: ")),
-    );
-    Some(parts.join(". ").chars().filter(|letter| !letter.is_control()).take(ERROR_CHARS_MAX).collect())
 }

@@ -131,6 +131,17 @@ impl Snapshots {
         })
     }
 
+    /// The branches that have begun on a host with this name.
+    pub(super) fn namesakes(&self, host: &str) -> Vec<String> {
+        let is_numbered = |name: &str| {
+            name.rsplit_once('-').is_some_and(|(start, end)| start == host && end.parse::<u32>().is_ok())
+        };
+        if self.of(host).is_empty() {
+            return Vec::new();
+        }
+        self.branches.keys().filter(|name| *name == host || is_numbered(name)).cloned().collect()
+    }
+
     /// All stay for a day, and the last of each day for [`KEPT_DAYS`]. The newest and the proven one stay whatever their age.
     pub(super) fn expired(&self, branch: &str, proven: &str, running_ms: i64) -> Vec<&Snapshot> {
         let mut days = HashSet::new();

@@ -18,6 +18,8 @@ use crate::store::inbox::{self, Witness};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
+pub(super) const FRESH: &str = "this server has had no message or opt-out yet";
+
 pub(super) struct State {
     /// A digest of the agent's id.
     pub(super) agent: String,
@@ -43,7 +45,7 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
         let text = "the witness does not confirm these databases, so they may be a copy. Restart the agent, and see `onceward status`";
         return Err(Refusal::new(Kind::Conflict, text));
     } else if is_fresh(state_dir)? {
-        Some("this server has had no message or opt-out yet")
+        Some(FRESH)
     } else {
         None
     })

@@ -16,13 +16,14 @@ use crate::operations::maintenance::init::cannot;
 use crate::operations::maintenance::original::Original;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
-use crate::service::offsite::{Record, RunningTime, Step, TWO_SERVERS};
+use crate::service::offsite::{NOT_RESTORED, Record, RunningTime, Step, TWO_SERVERS};
 use crate::store::inbox;
 
 struct Run<'a> {
     settings: &'a Settings,
     state_dir: &'a Path,
     record: Record,
+    has_created_repository: bool,
     say: &'a dyn Fn(String),
 }
 
@@ -31,7 +32,13 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
     let state_dir = &settings.agent.state_dir;
     let _lock = user::as_owner_of(state_dir, || lock(state_dir, say))?;
     Workspace::remove_abandoned();
-    let mut run = Run { settings, state_dir, record: super::read_record(state_dir)?, say };
+    let mut run = Run {
+        settings,
+        state_dir,
+        record: super::read_record(state_dir)?,
+        has_created_repository: false,
+        say,
+    };
     let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else { return Ok(()) };
     let has_proven =
         snapshots.of(&newest.branch).iter().any(|one| Some(&one.id) == run.record.proven.as_ref());
@@ -96,13 +103,18 @@ impl Run<'_> {
         // Also without anything to store, so that a wrong setup shows at once.
         let snapshots = self.open(&restic)?;
         self.record.unreadable.clone_from(&snapshots.unreadable);
+
+        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+        if objection.is_none_or(|why| why == state::FRESH) {
+            self.look_for_namesakes(&snapshots, &host)?;
+        }
         if let Some(why) = objection {
             (self.say)(format!("Nothing is stored, because {why}."));
             return Ok(None);
         }
         let setup = Setup::collect(self.settings)?;
         let state = user::as_owner_of(self.state_dir, || State::read(self.state_dir, &setup))?;
-        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+
         let continues = self.record.continues(self.state_dir);
         let branch = snapshots.branch_for(&state.agent, continues, &host);
         if let Some(former) =
@@ -143,9 +155,28 @@ impl Run<'_> {
         Ok(Some((restic, snapshots, newest)))
     }
 
+    /// A server that begins a branch under a name that is taken probably replaces a lost one, and lacks its opt-outs and keys.
+    fn look_for_namesakes(&mut self, snapshots: &Snapshots, host: &str) -> Result<(), Refusal> {
+        let agent = user::as_owner_of(self.state_dir, || state::agent(self.state_dir))?;
+        let continues = self.record.continues(self.state_dir).filter(|id| snapshots.find(id).is_some());
+        let branch = snapshots.branch_for(&agent, continues, host);
+
+        let namesakes = snapshots.namesakes(host);
+        if snapshots.of(&branch).is_empty() && continues.is_none() {
+            self.record.namesakes = namesakes;
+        } else {
+            self.record.namesakes.retain(|name| namesakes.contains(name) && *name != branch);
+        }
+
+        if let Some(advice) = self.record.advice_on_namesakes() {
+            (self.say)(format!("{NOT_RESTORED}.\n{advice}."));
+        }
+        Ok(())
+    }
+
     /// Creates a repository only where this server has never had one. Otherwise it is a mount that is missing.
-    fn open(&self, restic: &Restic) -> Result<Snapshots, Refusal> {
-        let missing = match restic.snapshots(self.cache()) {
+    fn open(&mut self, restic: &Restic) -> Result<Snapshots, Refusal> {
+        let missing = match restic.open(self.cache()) {
             Err(refusal) if refusal.kind == Kind::NotFound => Refusal::unavailable(refusal.text),
             snapshots => return snapshots,
         };
@@ -167,6 +198,7 @@ impl Run<'_> {
             return Err(missing);
         }
         restic.create()?;
+        self.has_created_repository = true;
         (self.say)("Created the repository.".into());
         Ok(Snapshots::default())
     }
@@ -205,6 +237,10 @@ impl Run<'_> {
 
     fn prove(&mut self, restic: &Restic, newest: &Snapshot) -> Result<(), Refusal> {
         super::read_back(restic, newest, Locking::Shared)?;
+        if self.has_created_repository {
+            restic.require_one_creator()?;
+        }
+
         (self.say)(format!("Read snapshot {} back. It is intact.", newest.short_id()));
         if self.record.proven.replace(newest.id.clone()).is_none() {
             let secrets = restic.0.needed_for_restore();
