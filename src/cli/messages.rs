@@ -27,6 +27,8 @@ use crate::operations::{
 
 /// On a terminal, a longer key is cut to its end, which usually has the order number.
 const KEY_WIDTH: usize = 24;
+/// A release asks about messages that have been due for this long.
+const OLD_DAYS: u32 = 7;
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -325,15 +327,15 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
     ids::report(changed)
 }
 
-/// Asks on a terminal before a release that no vendor can check. A script gets the warning first, and goes on.
-fn confirm_unverified(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
+/// Asks on a terminal before it releases old messages, or any that no vendor can check. A script gets the warning first, and goes on.
+fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
     let is_terminal = std::io::stdin().is_terminal();
     // For a script, the request itself reports what is wrong with it.
     let plan = match plan() {
         Err(_) if !is_terminal => return Ok(()),
         plan => plan?,
     };
-    if plan.unverified == 0 {
+    if plan.unverified == 0 && plan.oldest_days < OLD_DAYS {
         return Ok(());
     }
     if !is_terminal {
@@ -363,7 +365,7 @@ fn change_new_job(
 ) -> Result<(), Refusal> {
     let request = ChangeNewJob { job, action, dry_run: args.dry_run, note: args.note };
     if !is_sure && !args.dry_run {
-        confirm_unverified(|| context.ask(&ChangeNewJob { dry_run: true, ..request.clone() }))?;
+        confirm_release(|| context.ask(&ChangeNewJob { dry_run: true, ..request.clone() }))?;
     }
     ids::report(context.ask(&request)?)
 }
@@ -377,7 +379,7 @@ fn change_over_limit(
 ) -> Result<(), Refusal> {
     let request = ChangeOverLimit { limit, action, dry_run: args.dry_run, note: args.note };
     if !is_sure && !args.dry_run {
-        confirm_unverified(|| context.ask(&ChangeOverLimit { dry_run: true, ..request.clone() }))?;
+        confirm_release(|| context.ask(&ChangeOverLimit { dry_run: true, ..request.clone() }))?;
     }
     ids::report(context.ask(&request)?)
 }
@@ -416,13 +418,14 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
             );
             return Err(Refusal::new(Kind::Usage, text));
         }
+        confirm_release(|| Ok(plan))?;
     }
     let asks =
         matches!(action, Action::Release | Action::ReleaseNow) && !(args.all || args.dry_run || is_sure);
     ids::apply(args.messages, |messages| {
         let request = Change { messages, ..request.clone() };
         if asks {
-            confirm_unverified(|| ask(Change { dry_run: true, ..request.clone() }))?;
+            confirm_release(|| ask(Change { dry_run: true, ..request.clone() }))?;
         }
         ask(request)
     })

@@ -80,6 +80,8 @@ pub struct Settings {
     pub events: EventSettings,
     /// `[retention]`
     pub retention: RetentionSettings,
+    /// `[retention] undecided`
+    pub(crate) undecided: Option<std::time::Duration>,
     /// Whether the secrets were read. Without them nothing can be sent.
     pub with_secrets: bool,
 }
@@ -226,6 +228,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     for section in root.tables("source") {
         sources.push(SourceSettings::read(section, secrets, &sources));
     }
+    let (retention, undecided) = RetentionSettings::read(root.table("retention"));
     Settings {
         file: PathBuf::new(),
         file_as_named: PathBuf::new(),
@@ -245,7 +248,8 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         listen: ListenSettings::read(root.table("listen"), secrets),
         alert: AlertSettings::read(root.table("alert"), secrets),
         events: EventSettings::read(root.table("events"), secrets),
-        retention: RetentionSettings::read(root.table("retention")),
+        retention,
+        undecided,
         with_secrets: secrets.read == Reading::All,
     }
 }

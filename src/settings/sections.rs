@@ -336,7 +336,8 @@ pub struct RetentionSettings {
 }
 
 impl RetentionSettings {
-    pub(crate) fn read(section: Section<'_>) -> Self {
+    /// Also returns `undecided`, for which callers that build this type have no field.
+    pub(crate) fn read(section: Section<'_>) -> (Self, Option<Duration>) {
         let retention = Self {
             bodies: section.get("bodies", "'30d'", duration("1h", "3650d")),
             keys: section.get("keys", "'400d'", duration("1d", "3650d")),
@@ -344,7 +345,14 @@ impl RetentionSettings {
         if section.are_sound(&["bodies", "keys"]) && retention.bodies > retention.keys {
             section.problem("bodies", "must not be longer than [retention].keys");
         }
-        retention
+
+        // Only that many days are counted.
+        let days = retention.keys.saturating_sub(retention.bodies).as_secs() / 86_400;
+        let undecided = section.optional("undecided", "", duration("1d", "3650d"));
+        if section.are_sound(&["bodies", "keys"]) && undecided > Some(Duration::from_secs(days * 86_400)) {
+            section.problem("undecided", "must not be longer than [retention].keys minus bodies");
+        }
+        (retention, undecided)
     }
 }
 

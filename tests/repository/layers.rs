@@ -123,7 +123,7 @@ const USERS_OF_LISTS: &[(&str, &[&str])] = &[
     ("web/page/words", &["DEFAULT_KIND", "SingleMessage"]),
     ("operations/messages/usage", &["ShowBatch"]),
     ("operations/messages/stop_batch", &["wait_for_upload"]),
-    ("operations/maintenance/erase/", &["erase_sheet_rows"]),
+    ("operations/maintenance/erase/", &["erase_sheet_rows", "erased_conditions"]),
     ("operations/maintenance/moving", &["witness"]),
     ("operations/sources/adopt/", &["UPLOAD", "witness", "with_two_secrets"]),
 ];

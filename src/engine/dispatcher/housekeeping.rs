@@ -11,6 +11,7 @@ use crate::policy::Policy;
 use crate::store::inbox::Turn;
 use crate::store::inbox::admin::inspection::{self, HEARTBEAT_EVERY};
 use crate::store::inbox::events::EventRetention;
+use crate::store::inbox::privacy::undecided::Walk;
 use crate::store::inbox::queue::sweep::SweepPosition;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
@@ -24,6 +25,7 @@ pub(super) struct Housekeeping {
     /// `None` in a command that runs without workers.
     next_heartbeat: Option<Instant>,
     max_age_sweep: SweepPosition,
+    undecided: Walk,
     checked_schema: Option<i64>,
 }
 
@@ -35,6 +37,7 @@ impl Housekeeping {
             last_run: None,
             next_heartbeat,
             max_age_sweep: SweepPosition::default(),
+            undecided: Walk::default(),
             checked_schema: None,
         }
     }
@@ -93,6 +96,10 @@ impl Housekeeping {
                 planner.attempt("look for overdue results", |turn| turn.mark_overdue_results(has_reports))?;
             }
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
+            planner.attempt("end undecided messages", |turn| {
+                self.undecided = turn.end_undecided(settings, self.undecided, false)?;
+                Ok(())
+            })?;
             if self.is_heartbeat_due(planner.mono) {
                 planner.attempt("delete old unused input", |turn| turn.delete_ended_unused())?;
             }

@@ -8,6 +8,7 @@ mod doubtful_settings;
 mod event_webhook;
 pub(crate) mod first_contact;
 pub(crate) mod ledger;
+mod leftovers;
 pub(crate) mod metrics;
 mod next_start;
 pub(crate) mod status;

@@ -7,6 +7,7 @@ mod compose;
 mod confirmation;
 mod definition;
 mod doubts;
+pub(super) mod erased_conditions;
 mod fallback;
 mod forecast;
 mod identity;

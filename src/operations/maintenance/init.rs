@@ -99,7 +99,9 @@ fn open_beneath(folder: &Path, path: &Path) -> std::io::Result<Option<File>> {
 fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     user::become_owner_of(state_dir)?;
     make_inner_folders(state_dir)?;
-    let _lock = Lock::take(state_dir)?;
+    // A running agent has the lock, and both files.
+    let is_complete = inbox::path(state_dir).exists() && sqlite::own_path(state_dir).exists();
+    let _lock = (!is_complete).then(|| Lock::take(state_dir)).transpose()?;
 
     let [inbox_pages, outbox_pages] = page_bytes(state_dir);
     let path = inbox::path(state_dir);

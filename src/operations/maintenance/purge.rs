@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::operations::{Operator, Refusal, Request};
 use crate::service::maintenance::{Method, OwnFiles};
-use crate::store::inbox::Erasure;
 use crate::store::inbox::events::EventRetention;
+use crate::store::inbox::privacy::undecided::Walk;
+use crate::store::inbox::{self, Erasure};
 
 const RELAY_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(20);
@@ -40,6 +41,8 @@ impl Request for Purge {
             let text = "the clock is not synchronised and may be wrong. Try again when it has been stable for ten minutes";
             return Err(Refusal::try_again(text));
         }
+        end_undecided(operator)?;
+
         let mut purged = Purged::default();
         loop {
             let settings = operator.settings.retention.clone();
@@ -54,6 +57,21 @@ impl Request for Purge {
                     Refusal { text, ..refusal }
                 });
             }
+        }
+    }
+}
+
+fn end_undecided(operator: &Operator) -> Result<(), Refusal> {
+    if inbox::needs_adopt(&*operator.read()?)?.is_some() {
+        return Ok(());
+    }
+
+    let mut walk = Walk::default();
+    loop {
+        let settings = operator.settings.clone();
+        walk = operator.write(move |turn| turn.end_undecided(&settings, walk, true))?;
+        if walk.has_ended() {
+            return Ok(());
         }
     }
 }

@@ -41,6 +41,9 @@ pub struct Changed {
     /// How many of those have a vendor that cannot be asked whether it has them.
     #[serde(default)]
     pub unverified: u32,
+    /// For how many whole days the oldest released message has been due.
+    #[serde(default)]
+    pub oldest_days: u32,
     /// Number of messages that lost one hold and still have another. They are not counted in `changed`.
     #[serde(default)]
     pub still_held: u32,
@@ -124,6 +127,11 @@ impl Changes<'_> {
                     .read()
                     .is_ok_and(|reader| can_be_verified(&self.operator.settings, &reader, record)),
             );
+        }
+        if plan.to == Status::Pending {
+            let due_ms = record.message.created_at_ms.max(record.message.not_before_ms);
+            let days = clock::wall_ms().saturating_sub(due_ms) / 86_400_000;
+            done.oldest_days = done.oldest_days.max(days.try_into().unwrap_or(0));
         }
         done.conflicts += u32::from(plan.to == Status::Pending && record.is_conflict());
         let is_list_row = record.message.dedup_key.starts_with(inbox::admin::batches::PREFIX);

@@ -303,6 +303,10 @@ impl Change {
             (Action::ReleaseNow, true) => changed.say("would be sent now", "would be sent now"),
             (Action::Cancel, true) => changed.say("would be cancelled", "would be cancelled"),
         }
+        if changed.oldest_days > 0 {
+            changed.text +=
+                &format!(" The oldest was due {} ago.", words::count(changed.oldest_days, "day", "days"));
+        }
         if self.dry_run && changed.may_repeat > 0 {
             changed.text += &format!(
                 " {} of them may have been sent already, so customers may receive duplicates. The vendor has not been asked yet.",

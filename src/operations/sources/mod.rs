@@ -6,6 +6,7 @@ pub(crate) mod import_keys;
 pub(crate) mod sharing;
 pub(crate) mod status;
 pub(crate) mod store;
+pub(crate) mod unreadable;
 
 use std::path::{Path, PathBuf};
 

@@ -7,6 +7,7 @@ mod offsite;
 mod reload;
 mod silence;
 mod three_days;
+mod years;
 
 use std::fs::Permissions;
 use std::io::{BufRead, BufReader, Read, Write};

@@ -97,6 +97,7 @@ fn play(mut branch: Branch) {
     branch.check_orders_of_job();
     let violations = branch.books.violations(&branch.world, &branch.fallback);
     assert!(violations.is_empty(), "{}", violations.join("\n"));
+    branch.leave_undecided();
 }
 
 impl Branch {
@@ -143,6 +144,35 @@ impl Branch {
             done.text().lines().next().unwrap_or_default()
         );
         done
+    }
+
+    /// Whatever the scenes have left for a person ends, and nothing that a vendor has counts as unsent.
+    fn leave_undecided(&self) {
+        let world = &self.world;
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+        world.write("onceward.toml", &format!("{settings}\n[retention]\nundecided = '2d'"));
+        let waiting = world.count("PENDING");
+        world.write("steady", "600000");
+        for days in [60, 3] {
+            world.skip(Duration::from_secs(days * 86_400));
+            self.run(&["purge"]);
+        }
+
+        assert_eq!(
+            world.rows(
+                "inbox",
+                "SELECT dedup_key FROM inbox WHERE status IN ('ERROR', 'HELD', 'PARKED') AND recipient <> ''"
+            ),
+            ""
+        );
+        assert!(world.count("PENDING") <= waiting);
+        let expired = world.rows(
+            "inbox",
+            "SELECT message_id FROM inbox WHERE status = 'EXPIRED' AND reason LIKE '%undecided'",
+        );
+        for (id, counts) in world.vendor.ledger().all().into_iter().chain(self.fallback.ledger().all()) {
+            assert!(counts.accepted == 0 || expired.lines().all(|line| line != id), "{id} was sent");
+        }
     }
 
     fn stop(&mut self) {

@@ -83,3 +83,4 @@ pin! { fn f(a0: &rusqlite::Transaction<'_>, a1: &onceward_client::Message) -> ru
 pin! { fn f(a0: &rusqlite::Transaction<'_>, a1: &str) -> rusqlite::Result<()> { onceward_client::Log::cancel(a0, a1) } }
 pin! { fn f(a0: &rusqlite::Transaction<'_>, a1: &str, a2: std::time::SystemTime) -> rusqlite::Result<()> { onceward_client::Log::reschedule(a0, a1, a2) } }
 implements! { onceward_client::Log: Send + Sync }
+pin! { fn f(it: &onceward::operator::change::Changed) { is::<u32>(&it.oldest_days); } }

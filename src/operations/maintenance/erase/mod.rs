@@ -15,6 +15,7 @@ use self::sweep::Sweep;
 use super::purge;
 use crate::base::{clock, kill};
 use crate::model::recipient::RecipientSearch;
+use crate::operations::lists::erased_conditions::erase_conditions;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::maintenance::Method;
@@ -45,6 +46,10 @@ impl Request for Erase {
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
             return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
         }
+        if self.confirm {
+            erase_conditions(operator, &customer)?;
+        }
+
         let by = By::new(who, Did::Erase, None);
         let mut sweep = Sweep::new(operator, customer.clone(), by.clone(), self.confirm);
         let found = sweep.pass()?;

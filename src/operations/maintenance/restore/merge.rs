@@ -189,6 +189,8 @@ pub(super) fn inbox(
     let turn = restored.begin(clock::wall_ms(), "").map_err(failed)?;
     let sources_before = inbox::sources(&turn).map_err(failed)?;
     let mut is_complete = replaced.is_intact;
+    // The merge of that table reports it if it is unreadable.
+    report.erased = turn.one_sided_erased_numbers().unwrap_or_default();
     for table in rules::INBOX {
         let merged = turn.alone(|turn| match table.rule {
             Rule::Messages => turn.merge_messages(trust, OWN),

@@ -19,6 +19,7 @@ use super::init::{put_in_place, remove};
 use super::original::Original;
 use super::{moving, rotation};
 use crate::base::{clock, kill, user};
+use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
@@ -76,6 +77,8 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
 
     // A read-only connection would leave its `-wal` and `-shm` behind.
     report.missing = MissingPeriod::after_adopt(&db::open(new_inbox, Use::Application)?, clock::wall_ms())?;
+
+    report.missing_sources = unreadable::steps_for_all(&db::open(new_inbox, Use::Application)?)?;
 
     // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last, because it shows `adopt` that all are.
     let mirrors = mirrors.iter().map(|(mirror, new)| (mirror, new));

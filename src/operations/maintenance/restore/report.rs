@@ -15,6 +15,10 @@ pub(crate) struct Restored {
     pub(crate) opt_outs: usize,
     pub(crate) has_all_opt_outs: bool,
     pub(super) unread: Vec<String>,
+    /// For each, the steps that bring it back.
+    pub(super) missing_sources: Vec<String>,
+    /// The masked numbers that only one of the merged files had erased.
+    pub(super) erased: Vec<String>,
     /// The replaced inbox is known to be the backup's own, latest state.
     pub(super) is_confirmed: bool,
     pub(super) is_final: bool,
@@ -50,6 +54,10 @@ impl Restored {
         if missing.is_none() && !self.has_all_opt_outs {
             lines.push("Opt-outs newer than the backup may be missing. Check `onceward suppress list` before you continue.".into());
         }
+        if !self.erased.is_empty() {
+            lines.push(format!("The restore may have brought back data of erased customers: {}. After `adopt`, run `onceward erase` for them again.", self.erased.join(", ")));
+        }
+        lines.extend(self.missing_sources.clone());
         lines.extend(self.called_off.clone());
         lines.push(match missing {
             Some(period) => format!(
@@ -57,7 +65,7 @@ impl Restored {
                  1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
                  2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
                  3. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after step 4.\n  \
-                 4. Run `onceward adopt`. It prints the remaining steps, also for lists and for --job.",
+                 4. Start the agent, as with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps, also for lists and for --job.",
                 period.in_words(zone)
             ),
             None if self.called_off.is_some() => {

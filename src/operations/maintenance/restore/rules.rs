@@ -108,7 +108,8 @@ macro_rules! batches {
         concat!(
             "INSERT INTO main.", $table, " (key, value) SELECT key, value FROM replaced.", $table, " WHERE key GLOB 'batch:*' AND json_valid(value)
              ON CONFLICT DO UPDATE SET value = iif(NOT json_valid(value), excluded.value, json_set(
-               iif(excluded.value ->> 'secret' = value ->> 'secret' AND excluded.value ->> 'revision' > value ->> 'revision', excluded.value, value),
+               iif(excluded.value ->> 'secret' = value ->> 'secret' AND (excluded.value ->> 'revision', instr(excluded.value, '=(erased)') > 0)
+                   > (value ->> 'revision', instr(value, '=(erased)') > 0), excluded.value, value),
                ", items_of_both!($table, "'$.leads'", "json_object('before', definition ->> '$.written.before', 'at', definition ->> 'at')"), ",
                ", items_of_both!($table, "'$.deadlines_ms'", "definition ->> 'expires_at_ms'"), ",
                '$.has_had_sending_day', json(iif(value ->> 'has_had_sending_day' OR excluded.value ->> 'has_had_sending_day', 'true', 'false')),

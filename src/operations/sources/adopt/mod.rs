@@ -273,10 +273,21 @@ impl Adopted {
         let left = self.left.iter().map(|(name, why)| {
             format!("The outbox {name} could not be adopted: {why}. Run `onceward adopt` again when that is fixed. ")
         });
-        let outcome =
-            if self.left.is_empty() { "are sent as usual" } else { "of the other sources are sent" };
+        let mut missing = super::unreadable::steps_for_all(&*operator.read()?)?;
+        for source in &operator.settings.sources {
+            if let Err(why) = operator.batch_source(&source.name).has_all_keys() {
+                missing.push(format!(
+                    "The source {} cannot be read: {}. See `onceward check`.",
+                    source.name, why.text
+                ));
+            }
+        }
+
+        let has_all = self.left.is_empty() && missing.is_empty();
+        let outcome = if has_all { "are sent as usual" } else { "of the other sources are sent" };
         Ok(format!(
-            "{}{messages} {outcome}, unless sending is paused.{}{}",
+            "{}{}{messages} {outcome}, unless sending is paused.{}{}",
+            missing.into_iter().map(|steps| steps + "\n").collect::<String>(),
             left.collect::<String>(),
             mirrors::warn_of_missed_rows(operator),
             Review::of_all(operator)?

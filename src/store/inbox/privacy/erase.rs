@@ -18,7 +18,7 @@ pub(crate) fn cancel_reason() -> String {
     ReasonCode::Cancel.with("the customer's data was erased")
 }
 
-/// Whether an inbox or outbox row has this customer's data. A wiped row still has its `ordering_key`, often the phone number.
+/// Whether an inbox or outbox row has this customer's data. A row that a release before 0.5.0 has wiped still has its `ordering_key`, often the phone number.
 pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) -> rusqlite::Result<bool> {
     let text = |column: &str| row.lossy::<Option<String>>(column).map(Option::unwrap_or_default);
     Ok(match text("recipient")?.as_str() {
@@ -54,7 +54,7 @@ impl Turn<'_> {
         if !before.is_finished() {
             self.move_on(id, before, Status::Cancelled, Some(&cancel_reason()))?;
         }
-        self.prepare_cached("UPDATE inbox SET ordering_key = NULL WHERE id = ?1")?.execute([id])?;
+
         let is_new = self.wipe(id)?;
         let record = records(self, &[id])?.pop();
         if let Some(record) = record.as_ref().filter(|_| is_new) {

@@ -1,5 +1,5 @@
 //! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and later *forgotten* (deleted with its
-//! key). Messages that need attention are kept.
+//! key). `undecided.rs` ends those that wait for a person.
 //!
 //! The table `day` has the change number at the start of each day. Deletion counts these rows instead of reading the clock, so a wrong
 //! clock deletes at most one day of keys per day. Only an operator can make deletion follow the clock.
@@ -131,6 +131,12 @@ impl Turn<'_> {
 
     /// Replaces recipient and payload with a fingerprint. The relay then wipes the outbox row.
     pub(in crate::store::inbox) fn wipe(&self, id: i64) -> rusqlite::Result<bool> {
+        // It is often the phone number. Earlier releases left it in wiped rows.
+        self.prepare_cached(
+            "UPDATE inbox SET ordering_key = NULL WHERE id = ?1 AND ordering_key IS NOT NULL",
+        )?
+        .execute([id])?;
+
         let kept = self
             .prepare_cached(
                 "SELECT kind, recipient, payload FROM inbox WHERE id = ?1 AND fingerprint IS NULL",

@@ -134,7 +134,7 @@ async fn write_changes(
     if !keys.is_empty() {
         client
             .execute_typed(
-                "UPDATE onceward.outbox SET recipient = '', payload = onceward.content(kind, recipient, payload)
+                "UPDATE onceward.outbox SET recipient = '', payload = onceward.content(kind, recipient, payload), ordering_key = NULL
                   WHERE (dedup_key, message_id) IN (SELECT * FROM unnest($2, $3)) AND claimed_by = $1
                     AND status <> 'PUBLISHING' AND status <> 'PUBLISHED' AND message_id <> ALL ($4)",
                 &[

@@ -14,7 +14,9 @@ pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqli
     let mut update =
         tx.prepare_cached("UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1")?;
     // Run this after the status update, because a trigger refuses to change the content of an unfinished row.
-    let mut wipe = tx.prepare_cached("UPDATE outbox SET recipient = '', payload = ?2 WHERE id = ?1")?;
+    let mut wipe = tx.prepare_cached(
+        "UPDATE outbox SET recipient = '', payload = ?2, ordering_key = NULL WHERE id = ?1",
+    )?;
     let mut update_by_key = tx.prepare_cached(
         "UPDATE outbox SET status = ?3, reason = ?4, updated_at_ms = ?5
           WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'",

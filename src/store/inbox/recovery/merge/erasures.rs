@@ -41,6 +41,20 @@ impl Turn<'_> {
         Ok(found)
     }
 
+    /// Masked. The other file may have more of their data, in another spelling, and no file has the full number to find it.
+    pub(crate) fn one_sided_erased_numbers(&self) -> Result<Vec<String>> {
+        let erasures = |file| {
+            format!("SELECT DISTINCT target, at_ms FROM {file}.audit WHERE did = ?1 AND after IS NULL")
+        };
+        let both = ["main", "replaced"].map(erasures).join(" UNION ALL ");
+        self.prepare(&format!(
+            "SELECT DISTINCT target FROM ({both}) WHERE EXISTS (SELECT 1 FROM replaced.audit UNION ALL SELECT 1 FROM replaced.inbox)
+             GROUP BY target, at_ms HAVING count(*) = 1"
+))?
+.query_map([Did::Erase.as_str()], |row| row.lossy(0))?
+.collect()
+    }
+
     /// A message that the erasing file has, and has not erased, is newer than the erasure.
     pub(super) fn extend_erasure(&self, erasure: &Erasure) -> Result<()> {
         for member in event_group::members(self, &erasure.source, &erasure.dedup_key)? {

@@ -391,7 +391,7 @@ impl Merger<'_> {
             self.turn.add_doubt(ours.id, Cause::Restore)?;
         }
         if has_changed && ours.is_wiped {
-            self.wipe(ours.id, ours)?;
+            self.wipe(ours.id)?;
         }
         Ok(has_changed)
     }
@@ -431,7 +431,7 @@ impl Merger<'_> {
     }
 
     fn keep_erasure(&self, id: i64, theirs: &Stored) -> rusqlite::Result<()> {
-        self.wipe(id, theirs)?;
+        self.wipe(id)?;
         if self
             .turn
             .prepare_cached("SELECT 1 FROM replaced.meta WHERE key = ?1")?
@@ -442,12 +442,7 @@ impl Merger<'_> {
         Ok(())
     }
 
-    fn wipe(&self, id: i64, wiped: &Stored) -> rusqlite::Result<()> {
-        if !wiped.has_ordering_key {
-            self.turn
-                .prepare_cached("UPDATE main.inbox SET ordering_key = NULL WHERE id = ?1")?
-                .execute([id])?;
-        }
+    fn wipe(&self, id: i64) -> rusqlite::Result<()> {
         self.turn.wipe(id)?;
         self.turn.request_rebuild()
     }

@@ -1,0 +1,129 @@
+//! `[retention] undecided`: ends the messages that have waited too long for a person. Their keys stay.
+
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension, Result, params};
+
+use crate::base::clock::ms;
+use crate::config::Settings;
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::store::db::Lossy;
+use crate::store::inbox::admin::alerts::IN_TROUBLE;
+use crate::store::inbox::doubt::was_never_requested;
+use crate::store::inbox::{Record, Turn, records};
+
+/// In one step.
+const READ_MAX: usize = 500;
+const ENDED_MAX: usize = 50;
+const DAY_MS: i64 = 86_400_000;
+const IS_UNDECIDED: &str =
+    "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED') AND fingerprint IS NULL";
+
+/// A walk through the messages that were in trouble when a certain day began.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Walk {
+    day: Day,
+    /// The change number that it has reached. `None` at its end.
+    position: Option<i64>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+struct Day {
+    change: i64,
+    began_ms: i64,
+}
+
+impl Walk {
+    pub(crate) fn has_ended(self) -> bool {
+        self.position.is_none()
+    }
+}
+
+/// How many undecided messages have had their texts, and have been due, since before this time.
+pub(crate) fn count_before(inbox: &Connection, time_ms: i64) -> Result<u32> {
+    let sql =
+        format!("SELECT count(*) FROM inbox WHERE {IS_UNDECIDED} AND max(updated_at_ms, not_before_ms) < ?1");
+    inbox.query_row(&sql, [time_ms], |row| row.get(0))
+}
+
+impl Turn<'_> {
+    /// Runs one short step. A new walk begins each day. With `at_once`, the clock decides instead of counted days.
+    pub(crate) fn end_undecided(&self, settings: &Settings, mut walk: Walk, at_once: bool) -> Result<Walk> {
+        let Some(period) = settings.undecided else { return Ok(Walk::default()) };
+        let day = self.first_day_of(period, at_once)?;
+        if walk.has_ended() && walk.day != day {
+            walk = Walk { day, position: Some(0) };
+        }
+        let Some(position) = walk.position else { return Ok(walk) };
+
+        // That day may have had a wrong date.
+        let due_ms = day.began_ms.min(self.now_ms - ms(period));
+        let rows: Vec<(i64, i64, bool)> = self
+.prepare_cached(&format!(
+                "SELECT id, change, {IS_UNDECIDED} AND (status = 'ERROR' OR not_before_ms <= ?3) FROM inbox INDEXED BY inbox_alert
+                 WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 ORDER BY change LIMIT {READ_MAX}"
+))?
+.query_map([position, day.change, due_ms], |row| Ok((row.get(0)?, row.lossy(1)?, row.get(2)?)))?
+.collect::<Result<_>>()?;
+
+        let mut ids = Vec::new();
+        walk.position = None;
+        for (id, change, is_over) in rows {
+            ids.extend(is_over.then_some(id));
+            walk.position = Some(change);
+            if ids.len() == ENDED_MAX {
+                break;
+            }
+        }
+
+        for record in records(self, &ids)? {
+            // The messages behind it are still in the shared outbox, where this agent cannot hold them.
+            let is_shared = settings.sources.iter().any(|source| source.name == record.source);
+            if !(is_shared && record.status.is_waiting() && record.message.ordering_key.is_some()) {
+                self.end(&record)?;
+            }
+        }
+        Ok(walk)
+    }
+
+    fn first_day_of(&self, period: Duration, at_once: bool) -> Result<Day> {
+        let latest_ms = if at_once { self.now_ms - ms(period) } else { i64::MAX };
+        let days = if at_once { 0 } else { (ms(period) + DAY_MS - 1) / DAY_MS };
+        self.prepare_cached("SELECT change, began_ms FROM day WHERE began_ms <= ?1 ORDER BY change DESC, day DESC LIMIT 1 OFFSET ?2")?
+.query_row([latest_ms, days], |row| Ok(Day { change: row.lossy(0)?, began_ms: row.lossy(1)? }))
+.optional()
+.map(Option::unwrap_or_default)
+    }
+
+    fn end(&self, record: &Record) -> Result<()> {
+        const WHY: &str = "nobody decided within [retention] undecided";
+
+        if record.status.is_waiting() {
+            self.hold_those_behind(record)?;
+            self.keep_marks(record.id)?;
+
+            if record.doubt.is_none() && was_never_requested(self, record.id)? {
+                // It is alerted, and wiped later, as any expired message is.
+                self.move_on(record.id, record.status, Status::Expired, Some(&ReasonCode::MaxAge.with(WHY)))?;
+                return Ok(());
+            }
+            self.move_on(record.id, record.status, Status::Error, Some(&ReasonCode::MayBeSent.with(WHY)))?;
+        }
+
+        self.wipe(record.id)?;
+        self.track_wipes(1, true)
+    }
+
+    /// Otherwise its end would send them, however old they are.
+    fn hold_those_behind(&self, record: &Record) -> Result<()> {
+        let ids: Vec<i64> = self
+            .prepare_cached(
+                "SELECT id FROM inbox WHERE source = ?1 AND ordering_key = ?2
+                 AND status = 'PENDING' AND behind & 1 AND min(not_before_ms, due_ms) <= ?3",
+            )?
+            .query_map(params![record.source, record.message.ordering_key, self.now_ms], |row| row.get(0))?
+            .collect::<Result<_>>()?;
+        self.hold(&ids, &ReasonCode::Hold.with("it has waited behind a message that nobody decided"))
+    }
+}
