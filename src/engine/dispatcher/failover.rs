@@ -96,7 +96,10 @@ impl Failover {
             } else {
                 0
             };
-            if capacity > 0 && direction.move_messages(planner, plan, capacity)? && !direction.is_return {
+            if capacity > 0
+                && direction.move_messages(planner, plan, capacity)? == Scan::RanOut
+                && !direction.is_return
+            {
                 demand.push(plan.destinations[direction.from].name.clone());
             }
         }
@@ -151,17 +154,17 @@ impl Planner<'_> {
         Ok(consent::judge_at(self.rules.policy.settings(), &opt_outs, message))
     }
 
-    /// Moves a message back to its original destination, unless the recipient has opted out there too. Returns whether it was moved.
-    pub(super) fn return_to_origin(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
+    /// Moves a message back to its original destination, unless the recipient has opted out there too.
+    pub(super) fn return_to_origin(&self, waiting: &Waiting) -> rusqlite::Result<Placement> {
         let origin = origin(self.turn, &waiting.message.message_id)?;
         if let Some(origin) = origin.filter(|origin| *origin != waiting.message.destination)
             && let Some((rendered, moved)) = self.render_for(waiting, &origin)?
             && self.opt_out(&moved)?.is_none()
         {
             self.turn.fail_over(waiting, &origin, &rendered)?;
-            return Ok(true);
+            return Ok(Placement::Moved);
         }
-        Ok(false)
+        Ok(Placement::Stays)
     }
 
     /// A moved message as its original destination would send it, with the channels that the fallback lacks. `same_text` compares this.
@@ -212,6 +215,21 @@ fn is_down_for(destination: &Destination, time: Duration, now: Instant) -> bool 
     destination.down_since().is_some_and(|since| now.saturating_duration_since(since) >= time)
 }
 
+#[derive(PartialEq)]
+pub(super) enum Placement {
+    Moved,
+    Stays,
+}
+
+/// How a search for messages to move has ended.
+#[derive(PartialEq)]
+enum Scan {
+    /// The other destination could take more.
+    RanOut,
+    /// It has enough, or this turn has examined enough.
+    Stopped,
+}
+
 impl Direction {
     fn capacity(&mut self, destinations: &[Destination], now: Instant) -> usize {
         let from = &destinations[self.from];
@@ -226,70 +244,81 @@ impl Direction {
         }
     }
 
-    /// Moves due messages until `capacity` of them wait at the other destination. Returns true if it ran out of messages first.
+    /// Moves due messages until `capacity` of them wait at the other destination.
     fn move_messages(
         &mut self,
         planner: &Planner<'_>,
         plan: &mut Plan,
         capacity: usize,
-    ) -> rusqlite::Result<bool> {
+    ) -> rusqlite::Result<Scan> {
         if self.rescan_at.take_if(|at| *at <= planner.mono).is_some() {
             self.skipped.clear();
         }
-        let (turn, from, to) =
-            (planner.turn, &plan.destinations[self.from].name, &plan.destinations[self.to].name);
+
+        let turn = planner.turn;
+        let from = &plan.destinations[self.from].name;
+        let to = &plan.destinations[self.to].name;
+
         let mut examined = 0;
         for urgency in inbox::queue_heads(turn, from)?.into_iter().map(|head| head.urgency) {
             let close = turn.due_by_deadline(from, urgency, CLOSE_DEADLINES_MAX)?;
             let mut moved = 0;
             for waiting in close {
                 if let Some(rendered) = self.render_if_movable(planner, plan, &waiting)?
-                    && self.move_one(planner, &waiting, to, &rendered)?
+                    && self.move_one(planner, &waiting, to, &rendered)? == Placement::Moved
                 {
-                    (plan.more, moved) = (true, moved + 1);
+                    plan.more = true;
+                    moved += 1;
                 }
                 if moved == capacity {
-                    return Ok(false);
+                    return Ok(Scan::Stopped);
                 }
             }
+
             let mut position = self.skipped.get(&urgency).copied().unwrap_or_default();
             while let Some((next, waiting)) = turn.due_after(from, urgency, position)? {
-                (position, examined) = (next, examined + 1);
+                position = next;
+                examined += 1;
                 plan.more |= examined > EXAMINED_MAX;
                 if examined > EXAMINED_MAX
                     || turn.has_messages_ahead(to, urgency, position.due_ms, capacity)?
                 {
-                    return Ok(false);
+                    return Ok(Scan::Stopped);
                 }
+
                 match self.render_if_movable(planner, plan, &waiting)? {
                     None => self.skip(urgency, position, planner.mono),
                     // Start the next turn at once: if the message is SKIPPED, no request ends to trigger one.
-                    Some(rendered) => plan.more |= self.move_one(planner, &waiting, to, &rendered)?,
+                    Some(rendered) => {
+                        plan.more |= self.move_one(planner, &waiting, to, &rendered)? == Placement::Moved
+                    }
                 }
             }
         }
-        Ok(true)
+        Ok(Scan::RanOut)
     }
 
-    /// False if the message must first wait for its outbox's requests to be read.
+    /// The message stays if it must first wait for its outbox's requests to be read.
     fn move_one(
         &mut self,
         planner: &Planner<'_>,
         waiting: &Waiting,
         to: &DestinationName,
         rendered: &Rendered,
-    ) -> rusqlite::Result<bool> {
+    ) -> rusqlite::Result<Placement> {
         if !planner.requests.admits(planner.turn, waiting)? {
-            return Ok(false);
+            return Ok(Placement::Stays);
         }
+
         let is_returning = origin(planner.turn, &waiting.message.message_id)?.as_ref() == Some(to);
         planner.turn.fail_over(waiting, to, rendered)?;
+
         let is_news = !self.is_return || !is_returning;
         if is_news && !std::mem::replace(&mut self.has_moved, true) {
             let (from, kind) = (&waiting.message.destination, &self.fallback.route.kind);
             log::warn!("{from} is down: neutral messages of the route {kind:?} go to {to}");
         }
-        Ok(true)
+        Ok(Placement::Moved)
     }
 
     fn skip(&mut self, urgency: i64, position: QueuePosition, now: Instant) {

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::failover::Placement;
 use super::plan::{Claim, Planner};
 use crate::base::clock;
 use crate::engine::destination::Destination;
@@ -54,6 +55,13 @@ impl Decision {
     }
 }
 
+#[expect(clippy::large_enum_variant, reason = "nearly every message is claimed")]
+pub(super) enum Admission {
+    Claimed(Claim),
+    /// The message is not sent now, and its new state is stored.
+    Stopped,
+}
+
 struct Candidate<'a> {
     waiting: Waiting,
     destination: &'a Destination,
@@ -77,7 +85,7 @@ impl Planner<'_> {
         destination: &Destination,
         waiting: Waiting,
         lease_end: Option<Instant>,
-    ) -> rusqlite::Result<Option<Claim>> {
+    ) -> rusqlite::Result<Admission> {
         let id = waiting.id;
         let mut candidate = Candidate {
             waiting,
@@ -86,6 +94,7 @@ impl Planner<'_> {
             begin_before: lease_end,
             is_timed_by_arrival: false,
         };
+
         for gate in GATES {
             match gate(self, &mut candidate)? {
                 Decision::Pass => continue,
@@ -95,11 +104,15 @@ impl Planner<'_> {
                 }
                 Decision::Recorded => {}
             }
-            return Ok(None);
+            return Ok(Admission::Stopped);
         }
+
         let Candidate { waiting, begin_before, is_timed_by_arrival, .. } = candidate;
         let cleared_at = opt_outs::cursor(self.turn)?;
-        Ok(self.turn.claim(id)?.then_some(Claim {
+        if !self.turn.claim(id)? {
+            return Ok(Admission::Stopped);
+        }
+        Ok(Admission::Claimed(Claim {
             destination: at,
             waiting,
             begin_before,
@@ -230,7 +243,7 @@ fn keeps_its_number(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rus
 fn not_opted_out(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     Ok(match planner.opt_out(&candidate.waiting.message)? {
         None => Decision::Pass,
-        Some(_) if planner.return_to_origin(&candidate.waiting)? => Decision::Recorded,
+        Some(_) if planner.return_to_origin(&candidate.waiting)? == Placement::Moved => Decision::Recorded,
         Some(reason) => Decision::End(Status::Skipped, reason),
     })
 }

@@ -33,6 +33,7 @@ pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, W
 use self::failover::Failover;
 use self::housekeeping::Housekeeping;
 use self::opt_outs::OptOutSync;
+pub(crate) use self::opt_outs::SyncError;
 use self::pause_gate::PauseGate;
 use self::recovery::{Recovered, clean_up};
 use self::reload::Reloaded;

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::Suspension;
 use super::epoch::Epoch;
+use super::gates::Admission;
 use super::outcome::{Unknown, next_status, within_window};
 use super::request_gate::RequestGate;
 use super::{Event, FinishedRequest, Job, Rules, SourcePermission, ToDispatcher, Workers};
@@ -192,16 +193,18 @@ impl<'a> Planner<'a> {
             if candidates.is_empty() {
                 return Ok(());
             }
+
             if !self.workers[at].vendor.is_ready() {
                 // The adapter must log in or test the link first. The messages stay unclaimed.
                 destination.start_probe(self.mono);
                 plan.jobs.push((at, Job::Probe));
                 return Ok(());
             }
+
             for waiting in candidates {
                 checked += 1;
                 let lease = plan.leases.iter().find(|shared| shared.source == waiting.source);
-                if let Some(claim) =
+                if let Admission::Claimed(claim) =
                     self.claim_one(at, destination, waiting, lease.map(|lease| lease.until))?
                 {
                     destination.start_message(&claim.waiting.message.kind, self.mono);
@@ -209,6 +212,7 @@ impl<'a> Planner<'a> {
                 }
             }
         }
+
         plan.more = true;
         Ok(())
     }

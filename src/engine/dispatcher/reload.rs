@@ -77,25 +77,33 @@ impl Reloads {
     }
 }
 
+/// Why the dispatcher keeps its old settings.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NotSwitched {
+    #[error("inbox.db cannot be written, so outcomes may be unrecorded: {0}")]
+    Unwritable(WriteError),
+    #[error("the agent is stopping")]
+    Stopping,
+}
+
 impl ToDispatcher {
     /// Waits for the requests in flight, and switches to the new settings. After an error, the old ones stay in force.
-    pub(crate) fn reload(&self, reload: Reload) -> Result<(), String> {
+    pub(crate) fn reload(&self, reload: Reload) -> Result<(), NotSwitched> {
         let (switch, switched) = bounded(1);
         self.reloads.lock().pending = Some((reload, switch));
+
         loop {
             let obstacle = match self.write(|_| Ok(())) {
-                Err(error) => {
-                    Some(format!("inbox.db cannot be written, so outcomes may be unrecorded: {error}"))
-                }
-                Ok(()) => {
-                    (self.suspension() == Some(Suspension::Stopping)).then(|| "the agent is stopping".into())
-                }
+                Err(error) => Some(NotSwitched::Unwritable(error)),
+                Ok(()) if self.suspension() == Some(Suspension::Stopping) => Some(NotSwitched::Stopping),
+                Ok(()) => None,
             };
             if let Some(why) = obstacle
                 && self.reloads.lock().pending.take().is_some()
             {
                 return Err(why);
             }
+
             if !switched.recv_timeout(RECHECK_EVERY).is_err_and(|error| error.is_timeout()) {
                 return Ok(());
             }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use super::Suspension;
 use super::{Dispatcher, Event};
 use crate::base::clock;
+use crate::policy::Policy;
 use crate::store::db::DbError;
 use crate::store::inbox::Inbox;
 
@@ -36,19 +37,22 @@ impl Dispatcher {
     /// Discards the turn. Outcomes are kept; writes are refused, because their callers can retry.
     pub(super) fn failed(
         &mut self,
-        why: String,
+        error: &DbError,
         uncertain: Option<UncertainCommit>,
         arrived: Vec<Event>,
         mono: Instant,
     ) {
+        let why = error.to_string();
         let known = self.trouble.take().unwrap_or_else(|| Trouble::new(mono));
         if known.why.is_none() {
             log::error!("{why}. Sending is suspended until writes succeed");
         }
+
         let pause = (known.pause * 2).clamp(RETRY.0, RETRY.1);
         let uncertain = uncertain.or(known.uncertain);
         let trouble =
             Trouble { why: Some(why.clone()), uncertain, kept: known.kept, pause, next_try: mono + pause };
+
         self.next_turn = trouble.next_try;
         self.handle.publish(Some(Suspension::Unwritable(why)));
         self.trouble = Some(trouble);
@@ -67,29 +71,27 @@ impl Dispatcher {
 
     /// Reopens `inbox.db`, whose turn number shows whether the failed commit took effect. If so, undoes that turn's claims, because no
     /// worker received them. Writing the turn's outcomes again is harmless.
-    pub(super) fn recover(&mut self) -> Result<(), String> {
-        let path = self.inbox.path().to_owned();
-        self.inbox.check_place().map_err(|why| DbError::unusable(&path, why).to_string())?;
+    pub(super) fn recover(&mut self) -> Result<(), DbError> {
+        self.inbox.check_place().map_err(|why| DbError::unusable(self.inbox.path(), why))?;
         let Some(trouble) = &mut self.trouble else { return Ok(()) };
-        let mut reopen = || -> Result<(), DbError> {
-            self.inbox.reconnect()?;
-            let landed =
-                trouble.uncertain.as_ref().filter(|uncertain| self.inbox.last_turn() >= uncertain.turn);
-            if let Some(uncertain) = landed {
-                let now_ms = clock::wall_ms();
-                let take_back = |inbox: &mut Inbox| {
-                    let turn = inbox.begin(now_ms, &self.rules.policy.day(now_ms))?;
-                    turn.take_back(&uncertain.claims)?;
-                    turn.commit()
-                };
-                take_back(&mut self.inbox)
-                    .inspect_err(|_| self.inbox.distrust_wal())
-                    .map_err(|error| DbError::new(&path, error))?;
-            }
-            Ok(())
-        };
-        reopen().map_err(|error| error.to_string())?;
+
+        self.inbox.reconnect()?;
+        if let Some(uncertain) = &trouble.uncertain
+            && self.inbox.last_turn() >= uncertain.turn
+            && let Err(error) = take_back(&mut self.inbox, &self.rules.policy, &uncertain.claims)
+        {
+            self.inbox.distrust_wal();
+            return Err(DbError::new(self.inbox.path(), error));
+        }
+
         trouble.uncertain = None;
         Ok(())
     }
+}
+
+fn take_back(inbox: &mut Inbox, policy: &Policy, claims: &[i64]) -> rusqlite::Result<()> {
+    let now_ms = clock::wall_ms();
+    let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
+    turn.take_back(claims)?;
+    turn.commit()
 }

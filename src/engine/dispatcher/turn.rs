@@ -25,10 +25,12 @@ impl Dispatcher {
             self.keep_outcomes(arrived);
             return false;
         }
-        if let Err(why) = self.recover() {
-            self.failed(why, None, arrived, mono);
+
+        if let Err(error) = self.recover() {
+            self.failed(&error, None, arrived, mono);
             return end;
         }
+
         let mut plan = Plan {
             destinations: self.destinations.clone(),
             stored_states: self.stored_states.clone(),
@@ -40,23 +42,26 @@ impl Dispatcher {
             status_changed: false,
             suspension: self.suspension(),
         };
+
         match self.try_turn(&mut plan, &mut arrived, mono) {
             Ok(()) => self.committed(plan, arrived, mono),
             Err(error) => {
                 if db::is_about_the_file(&error) && !db::is_busy(&error) {
                     self.inbox.distrust_wal();
                 }
+
                 let claims = plan.claims.iter().map(|claim| claim.waiting.id).collect();
                 let uncertain = UncertainCommit { turn: self.inbox.last_turn() + 1, claims };
-                let why = DbError::new(self.inbox.path(), error).to_string();
-                self.failed(why, Some(uncertain), arrived, mono);
+                let error = DbError::new(self.inbox.path(), error);
+                self.failed(&error, Some(uncertain), arrived, mono);
             }
         }
         end
     }
 
     fn receive(&mut self, first: Option<Event>) -> (Vec<Event>, bool) {
-        let (mut arrived, mut end) = (Vec::new(), false);
+        let mut arrived = Vec::new();
+        let mut end = false;
         for event in first.into_iter().chain(self.events.try_iter()) {
             match event {
                 Event::Stop => {
@@ -76,10 +81,12 @@ impl Dispatcher {
     /// Writes the events and the next claims in one transaction. Changes to memory go into `plan`, which takes effect after the commit.
     fn try_turn(&mut self, plan: &mut Plan, arrived: &mut [Event], mono: Instant) -> rusqlite::Result<()> {
         // Read both clocks afresh, because recovery may have waited for a lock since `mono` was read.
-        let (now, read_at) = (clock::now(), clock::mono());
+        let now = clock::now();
+        let read_at = clock::mono();
         let has_new_settings = self.housekeeping.has_never_run() || self.reloaded.is_some();
-        let (is_housekeeping, is_reloading) =
-            (self.housekeeping.is_due(mono), self.handle.reloads.is_pending());
+        let is_housekeeping = self.housekeeping.is_due(mono);
+        let is_reloading = self.handle.reloads.is_pending();
+
         let turn = self.inbox.begin(now.ms, &self.rules.policy.day(now.ms))?;
         if let Some(reloaded) = self.reloaded {
             recovery::follow_reload(&turn, self.rules.policy.settings(), reloaded)?;
@@ -87,6 +94,7 @@ impl Dispatcher {
         if has_new_settings {
             housekeeping::record_settings(&turn, self.rules.policy.settings(), plan, self.sends)?;
         }
+
         let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
         let limiter = Limiter::new(&turn, &self.limits, Reading::at(now, read_at));
         let planner =
@@ -118,6 +126,7 @@ impl Dispatcher {
         plan.next_moment = next_moment(&turn, &plan.destinations, mono)?;
         plan.status_changed = turn.has_changes();
         turn.commit()?;
+
         self.epoch = Some(epoch);
         self.reloaded = None;
         if is_housekeeping {

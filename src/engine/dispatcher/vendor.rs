@@ -16,6 +16,12 @@ use crate::store::inbox::{Signal, Waiting};
 /// The most messages in doubt that one search examines to find the next one to look up.
 const COMPARED_MAX: usize = 256;
 
+#[derive(PartialEq)]
+enum Poll {
+    Started,
+    NotDue,
+}
+
 impl Planner<'_> {
     pub(super) fn restore_accounts(&self, plan: &mut Plan) -> rusqlite::Result<()> {
         let all: Vec<_> = plan.destinations.iter().map(|one| one.settings.clone()).collect();
@@ -129,15 +135,16 @@ impl Planner<'_> {
             self.poll(at, plan)?;
         }
         self.claim(at, plan)?;
-        while self.poll(at, plan)? {}
+        while self.poll(at, plan)? == Poll::Started {}
         Ok(())
     }
 
-    fn poll(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<bool> {
+    fn poll(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<Poll> {
         let destination = &mut plan.destinations[at];
         if destination.next_poll(self.mono).is_none_or(|next| self.mono < next) {
-            return Ok(false);
+            return Ok(Poll::NotDue);
         }
+
         if destination.look_up_is_next(self.mono) {
             let next =
                 match self.turn.next_lookup_except(&destination.name, destination.look_ups_in_flight())? {
@@ -147,13 +154,16 @@ impl Planner<'_> {
             if let Some((id, message_id)) = next {
                 destination.start_look_up_of(id, self.mono);
                 plan.jobs.push((at, Job::LookUp(id, message_id)));
-                return Ok(true);
+                return Ok(Poll::Started);
             }
             destination.idle_look_ups(self.mono);
         }
-        let fetches = destination.start_fetch(self.mono);
-        plan.jobs.extend(fetches.then_some((at, Job::FetchReports)));
-        Ok(fetches)
+
+        if !destination.start_fetch(self.mono) {
+            return Ok(Poll::NotDue);
+        }
+        plan.jobs.push((at, Job::FetchReports));
+        Ok(Poll::Started)
     }
 
     /// The next message in doubt that this destination's vendor may have.

@@ -3,8 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::requests::LookError;
-use super::{BATCH, Link, inbox_failed};
+use super::{BATCH, Link, RelayError};
 use crate::base::clock;
 use crate::ingest::route;
 use crate::model::fingerprint;
@@ -30,19 +29,19 @@ pub(super) struct DriftState {
 }
 
 impl Link {
-    pub(super) fn check_schema(&mut self) -> Result<(), LookError> {
-        let drift = self.outbox.drift().map_err(|error| error.source_reason())?;
+    pub(super) fn check_schema(&mut self) -> Result<(), RelayError> {
+        let drift = self.outbox.drift()?;
         self.follow_drift(&drift)
     }
 
     /// If the drift stops sending, suspends the source and returns an error.
-    pub(super) fn follow_drift(&mut self, drift: &Drift) -> Result<(), LookError> {
+    pub(super) fn follow_drift(&mut self, drift: &Drift) -> Result<(), RelayError> {
         let now = clock::mono();
         if self.drift.next_refresh.is_none_or(|next| next <= now) {
-            self.drift.is_suspended =
-                inbox::admin::drift::is_suspended(&self.inbox, &self.source.name).map_err(inbox_failed)?;
+            self.drift.is_suspended = inbox::admin::drift::is_suspended(&self.inbox, &self.source.name)?;
             self.drift.next_refresh = Some(now + REFRESH);
         }
+
         if (drift.stops_sending() || drift.was_repaired) && !self.drift.is_suspended {
             let source = self.source.name.clone();
             self.write(move |turn| turn.suspend_source(&source))?;
@@ -51,48 +50,49 @@ impl Link {
             self.taken.clear();
             self.drift.has_dropped_claims = true;
         }
+
         self.drift.notice = drift.reason(&self.source.name);
         if let Some(reason) = self.drift.notice.take_if(|_| drift.stops_sending()) {
             self.up_to_date = None;
             self.show_trouble(&reason);
-            return Err(LookError::SchemaDrift(reason));
+            return Err(RelayError::SchemaDrift { reason });
         }
         Ok(())
     }
 
     /// Ends the source's suspension. Call this after applying the outbox's requests, because one of them may cancel a queued message.
-    pub(super) fn resume_after_repair(&mut self) -> Result<(), String> {
+    pub(super) fn resume_after_repair(&mut self) -> Result<(), RelayError> {
         // Wait for messages in flight, because they can still return to the queue.
-        if !self.drift.is_suspended
-            || inbox::is_sending_from(&self.inbox, &self.source.name).map_err(inbox_failed)?
-        {
+        if !self.drift.is_suspended || inbox::is_sending_from(&self.inbox, &self.source.name)? {
             return Ok(());
         }
+
         let source = self.source.name.clone();
-        for ids in
-            inbox::admin::drift::queued(&self.inbox, &source).map_err(inbox_failed)?.chunks(BATCH as usize)
-        {
-            self.hold_changed(&inbox::records(&self.inbox, ids).map_err(inbox_failed)?)?;
+        for ids in inbox::admin::drift::queued(&self.inbox, &source)?.chunks(BATCH as usize) {
+            self.hold_changed(&inbox::records(&self.inbox, ids)?)?;
         }
-        self.outbox.acknowledge_repair().map_err(|error| error.source_reason())?;
+
+        self.outbox.acknowledge_repair()?;
         self.write(move |turn| turn.resume_source(&source))?;
         self.drift.is_suspended = false;
         Ok(())
     }
 
     /// Holds each message whose outbox row was deleted or changed. If the content changed, the new content becomes a second HELD message.
-    fn hold_changed(&mut self, records: &[Record]) -> Result<(), String> {
+    fn hold_changed(&mut self, records: &[Record]) -> Result<(), RelayError> {
         // A key conflict may be the row that has its parent's key.
         let keys = Vec::from_iter(
             records.iter().flat_map(|record| [&record.message.dedup_key, record.key_above(Role::Conflict)]),
         );
-        let mut rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
-        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+        let mut rows = self.outbox.rows_with_keys(&keys)?;
+        let names = Names::read(&self.inbox)?;
         rows.iter_mut().for_each(|row| names.update(&mut row.message));
         let row_of = |key: &str| rows.iter().find(|row| row.message.dedup_key == key);
-        let (mut held, mut corrections) = (Vec::new(), Vec::new());
+
+        let mut held = Vec::new();
+        let mut corrections = Vec::new();
         for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
-            let former = former_options(&self.inbox, *id).map_err(inbox_failed)?;
+            let former = former_options(&self.inbox, *id)?;
             match row_of(&message.dedup_key) {
                 // A copy from `resend` has no outbox row, and its original's row is finished, so the application may have deleted it.
                 None if record.is_copy() => {}
@@ -106,6 +106,7 @@ impl Link {
                 Some(_) => held.push((*id, "the time, class or destination of its row was changed")),
             }
         }
+
         let source = self.source.name.clone();
         self.write(move |turn| {
             held.iter().try_for_each(|(id, what_happened)| turn.hold_for_drift(*id, what_happened))?;

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use super::intake::Judged;
-use super::{BATCH, CHANGES_WAIT, Link, RETRY, inbox_failed, write_failed};
+use super::{BATCH, CHANGES_WAIT, Link, NextRound, RETRY, RelayError};
 use crate::base::{clock, disk, kill};
 use crate::model::message::MessageId;
-use crate::model::reason::ReasonCode;
 use crate::policy::consent::OptOut;
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::{self, StatusChange, Turn};
@@ -40,12 +39,14 @@ impl Link {
         look.waiting as usize > self.taken.len() && !disk::is_low(&self.context.state_dir)
     }
 
-    pub(super) fn take_updates(&mut self, last_change: i64) -> Result<Updates, String> {
+    pub(super) fn take_updates(&mut self, last_change: i64) -> Result<Updates, RelayError> {
         let limit = self.outbox.batch_limit().unwrap_or(BATCH);
-        let changes = self.changes(last_change, limit).map_err(inbox_failed)?;
+        let changes = self.changes(last_change, limit)?;
         self.write_send_times(&changes)?;
+
         self.changes_wait_since = None;
         self.up_to_date = None;
+
         let last_change = changes.last().map_or(last_change, |last| last.change.max(last_change));
         Ok(Updates { taken: std::mem::take(&mut self.taken), changes, last_change, limit })
     }
@@ -56,7 +57,7 @@ impl Link {
         updates: &Updates,
         claims: u32,
         busy: &[String],
-    ) -> Result<Vec<Row>, String> {
+    ) -> Result<Vec<Row>, RelayError> {
         let mut rows = Vec::new();
         if claims > 0 || !updates.is_empty() {
             let wanted = Wanted {
@@ -65,27 +66,27 @@ impl Link {
                 routes: &self.context.intake.routes,
                 advertising: self.context.intake.policy.advertises(clock::now()),
             };
-            rows = self
-                .outbox
-                .exchange(&updates.taken, &updates.changes, &wanted)
-                .map_err(|error| error.source_reason())?;
+            rows = self.outbox.exchange(&updates.taken, &updates.changes, &wanted)?;
         }
+
         // The outbox has only now stored these key conflicts under their ids, with the times that they were inserted with.
         if updates.taken.iter().any(|taken| matches!(taken.place, Place::Conflict(_))) {
             self.write_send_times(&updates.changes)?;
         }
+
         if updates.changes.len() < updates.limit as usize {
             self.up_to_date = Some((updates.last_change, clock::mono()));
         }
         Ok(rows)
     }
 
-    pub(super) fn finish_round(&mut self, is_idle: bool) -> Result<Option<Duration>, String> {
+    pub(super) fn finish_round(&mut self, is_idle: bool) -> Result<NextRound, RelayError> {
         if is_idle {
             self.delete_old_rows()?;
         }
+
         self.succeeded();
-        Ok(is_idle.then_some(self.context.poll))
+        Ok(if is_idle { NextRound::After(self.context.poll) } else { NextRound::Now })
     }
 
     /// The changes to write back: the status of the rows just ingested, and every change after `last_change`.
@@ -114,24 +115,21 @@ impl Link {
     }
 
     /// Deletes one batch of outbox rows whose messages are no longer retained in the inbox.
-    fn delete_old_rows(&mut self) -> Result<(), String> {
+    fn delete_old_rows(&mut self) -> Result<(), RelayError> {
         let now = clock::mono();
-        if self.next_delete <= now {
-            let before_ms =
-                inbox::forgotten_before_ms(&self.inbox, self.context.wiped_after).map_err(inbox_failed)?;
-            let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
-            let more = self
-                .outbox
-                .delete_old_except(before_ms, &is_retained)
-                .map_err(|error| error.source_reason())?;
-            let more = self.request_table(|table| table.delete_answered(before_ms))? || more;
-            let mirror = self.follower.as_mut().and_then(|follower| follower.mirror.as_mut());
-            let more = mirror
-                .map_or(Ok(false), |mirror| mirror.delete_old(before_ms))
-                .map_err(|error| error.source_reason())?
-                || more;
-            self.next_delete = now + if more { RETRY } else { DELETE_EVERY };
+        if now < self.next_delete {
+            return Ok(());
         }
+
+        let before_ms = inbox::forgotten_before_ms(&self.inbox, self.context.wiped_after)?;
+        let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
+        let mut has_more = self.outbox.delete_old_except(before_ms, &is_retained)?;
+        has_more |= self.request_table(|table| table.delete_answered(before_ms))?;
+        if let Some(mirror) = self.follower.as_mut().and_then(|follower| follower.mirror.as_mut()) {
+            has_more |= mirror.delete_old(before_ms)?;
+        }
+
+        self.next_delete = now + if has_more { RETRY } else { DELETE_EVERY };
         Ok(())
     }
 
@@ -140,9 +138,10 @@ impl Link {
         &mut self,
         mut rows: Vec<Row>,
         ingest: impl Fn(&Turn<'_>, &str, &[Judged]) -> rusqlite::Result<Vec<MessageId>> + Send + 'static,
-    ) -> Result<(), String> {
+    ) -> Result<(), RelayError> {
         let _ = kill::point("relay-before-handover");
-        self.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
+        self.context.dispatcher.sync_opt_outs()?;
+
         // After the rows were read, so that a row inserted after a reload gets the new routes and templates.
         let names_version = self.context.dispatcher.reloads.names_version();
         self.follow_reload();
@@ -150,13 +149,14 @@ impl Link {
             self.write(|_| Ok(()))?; // a renamed destination's former name is stored by the first turn after the reload
             self.names_version = names_version;
         }
+
         let opt_outs = {
-            let _snapshot = self.inbox.unchecked_transaction().map_err(inbox_failed)?;
-            let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+            let _snapshot = self.inbox.unchecked_transaction()?;
+            let names = Names::read(&self.inbox)?;
             rows.iter_mut().for_each(|row| names.update(&mut row.message));
-            self.opt_outs_of(&rows)
-                .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?
+            self.opt_outs_of(&rows).map_err(RelayError::OptOutRead)?
         };
+
         let requests = self.requests_for(&rows)?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
         let conflict_ids: Vec<_> =
@@ -167,22 +167,20 @@ impl Link {
             .zip(opt_outs)
             .map(|(row, opt_outs)| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
             .collect();
+
         let source = self.source.name.clone();
-        let ids = self
-            .context
-            .dispatcher
-            .write_for(names_version, move |turn| {
-                let ids = turn
-                    .with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))?;
-                for (id, name) in ids.iter().zip(&named) {
-                    if let Some(name) = name {
-                        turn.note_named_destination(id, name)?;
-                    }
+        let ids = self.context.dispatcher.write_for(names_version, move |turn| {
+            let ids =
+                turn.with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))?;
+            for (id, name) in ids.iter().zip(&named) {
+                if let Some(name) = name {
+                    turn.note_named_destination(id, name)?;
                 }
-                Ok(ids)
-            })
-            .map_err(write_failed)?;
-        kill::point("relay-after-handover").map_err(|_| "a test loses the answer")?;
+            }
+            Ok(ids)
+        })?;
+        kill::point("relay-after-handover").map_err(|_| RelayError::Injected)?;
+
         self.taken =
             places.into_iter().zip(ids).map(|(place, message_id)| Taken { place, message_id }).collect();
         Ok(())

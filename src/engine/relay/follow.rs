@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::{BATCH, Link, inbox_failed};
+use super::{BATCH, Link, RelayError};
 use crate::base::{clock, disk};
 use crate::model::fingerprint;
 use crate::model::reason::ReasonCode;
@@ -29,51 +29,65 @@ pub(super) struct Follower {
     next_stray_check: Option<Instant>,
 }
 
+/// How much of the log the mirror has.
+pub(super) enum Mirrored {
+    All,
+    Part,
+}
+
 impl Link {
-    /// Copies one page. Returns whether the mirror now has every row of the log.
-    pub(super) fn copy_log(&mut self) -> Result<bool, String> {
-        let Some(mut follower) = self.follower.take() else { return Ok(true) };
-        let is_complete = self.copy_with(&mut follower);
+    /// Copies one page.
+    pub(super) fn copy_log(&mut self) -> Result<Mirrored, RelayError> {
+        let Some(mut follower) = self.follower.take() else { return Ok(Mirrored::All) };
+        let mirrored = self.copy_with(&mut follower);
         self.follower = Some(follower);
-        is_complete
+        mirrored
     }
 
-    fn copy_with(&mut self, follower: &mut Follower) -> Result<bool, String> {
-        let file = sources::followed_file(&self.inbox, &self.source.name).map_err(inbox_failed)?;
+    fn copy_with(&mut self, follower: &mut Follower) -> Result<Mirrored, RelayError> {
+        let file = sources::followed_file(&self.inbox, &self.source.name)?;
         self.context.dispatcher.requests.require_row_checks(&self.source.name, file.is_some());
+
         let resolved = file.as_ref().map(|file| SqliteLog::new(Path::new(file)));
         if follower.log.as_ref().map(SqliteLog::path) != resolved.as_ref().map(SqliteLog::path) {
-            (follower.log, follower.mark) = (resolved, None);
+            follower.log = resolved;
+            follower.mark = None;
         }
-        let agent = inbox::agent_id(&self.inbox).map_err(inbox_failed)?;
+
+        let agent = inbox::agent_id(&self.inbox)?;
         let mirror = match follower.mirror.take().filter(Mirror::is_in_place) {
             Some(mirror) => mirror,
             None => self.open_mirror(&agent, file.is_some())?,
         };
         let mirror = follower.mirror.insert(mirror);
-        let Some(log) = &mut follower.log else { return self.pass_on_ignored(mirror).map(|()| true) };
+
+        let Some(log) = &mut follower.log else {
+            self.pass_on_ignored(mirror)?;
+            return Ok(Mirrored::All);
+        };
         if disk::is_low(&self.context.state_dir) {
-            return Err(ReasonCode::SourceUnusable.with("the disk is nearly full, so no row is copied"));
+            return Err(RelayError::DiskLow);
         }
+
         if let Some(outbox) = self.outbox.as_file() {
             outbox.before_reading(log.path());
         }
         let retention = &self.context.intake.policy.settings().retention;
-        let too_old_before_ms = follow::too_old_before_ms(&self.inbox, retention).map_err(inbox_failed)?;
-        let mut copy = || -> Result<_, DbError> {
-            mirror.check_owner(&agent)?;
-            if follower.next_stray_check.is_none_or(|next| next <= clock::mono()) {
-                if side_files::has_stray_user(log.path()) {
-                    return Err(DbError::unusable(log.path(), side_files::NOT_SHARED));
-                }
-                follower.next_stray_check = Some(clock::mono() + STRAY_CHECK_EVERY);
+        let too_old_before_ms = follow::too_old_before_ms(&self.inbox, retention)?;
+
+        mirror.check_owner(&agent)?;
+        if follower.next_stray_check.is_none_or(|next| next <= clock::mono()) {
+            if side_files::has_stray_user(log.path()) {
+                return Err(DbError::unusable(log.path(), side_files::NOT_SHARED).into());
             }
-            follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
-            Ok((mirror.copy_page(log, too_old_before_ms)?, mirror.missed()?))
-        };
-        let (Copied { is_complete, abandoned_outbox, .. }, missed) =
-            copy().map_err(|error| error.source_reason())?;
+            follower.next_stray_check = Some(clock::mono() + STRAY_CHECK_EVERY);
+        }
+        follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
+
+        let Copied { is_complete, abandoned_outbox, .. } = mirror.copy_page(log, too_old_before_ms)?;
+        let missed = mirror.missed()?;
         self.pass_on_ignored(mirror)?;
+
         let unread = abandoned_outbox.map(|table| {
             format!(
                 "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
@@ -87,12 +101,13 @@ impl Link {
             self.notice = notice;
             self.succeeded();
         }
-        Ok(is_complete)
+
+        Ok(if is_complete { Mirrored::All } else { Mirrored::Part })
     }
 
     /// Reports the rows that were partly ignored, and holds the messages that an invalid request has named.
-    fn pass_on_ignored(&self, mirror: &Mirror) -> Result<(), String> {
-        let Some(ignored) = mirror.ignored().map_err(|error| error.source_reason())? else { return Ok(()) };
+    fn pass_on_ignored(&self, mirror: &Mirror) -> Result<(), RelayError> {
+        let Some(ignored) = mirror.ignored()? else { return Ok(()) };
 
         let settings = self.context.intake.policy.settings();
         let is_recomputed =
@@ -101,7 +116,8 @@ impl Link {
             ignored.unused.notes.iter().filter(|note| !is_recomputed(note)).map(|note| note.input.clone()),
         );
 
-        let (source, keys) = (self.source.name.clone(), ignored.disputed_keys.clone());
+        let source = self.source.name.clone();
+        let keys = ignored.disputed_keys.clone();
         self.write(move |turn| {
             for key in &keys {
                 let ids =
@@ -110,40 +126,41 @@ impl Link {
             }
             turn.note_unused(&source, &inputs)
         })?;
-        mirror.forget(ignored).map_err(|error| error.source_reason())
+        Ok(mirror.forget(ignored)?)
     }
 
     /// Copies the log again if the mirror is lost. The inbox drops the repeats.
-    fn open_mirror(&mut self, agent: &str, is_followed: bool) -> Result<Mirror, String> {
+    fn open_mirror(&mut self, agent: &str, is_followed: bool) -> Result<Mirror, RelayError> {
         // All connections of a process share one wal-index, which may belong to the former file.
         if let Some(outbox) = self.outbox.as_file() {
             outbox.close();
         }
+
         if is_followed && !self.source.path.exists() {
             log::warn!("source {}: its mirror is missing, so the table is read again", self.source.name);
-            let review = Review::of_lost_mirror(
-                sources::known_since_ms(&self.inbox, &self.source.name).map_err(inbox_failed)?,
-            );
-            Mirror::create(&self.source, agent, review, |_| Ok(())).map_err(|error| error.source_reason())?;
+            let review = Review::of_lost_mirror(sources::known_since_ms(&self.inbox, &self.source.name)?);
+            Mirror::create(&self.source, agent, review, |_| Ok(()))?;
         }
-        Mirror::open(&self.source).map_err(|error| error.source_reason())
+
+        Ok(Mirror::open(&self.source)?)
     }
 
     /// Reads the rows of the scheduled messages that are about to be claimed, and holds those that the application has tried to change.
-    pub(super) fn check_due_rows(&mut self) -> Result<(), String> {
+    pub(super) fn check_due_rows(&mut self) -> Result<(), RelayError> {
         let Some(Follower { mirror: Some(mirror), log: Some(log), .. }) = &mut self.follower else {
             return Ok(());
         };
-        let (dispatcher, source) = (&self.context.dispatcher, &self.source.name);
-        for messages in blocked_scheduled(&self.inbox, source).map_err(inbox_failed)?.chunks(BATCH as usize) {
+
+        let dispatcher = &self.context.dispatcher;
+        let source = &self.source.name;
+        for messages in blocked_scheduled(&self.inbox, source)?.chunks(BATCH as usize) {
             // A released key conflict has a row under the plain key.
             let keys_of = |one: &BlockedMessage| {
                 [fingerprint::original_key(&one.dedup_key).map(str::to_owned), Some(one.dedup_key.clone())]
             };
             let keys = Vec::from_iter(messages.iter().flat_map(keys_of).flatten());
-            let edits = mirror
-                .edits(log, &Vec::from_iter(keys.iter().map(String::as_str)))
-                .map_err(|error| error.source_reason())?;
+            let edits = mirror.edits(log, &Vec::from_iter(keys.iter().map(String::as_str)))?;
+
             if !edits.is_empty() {
                 let is_edited = |one: &&BlockedMessage| {
                     keys_of(one).iter().flatten().any(|key| edits.iter().any(|edit| edit.key() == key))
@@ -152,10 +169,11 @@ impl Link {
                 let reason = ReasonCode::RowChanged.with(format_args!(
                     "its row in {TABLE} was edited, or a later row has an invalid action for it"
                 ));
-                dispatcher.write(move |turn| turn.hold(&ids, &reason)).map_err(super::write_failed)?;
-                mirror.accept(&edits).map_err(|error| error.source_reason())?;
+                dispatcher.write(move |turn| turn.hold(&ids, &reason))?;
+                mirror.accept(&edits)?;
                 self.waker.interrupt();
             }
+
             dispatcher.requests.rows_checked(source, messages);
         }
         Ok(())

@@ -1,9 +1,8 @@
 //! One round of the relay, for an outbox that belongs to this agent alone.
 
-use std::time::Duration;
-
+use super::follow::Mirrored;
 use super::intake::Judged;
-use super::{BATCH, Link, inbox_failed};
+use super::{BATCH, Link, NextRound, RelayError};
 use crate::engine::dispatcher::{Event, RequestProgress};
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
@@ -12,12 +11,18 @@ use crate::store::outbox::follow::TABLE;
 use crate::store::{inbox, outbox};
 
 impl Link {
-    pub(super) fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
+    pub(super) fn round(&mut self, stopping: bool) -> Result<NextRound, RelayError> {
         let began = RequestProgress::now();
         match self.copy_log() {
-            Ok(true) => self.serve(began, stopping),
-            Ok(false) if stopping => self.write_back_only().map(|()| None),
-            Ok(false) => self.report_catching_up().map(|()| None),
+            Ok(Mirrored::All) => self.serve(began, stopping),
+            Ok(Mirrored::Part) if stopping => {
+                self.write_back_only()?;
+                Ok(NextRound::Now)
+            }
+            Ok(Mirrored::Part) => {
+                self.report_catching_up()?;
+                Ok(NextRound::Now)
+            }
             Err(trouble) => {
                 self.report_progress(RequestProgress::Unreadable)?;
                 let _ = self.write_back_only();
@@ -27,7 +32,7 @@ impl Link {
     }
 
     /// For a mirror that may lack a cancellation. It still gets results, and loses wiped text.
-    fn write_back_only(&mut self) -> Result<(), String> {
+    fn write_back_only(&mut self) -> Result<(), RelayError> {
         let mut last_change = self.look_and_answer(|_, _| false)?.last_change;
         loop {
             let updates = self.take_updates(last_change)?;
@@ -39,39 +44,50 @@ impl Link {
         }
     }
 
-    fn serve(&mut self, began: RequestProgress, stopping: bool) -> Result<Option<Duration>, String> {
+    fn serve(&mut self, began: RequestProgress, stopping: bool) -> Result<NextRound, RelayError> {
         let look = self.look_and_answer_since(began, |_, _| true)?;
         self.warn_about_unread_log();
         self.restore_keys()?;
+
         let claims = !stopping && self.can_claim(&look);
         let wait = self.wait_for_changes(look.last_change);
         if !claims && !stopping && !wait.is_zero() {
             if self.changes_wait_since.is_none() {
                 self.follow_opt_outs(); // when idle, in case the last attempt failed
             }
-            return Ok(Some(wait));
+            return Ok(NextRound::After(wait));
         }
+
         self.waker.reset();
         if claims {
             self.waker.mute(); // another exchange follows, to mark the claimed rows
         }
+
         let updates = self.take_updates(look.last_change)?;
         let rows = self.exchange(&updates, if claims { BATCH } else { 0 }, &[])?;
         let is_idle = rows.is_empty() && updates.is_empty();
         let is_complete = updates.is_last_with(&rows);
+
         if !rows.is_empty() {
             self.apply_requests_before_replacements()?;
             self.ingest(rows)?;
         }
-        let idle_wait = self.finish_round(is_idle)?;
-        // The exchange has seen every earlier commit, so another look at once is not needed.
-        let next_wait = is_complete.then(|| self.wait_for_changes(updates.last_change));
-        Ok(idle_wait.or(next_wait.filter(|wait| !wait.is_zero())))
+
+        let next = self.finish_round(is_idle)?;
+        if is_complete {
+            // The exchange has seen every earlier commit, so another look at once is not needed.
+            let wait = self.wait_for_changes(updates.last_change);
+            if !is_idle && !wait.is_zero() {
+                return Ok(NextRound::After(wait));
+            }
+        }
+        Ok(next)
     }
 
-    fn ingest(&mut self, rows: Vec<Row>) -> Result<(), String> {
+    fn ingest(&mut self, rows: Vec<Row>) -> Result<(), RelayError> {
         let has_doubt =
             rows.iter().any(|row| row.initial.as_ref().is_some_and(|initial| initial.implies_doubt()));
+
         self.hand_over(rows, |turn, source, arrivals| {
             let ingest = |new: &Judged| {
                 if new.keeps_first
@@ -84,6 +100,7 @@ impl Link {
             };
             arrivals.iter().map(ingest).collect()
         })?;
+
         if has_doubt {
             self.context.dispatcher.send(Event::TryNow(None)); // starts a round of lookups
         }
@@ -109,15 +126,16 @@ impl Link {
     }
 
     /// Copies to the inbox the deduplication keys that release 0.1.0 could not read from the outbox. Runs once, before the first claim.
-    fn restore_keys(&mut self) -> Result<(), String> {
+    fn restore_keys(&mut self) -> Result<(), RelayError> {
         if self.has_restored_keys {
             return Ok(());
         }
+
         let mut after = 0;
-        while inbox::has_lost_keys(&self.inbox, &self.source.name).map_err(inbox_failed)? {
-            let page = outbox::sqlite::waiting::page(&self.source.path, after, BATCH)
-                .map_err(|error| error.source_reason())?;
+        while inbox::has_lost_keys(&self.inbox, &self.source.name)? {
+            let page = outbox::sqlite::waiting::page(&self.source.path, after, BATCH)?;
             after = page.rows.last().map_or(after, |(row, ..)| *row);
+
             let source = self.source.name.clone();
             self.write(move |turn| match &page.rows[..] {
                 [] => turn.mark_keys_restored(&source),
@@ -126,6 +144,7 @@ impl Link {
                     .try_for_each(|(_, key, id, _)| turn.restore_key(&source, &MessageId::new(id), key)),
             })?;
         }
+
         self.has_restored_keys = true;
         Ok(())
     }

@@ -4,6 +4,7 @@
 //! pass of the relay's loop: see `local.rs` for an outbox file, `follow.rs` for what a followed source adds to that, and `shared/` for a shared outbox.
 
 mod drift;
+mod error;
 mod exchange;
 mod follow;
 mod intake;
@@ -19,14 +20,14 @@ use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
 
+use self::error::RelayError;
 use self::follow::Follower;
 pub use self::intake::Intake;
 use self::shared::Membership;
 use crate::base::clock;
 use crate::base::current::Current;
-use crate::engine::dispatcher::{NamesVersion, ToDispatcher, WriteError};
+use crate::engine::dispatcher::{NamesVersion, ToDispatcher};
 use crate::model::condition::SourceCondition;
-use crate::model::reason::ReasonCode;
 use crate::store::inbox::{SourceKind, Turn};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::waker::Waker;
@@ -37,6 +38,14 @@ const BATCH: u32 = 256;
 /// How long the relay delays writing statuses back, so that the same commit can also claim any new rows.
 const CHANGES_WAIT: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(1);
+
+/// When the relay runs its next round.
+#[derive(Clone, Copy)]
+enum NextRound {
+    Now,
+    /// Or sooner, if something wakes it.
+    After(Duration),
+}
 
 /// What all relays share.
 pub struct RelayContext {
@@ -133,21 +142,23 @@ impl Relay {
         loop {
             let stopping = self.link.waker.is_stopped();
             let began = clock::mono();
-            let wait = match self.round(stopping) {
-                Ok(wait) => wait,
-                Err(trouble) => {
-                    self.link.failed(&trouble, began);
+            let next = match self.try_round(stopping) {
+                Ok(next) => next,
+                Err(error) => {
+                    self.link.failed(&error, began);
                     self.link.pause();
-                    None
+                    NextRound::Now
                 }
             };
+
             if stopping {
                 if let Some(membership) = &mut self.membership {
                     membership.leave(&mut self.link);
                 }
                 return;
             }
-            if let Some(wait) = wait {
+
+            if let NextRound::After(wait) = next {
                 self.link.outbox.wait(wait);
             }
         }
@@ -155,6 +166,14 @@ impl Relay {
 
     /// Polls the outbox, writes status changes back and ingests new rows. Returns how long to wait before the next round, if at all.
     pub fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
+        match self.try_round(stopping) {
+            Ok(NextRound::Now) => Ok(None),
+            Ok(NextRound::After(wait)) => Ok(Some(wait)),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+
+    fn try_round(&mut self, stopping: bool) -> Result<NextRound, RelayError> {
         self.link.follow_reload();
         match &mut self.membership {
             None => self.link.round(stopping),
@@ -185,22 +204,7 @@ impl Link {
     fn write<T: Send + 'static>(
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
-    ) -> Result<T, String> {
-        self.context.dispatcher.write(work).map_err(write_failed)
+    ) -> Result<T, RelayError> {
+        Ok(self.context.dispatcher.write(work)?)
     }
-}
-
-fn write_failed(error: WriteError) -> String {
-    match error {
-        WriteError::NotNow(why) => {
-            ReasonCode::InboxFailed.with(format_args!("inbox.db takes nothing now: {why}"))
-        }
-        WriteError::Refused(error) => {
-            ReasonCode::InboxFailed.with(format_args!("inbox.db refuses a row: {error}"))
-        }
-    }
-}
-
-fn inbox_failed(error: rusqlite::Error) -> String {
-    ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}"))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{BATCH, Link, inbox_failed};
+use super::{BATCH, Link, RelayError};
 use crate::model::message::{DestinationName, Message};
 use crate::policy::route;
 use crate::store::inbox;
@@ -24,19 +24,19 @@ impl Link {
     }
 
     /// Covers the messages that an earlier release or `adopt` has stored.
-    pub(super) fn read_named_destinations_once(&mut self) -> Result<(), String> {
+    pub(super) fn read_named_destinations_once(&mut self) -> Result<(), RelayError> {
         let has_fallback = !self.context.intake.policy.settings().fallbacks.is_empty();
-        if !has_fallback || has_read_rows(&self.inbox, &self.source.name).map_err(inbox_failed)? {
+        if !has_fallback || has_read_rows(&self.inbox, &self.source.name)? {
             return Ok(());
         }
 
         // The routes may have changed since these lists were ingested.
-        let lists = Definition::parse_all(&batches::definitions(&self.inbox).map_err(inbox_failed)?);
+        let lists = Definition::parse_all(&batches::definitions(&self.inbox)?);
         let routed_lists =
             BTreeSet::from_iter(lists.iter().filter(|list| list.destination.is_none()).map(Definition::key));
 
         let source = self.source.name.clone();
-        for ids in sendable(&self.inbox, &source).map_err(inbox_failed)?.chunks(BATCH as usize) {
+        for ids in sendable(&self.inbox, &source)?.chunks(BATCH as usize) {
             self.read_named_destinations(ids, &routed_lists)?;
         }
         self.write(move |turn| turn.note_named_destinations_read(&source))
@@ -46,19 +46,19 @@ impl Link {
         &mut self,
         ids: &[i64],
         routed_lists: &BTreeSet<String>,
-    ) -> Result<(), String> {
+    ) -> Result<(), RelayError> {
         // A copy or a key conflict has only the row of its event.
         let mut messages = Vec::new();
-        for record in inbox::records(&self.inbox, ids).map_err(inbox_failed)? {
-            let key = Lineage::of(&self.inbox, &record).map_err(inbox_failed)?.event_key().to_owned();
+        for record in inbox::records(&self.inbox, ids)? {
+            let key = Lineage::of(&self.inbox, &record)?.event_key().to_owned();
             if key.rsplit_once(':').is_none_or(|(list, _)| !routed_lists.contains(list)) {
                 messages.push((record.message.message_id, key));
             }
         }
 
         let keys = Vec::from_iter(messages.iter().map(|(_, key)| key.as_str()));
-        let mut rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
-        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+        let mut rows = self.outbox.rows_with_keys(&keys)?;
+        let names = Names::read(&self.inbox)?;
         rows.iter_mut().for_each(|row| names.update(&mut row.message));
 
         let mut named = Vec::new();

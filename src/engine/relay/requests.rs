@@ -1,7 +1,7 @@
 //! Carries requests to cancel or reschedule to the dispatcher, and their answers back. Each round handles one batch, so that a backlog of
 //! requests does not keep new messages waiting.
 
-use super::{Link, inbox_failed};
+use super::{Link, RelayError};
 use crate::base::kill;
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
@@ -14,22 +14,11 @@ use crate::store::outbox::{Look, OWN, Row};
 
 const BATCH: u32 = 256;
 
-pub(super) enum LookError {
-    /// The source is suspended until its schema is repaired.
-    SchemaDrift(String),
-    Other(String),
-}
-
-impl From<String> for LookError {
-    fn from(reason: String) -> Self {
-        Self::Other(reason)
-    }
-}
-
-impl From<LookError> for String {
-    fn from((LookError::SchemaDrift(reason) | LookError::Other(reason)): LookError) -> Self {
-        reason
-    }
+/// What a look has shown of the outbox's unanswered requests.
+#[derive(Clone, Copy)]
+enum Requests {
+    None,
+    Possible,
 }
 
 impl Link {
@@ -38,7 +27,7 @@ impl Link {
     pub(super) fn look_and_answer(
         &mut self,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
-    ) -> Result<Look, LookError> {
+    ) -> Result<Look, RelayError> {
         self.look_and_answer_since(RequestProgress::now(), may_answer)
     }
 
@@ -47,52 +36,54 @@ impl Link {
         &mut self,
         began: RequestProgress,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
-    ) -> Result<Look, LookError> {
-        let look = self.look_at_once_or_in_steps().and_then(|(look, may_have_requests)| {
+    ) -> Result<Look, RelayError> {
+        let look = self.look_at_once_or_in_steps().and_then(|(look, seen)| {
             if may_answer(self, &look) {
                 // A log that is not read may have a cancellation.
                 let has_unread_log = self.outbox.as_file().is_some_and(|file| file.has_unread_log());
-                self.answer_requests(
-                    if has_unread_log { RequestProgress::Unreadable } else { began },
-                    may_have_requests,
-                )?;
+                self.answer_requests(if has_unread_log { RequestProgress::Unreadable } else { began }, seen)?;
                 self.read_named_destinations_once()?;
             }
             Ok(look)
         });
+
         if look.is_err() {
             self.report_progress(RequestProgress::Unreadable)?;
         }
         look
     }
 
-    /// Also returns whether the outbox may have unanswered requests.
-    fn look_at_once_or_in_steps(&mut self) -> Result<(Look, bool), LookError> {
-        if let Some(look) = self.outbox.glance().map_err(|error| error.source_reason())? {
-            return self.follow_drift(&Drift::default()).map(|()| (look, false));
+    fn look_at_once_or_in_steps(&mut self) -> Result<(Look, Requests), RelayError> {
+        if let Some(look) = self.outbox.glance()? {
+            self.follow_drift(&Drift::default())?;
+            return Ok((look, Requests::None));
         }
+
         self.check_schema()?;
         self.follow_opt_outs();
-        Ok((self.outbox.look().map_err(|error| error.source_reason())?, true))
+        Ok((self.outbox.look()?, Requests::Possible))
     }
 
-    fn answer_requests(&mut self, began: RequestProgress, may_have_requests: bool) -> Result<(), String> {
-        let requests = match may_have_requests {
-            true => self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?,
-            false => Vec::new(),
+    fn answer_requests(&mut self, began: RequestProgress, seen: Requests) -> Result<(), RelayError> {
+        let requests = match seen {
+            Requests::Possible => self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?,
+            Requests::None => Vec::new(),
         };
         if requests.is_empty() {
             self.resume_after_repair()?;
             return self.report_progress(began);
         }
+
         self.report_catching_up()?;
         let source = self.source.name.clone();
         let is_complete = requests.len() < BATCH as usize;
         let mut answers = self.write(move |turn| turn.apply_requests(&source, &requests))?;
         let _ = kill::point("relay-before-answers");
+
         // A request whose row is not ingested yet stays unanswered, so that it is read again with that row.
         answers.retain(|answer| !answer.request.awaits_ingestion);
         let written = self.write_back(&answers, answers.iter().map(|answer| &answer.request.dedup_key))?;
+
         if is_complete {
             self.resume_after_repair()?;
             self.report_progress(began)?;
@@ -104,10 +95,11 @@ impl Link {
 
     /// Applies requests again just before ingesting. An application may have cancelled a message and inserted a replacement since this
     /// round read the requests, and the `same_text` limit would hold the replacement as a repeat. The next round writes the answers.
-    pub(super) fn apply_requests_before_replacements(&mut self) -> Result<(), String> {
+    pub(super) fn apply_requests_before_replacements(&mut self) -> Result<(), RelayError> {
         if self.context.intake.policy.settings().limits.same_text.is_none() {
             return Ok(());
         }
+
         let requests = self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?;
         if requests.is_empty() {
             return Ok(());
@@ -117,23 +109,27 @@ impl Link {
     }
 
     /// At the start, keeps even unscheduled messages waiting until the requests have been applied.
-    pub(super) fn report_catching_up(&self) -> Result<(), String> {
-        let (gate, source) = (&self.context.dispatcher.requests, &self.source.name);
+    pub(super) fn report_catching_up(&self) -> Result<(), RelayError> {
+        let gate = &self.context.dispatcher.requests;
+        let source = &self.source.name;
         if gate.progress(source).is_none() {
-            let last_row = inbox::last_row(&self.inbox).map_err(inbox_failed)?;
+            let last_row = inbox::last_row(&self.inbox)?;
             gate.report(source, RequestProgress::CatchingUp { last_row });
         }
         Ok(())
     }
 
-    pub(super) fn report_progress(&mut self, progress: RequestProgress) -> Result<(), String> {
-        let (gate, source) = (self.context.dispatcher.requests.clone(), self.source.name.clone());
+    pub(super) fn report_progress(&mut self, progress: RequestProgress) -> Result<(), RelayError> {
+        let gate = self.context.dispatcher.requests.clone();
+        let source = self.source.name.clone();
         let was_catching_up = matches!(gate.progress(&source), Some(RequestProgress::CatchingUp { .. }));
         gate.report(&source, progress);
+
         let is_unreadable = matches!(progress, RequestProgress::Unreadable);
         if is_unreadable && !was_catching_up {
             return Ok(());
         }
+
         gate.unblock_with(&source, || {
             if !is_unreadable {
                 self.check_due_rows()?;
@@ -143,13 +139,13 @@ impl Link {
         })
     }
 
-    pub(super) fn requests_for(&mut self, rows: &[Row]) -> Result<Vec<OutboxRequest>, String> {
+    pub(super) fn requests_for(&mut self, rows: &[Row]) -> Result<Vec<OutboxRequest>, RelayError> {
         let keys: Vec<&str> = rows.iter().map(|row| row.message.dedup_key.as_str()).collect();
         self.request_table(|table| table.unanswered(Selection::Keys(&keys)))
     }
 
     /// Writes back the send times and texts that an operator has changed, or that a restored outbox has lost.
-    pub(super) fn write_send_times(&mut self, changes: &[StatusChange]) -> Result<(), String> {
+    pub(super) fn write_send_times(&mut self, changes: &[StatusChange]) -> Result<(), RelayError> {
         // The row of a list may have been updated just before it was sent.
         let is_list_row = |change: &StatusChange| {
             change.dedup_key.starts_with(batches::PREFIX) && change.fingerprint.is_none()
@@ -165,19 +161,21 @@ impl Link {
         &mut self,
         answers: &[Answer],
         keys: impl Iterator<Item = &'a String>,
-    ) -> Result<usize, String> {
+    ) -> Result<usize, RelayError> {
         let revisions = keys.filter_map(|key| revised(&self.inbox, &self.source.name, key).transpose());
-        let revisions: Vec<_> = revisions.collect::<Result<_, _>>().map_err(inbox_failed)?;
+        let revisions: Vec<_> = revisions.collect::<Result<_, _>>()?;
         if answers.is_empty() && revisions.is_empty() {
             return Ok(0);
         }
+
         self.request_table(|table| table.write_back(answers, &revisions))
     }
 
     pub(super) fn request_table<T: Default>(
         &mut self,
         work: impl FnOnce(&mut dyn RequestTable) -> Result<T, DbError>,
-    ) -> Result<T, String> {
-        self.outbox.requests().map_or(Ok(T::default()), work).map_err(|error| error.source_reason())
+    ) -> Result<T, RelayError> {
+        let Some(table) = self.outbox.requests() else { return Ok(T::default()) };
+        Ok(work(table)?)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use super::{Link, RETRY};
+use super::{Link, RETRY, RelayError};
 use crate::base::clock;
 use crate::model::condition::SourceCondition;
 use crate::model::reason;
@@ -14,13 +14,14 @@ impl Link {
         self.show(SourceCondition::Ok, notice.or_else(|| self.drift.notice.clone()));
     }
 
-    pub(super) fn failed(&mut self, trouble: &str, began: Instant) {
+    pub(super) fn failed(&mut self, error: &RelayError, began: Instant) {
         // A file that is being replaced looks damaged for a moment, so brief failures are not reported.
         let since = *self.failing_since.get_or_insert(began);
         if clock::mono().saturating_duration_since(since) < RETRY {
             return;
         }
-        self.show_trouble(trouble);
+
+        self.show_trouble(&error.to_string());
     }
 
     pub(super) fn show_trouble(&mut self, trouble: &str) {

@@ -144,7 +144,7 @@ impl Reloader {
         let on_switch = Box::new(move || current.set(context));
         let reload =
             Reload { settings: settings.clone(), policy: parts.policy, workers: parts.queues, on_switch };
-        dispatcher.reload(reload).map_err(ReloadError::NotNow)?;
+        dispatcher.reload(reload).map_err(|why| ReloadError::NotNow(why.to_string()))?;
 
         services.settings = settings;
         std::mem::replace(&mut services.workers, workers).into_iter().for_each(|worker| drop(worker.join()));

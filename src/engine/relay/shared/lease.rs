@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::reconcile::suspend_as_copy;
 use crate::base::clock;
 use crate::engine::dispatcher::{Event, SourcePermission};
-use crate::engine::relay::{Link, inbox_failed};
+use crate::engine::relay::{Link, RelayError};
 use crate::store::inbox;
 use crate::store::outbox::{Look, Permission};
 
@@ -42,18 +42,20 @@ impl Lease {
     }
 
     /// Extends the dispatcher's lease if the outbox allows it.
-    pub(super) fn renew(&mut self, link: &mut Link, look: &Look) -> Result<Next, String> {
+    pub(super) fn renew(&mut self, link: &mut Link, look: &Look) -> Result<Next, RelayError> {
         let Some(permission) = &look.permission else { return Ok(Next::Exchange) };
-        if look.last_change > inbox::last_change(&link.inbox).map_err(inbox_failed)? {
+        if look.last_change > inbox::last_change(&link.inbox)? {
             suspend_as_copy(
                 link,
                 "inbox.db is an old copy: the shared outbox has newer records from this agent",
             )?;
             return Ok(Next::Wait);
         }
+
         let agents = permission.agents;
         let Some(until) = permission.until else { return Ok(Next::Reconcile { agents }) };
         link.notice.clone_from(&permission.notice);
+
         if permission.held.is_some() || permission.is_new {
             match &permission.held {
                 Some(why) => link.show_trouble(why),
@@ -62,11 +64,12 @@ impl Lease {
             if *self != Self::Unreconciled {
                 self.revoke(link, agents)?;
             }
+
             // Write back pending changes even without a lease: the outbox must show a hold or cancellation before other agents claim again.
-            let changes = inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)
-                .map_err(inbox_failed)?;
+            let changes = inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)?;
             return Ok(if changes.is_empty() { Next::Wait } else { Next::Reconcile { agents } });
         }
+
         let now = clock::mono();
         match *self {
             Self::Unreconciled => return Ok(Next::Reconcile { agents }),
@@ -80,7 +83,7 @@ impl Lease {
     }
 
     /// Ends the lease. Once this returns, the dispatcher claims no further message from this outbox.
-    pub(super) fn revoke(&mut self, link: &Link, agents: u32) -> Result<(), String> {
+    pub(super) fn revoke(&mut self, link: &Link, agents: u32) -> Result<(), RelayError> {
         *self = Self::Unreconciled;
         grant(link, clock::mono(), agents);
         link.write(|_| Ok(()))

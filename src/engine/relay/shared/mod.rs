@@ -12,11 +12,9 @@ mod reports;
 use std::time::{Duration, Instant};
 
 use self::lease::{Lease, Next};
-use self::opt_outs::Progress;
 use self::prefetch::{Demand, Prefetch};
 use super::intake::Judged;
-use super::requests::LookError;
-use super::{CHANGES_WAIT, Link};
+use super::{CHANGES_WAIT, Link, NextRound, RelayError};
 use crate::base::clock;
 use crate::model::message::MessageId;
 use crate::store::db::DbError;
@@ -45,13 +43,23 @@ pub(super) struct Membership {
     runs: Vec<String>,
 }
 
+/// What is left after one page of opt-outs or reports.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    Complete,
+    More,
+    /// Another transaction is writing to the shared outbox's log of opt-out changes.
+    Blocked,
+}
+
 impl Membership {
-    pub(super) fn round(&mut self, link: &mut Link, stopping: bool) -> Result<Option<Duration>, String> {
+    pub(super) fn round(&mut self, link: &mut Link, stopping: bool) -> Result<NextRound, RelayError> {
         if stopping {
             hand_back::prepare_to_stop(link);
         } else if self.is_prefetch_full(link)? {
-            return Ok(Some(REFILL));
+            return Ok(NextRound::After(REFILL));
         }
+
         let look = link.look_and_answer(|link, look| {
             if std::mem::take(&mut link.drift.has_dropped_claims) {
                 self.lease = Lease::Unreconciled;
@@ -60,45 +68,50 @@ impl Membership {
         });
         // A pause also covers this agent's other sources, so read the pauses even if this source has drifted.
         let look = look.inspect_err(|error| {
-            if matches!(error, LookError::SchemaDrift(_)) {
+            if matches!(error, RelayError::SchemaDrift { .. }) {
                 let _ = pause::follow(link);
             }
         })?;
+
         self.follow_other_agents(link, &look)?;
-        let wait = match self.lease.renew(link, &look)? {
+
+        let next = match self.lease.renew(link, &look)? {
             Next::Exchange => self.exchange(link, &look, stopping)?,
             Next::Reconcile { agents } => {
                 let wait = self.reconcile(link, look.last_change, agents)?;
                 if self.lease == Lease::Reconciled && agents > 1 {
                     std::thread::sleep(NOTICE);
                 }
-                Some(wait)
+                NextRound::After(wait)
             }
-            Next::Wait => Some(link.context.poll),
+            Next::Wait => NextRound::After(link.context.poll),
         };
+
         self.agents =
             look.permission.filter(|_| self.lease != Lease::Unreconciled).map(|permission| permission.agents);
-        Ok(wait)
+        Ok(next)
     }
 
     /// Shares pauses, reports and opt-outs with the other agents: in every round without a lease, and at intervals once one is granted.
-    fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), String> {
+    fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), RelayError> {
         let now = clock::mono();
         if !matches!(self.lease, Lease::Granted { .. }) || self.next_follow.is_none_or(|next| next <= now) {
             pause::follow(link)?;
             let is_registered = look.permission.as_ref().is_some_and(|permission| permission.until.is_some());
-            let mut has_more = is_registered && reports::follow(link)?;
+            let mut has_more = is_registered && reports::follow(link)? == Progress::More;
             if opt_outs::publish_page(link)? == Progress::More {
                 link.waker.interrupt();
                 has_more = true;
             }
+
             self.next_follow = (!has_more).then_some(now + FOLLOW_EVERY);
         }
         Ok(())
     }
 
-    fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<Option<Duration>, String> {
+    fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<NextRound, RelayError> {
         self.confirm(link)?; // in case the previous round failed to record its confirmations
+
         // Only one agent can claim at a time, so avoid needless claims. Wait until the rows of the last claim are confirmed, because
         // only then do they count towards the prefetch buffer.
         let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
@@ -106,8 +119,9 @@ impl Membership {
         let wait =
             if link.taken.is_empty() { link.wait_for_changes(look.last_change) } else { Duration::ZERO };
         if !claims && !stopping && !wait.is_zero() {
-            return Ok(Some(wait));
+            return Ok(NextRound::After(wait));
         }
+
         link.waker.reset();
         let Demand { busy, rows } = if claims { self.prefetch.next_claim(link)? } else { Demand::default() };
         let updates = link.take_updates(look.last_change)?;
@@ -116,6 +130,7 @@ impl Membership {
         // A failed commit may have taken effect all the same.
         let rows = rows.inspect_err(|_| self.lease = Lease::Unreconciled)?;
         self.last_exchange = Some(clock::mono());
+
         let is_idle = rows.is_empty() && updates.is_empty();
         self.confirmed.extend(updates.taken.into_iter().map(|taken| taken.message_id));
         if rows.is_empty() {
@@ -123,10 +138,11 @@ impl Membership {
         } else {
             self.confirm_and_ingest(link, rows)?;
         }
+
         link.finish_round(is_idle)
     }
 
-    fn confirm(&mut self, link: &Link) -> Result<(), String> {
+    fn confirm(&mut self, link: &Link) -> Result<(), RelayError> {
         if !self.confirmed.is_empty() {
             let confirmed = self.confirmed.clone();
             link.write(move |turn| turn.confirm(&confirmed))?;
@@ -135,8 +151,9 @@ impl Membership {
         Ok(())
     }
 
-    fn confirm_and_ingest(&mut self, link: &mut Link, rows: Vec<Row>) -> Result<(), String> {
-        let (confirmed, reports) = (self.confirmed.clone(), reports::about_doubtful(link, &rows)?);
+    fn confirm_and_ingest(&mut self, link: &mut Link, rows: Vec<Row>) -> Result<(), RelayError> {
+        let confirmed = self.confirmed.clone();
+        let reports = reports::about_doubtful(link, &rows)?;
         link.hand_over(rows, move |turn, source, arrivals| {
             turn.confirm(&confirmed)?;
             let ingest =
@@ -151,7 +168,7 @@ impl Membership {
 
     /// Whether the round can be skipped because all prefetch buffers are full. Returns false once [`CHANGES_WAIT`] has passed since the
     /// last exchange, so that statuses are still written back and expired rows are still claimed.
-    fn is_prefetch_full(&mut self, link: &Link) -> Result<bool, String> {
+    fn is_prefetch_full(&mut self, link: &Link) -> Result<bool, RelayError> {
         let is_recent = |at| clock::mono().saturating_duration_since(at) < CHANGES_WAIT;
         Ok(self.lease != Lease::Unreconciled
             && link.taken.is_empty()
@@ -164,8 +181,8 @@ impl Membership {
 fn ask<T: Default>(
     link: &mut Link,
     call: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
-) -> Result<T, String> {
+) -> Result<T, RelayError> {
     let Some(outbox) = link.outbox.shared() else { return Ok(T::default()) };
     let Session { store, this, .. } = outbox.session();
-    call(store, this).map_err(|error| error.source_reason())
+    Ok(call(store, this)?)
 }

@@ -1,53 +1,45 @@
 //! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a local application, those from before
 //! the agent joined, and those that a database failover has lost.
 
-use crate::engine::relay::{Link, inbox_failed};
-use crate::model::reason::ReasonCode;
+use super::Progress;
+use crate::engine::relay::{Link, RelayError};
 use crate::store::inbox::opt_outs::{self, published};
 use crate::store::outbox::shared::Session;
 use crate::store::outbox::suppress::BATCH;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Progress {
-    Complete,
-    More,
-    /// Another transaction is writing to the shared outbox's log of opt-out changes.
-    Blocked,
-}
-
 /// Publishes every opt-out that the shared outbox lacks. Call this before reconciling, which can pass messages to other agents: without
 /// these opt-outs, they could send what this agent would have skipped.
-pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
+pub(super) fn publish_all(link: &mut Link) -> Result<(), RelayError> {
     loop {
         match publish_page(link)? {
             Progress::Complete => return Ok(()),
             Progress::More => {}
-            Progress::Blocked => {
-                return Err(ReasonCode::OptOuts.with(
-                    "cannot share opt-outs with the other servers until an open transaction on onceward.suppress ends",
-                ));
-            }
+            Progress::Blocked => return Err(RelayError::OptOutsLocked),
         }
     }
 }
 
 /// Publishes one page of opt-outs. Call this after `Outbox::look` has applied the shared outbox's opt-out changes, so that an opt-out that
 /// was removed there is not published again.
-pub(super) fn publish_page(link: &mut Link) -> Result<Progress, String> {
+pub(super) fn publish_page(link: &mut Link) -> Result<Progress, RelayError> {
     let Some(outbox) = link.outbox.shared() else { return Ok(Progress::Complete) };
     let Session { store, opt_outs: replica, .. } = outbox.session();
-    if !replica.publish_renewed(store).map_err(|error| error.source_reason())? {
+    if !replica.publish_renewed(store)? {
         return Ok(Progress::Blocked);
     }
-    let (source, epoch) = (link.source.name.clone(), replica.epoch().to_owned());
-    link.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
-    let mut last = published::cursor(&link.inbox, &source, &epoch).map_err(inbox_failed)?;
-    let mut rows = opt_outs::page(&link.inbox, &mut last, BATCH).map_err(inbox_failed)?;
+
+    let source = link.source.name.clone();
+    let epoch = replica.epoch().to_owned();
+    link.context.dispatcher.sync_opt_outs()?;
+
+    let mut last = published::cursor(&link.inbox, &source, &epoch)?;
+    let mut rows = opt_outs::page(&link.inbox, &mut last, BATCH)?;
     let found = rows.len();
     rows.retain(|row| !replica.has_received(&row.identity));
-    if !rows.is_empty() && !store.publish_opt_outs(&rows).map_err(|error| error.source_reason())? {
+    if !rows.is_empty() && !store.publish_opt_outs(&rows)? {
         return Ok(Progress::Blocked);
     }
+
     let is_complete = found < BATCH as usize;
     if is_complete {
         replica.forget_received();

@@ -2,26 +2,29 @@
 
 use super::ask;
 use crate::base::clock;
-use crate::engine::relay::{Link, inbox_failed};
+use crate::engine::relay::{Link, RelayError};
 use crate::store::inbox::shared::pauses::applied;
 
-pub(super) fn follow(link: &mut Link) -> Result<(), String> {
+pub(super) fn follow(link: &mut Link) -> Result<(), RelayError> {
     let began = clock::mono();
     apply(link)?;
     link.context.dispatcher.pause_reads.report(&link.source.name, began);
     Ok(())
 }
 
-fn apply(link: &mut Link) -> Result<(), String> {
+fn apply(link: &mut Link) -> Result<(), RelayError> {
     let Some(shared) = ask(link, |store, this| store.pause_orders(this))? else { return Ok(()) };
-    let mut known = applied(&link.inbox, &link.source.name).map_err(inbox_failed)?;
+
+    let mut known = applied(&link.inbox, &link.source.name)?;
     if shared.orders.iter().any(|order| order.is_newer_than(&known)) {
-        let (source, orders) = (link.source.name.clone(), shared.orders.clone());
+        let source = link.source.name.clone();
+        let orders = shared.orders.clone();
         known = link.write(move |turn| {
             turn.apply_pause_orders(&source, &orders, shared.clock_offset_ms)?;
             applied(turn, &source)
         })?;
     }
+
     if shared.need_confirmation || known.iter().any(|order| order.is_newer_than(&shared.orders)) {
         ask(link, |store, this| store.confirm_pauses(this, &known))?;
     }

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use crate::base::clock;
-use crate::engine::relay::{BATCH, Link, inbox_failed};
+use crate::engine::relay::{BATCH, Link, RelayError};
 use crate::model::lifecycle::Status;
 use crate::store::inbox;
 use crate::store::inbox::admin::names::Names;
@@ -69,13 +69,14 @@ pub(super) struct Buffer {
 }
 
 impl Prefetch {
-    pub(super) fn free(&mut self, link: &Link) -> Result<Vec<Buffer>, String> {
+    pub(super) fn free(&mut self, link: &Link) -> Result<Vec<Buffer>, RelayError> {
         let now = clock::mono();
         if self.measured_at.is_none_or(|at| at + CLAIM_LASTS <= now) {
-            let finished = counters::finished(&link.inbox).map_err(inbox_failed)?;
+            let finished = counters::finished(&link.inbox)?;
             let sent = finished.into_iter().filter(|(_, status, _)| *status == Status::Sent);
             self.measure(sent.map(|(name, _, count)| (name, count)), now);
         }
+
         let buffer = |(name, configured): &(String, u32)| Buffer {
             destination: name.clone(),
             configured: *configured,
@@ -84,7 +85,8 @@ impl Prefetch {
         };
         let mut buffers: Vec<Buffer> = link.context.enough.iter().map(buffer).collect();
         let sizes: Vec<_> = buffers.iter().map(|one| (one.destination.clone(), one.size)).collect();
-        let busy = inbox::busy(&link.inbox, &sizes, clock::wall_ms()).map_err(inbox_failed)?;
+        let busy = inbox::busy(&link.inbox, &sizes, clock::wall_ms())?;
+
         let failover = &link.context.dispatcher.failover_demand;
         buffers.retain_mut(|one| {
             if !busy.contains(&one.destination) || failover.contains(&one.destination) {
@@ -97,7 +99,7 @@ impl Prefetch {
         Ok(buffers)
     }
 
-    pub(super) fn next_claim(&mut self, link: &Link) -> Result<Demand, String> {
+    pub(super) fn next_claim(&mut self, link: &Link) -> Result<Demand, RelayError> {
         let mut free = self.free(link)?;
         let now = clock::mono();
         if !free.is_empty() {
@@ -105,14 +107,16 @@ impl Prefetch {
         } else if !self.begin_expired_claim(now) {
             return Ok(Demand::default());
         }
+
         let rows = self.choose(&mut free);
         for buffer in &free {
             self.destinations.entry(buffer.destination.clone()).or_default().record_claim(rows);
         }
+
         let names = link.context.enough.iter().map(|(name, _)| name);
         let busy = names.filter(|name| free.iter().all(|one| one.destination != **name));
         // Rows may still have a destination's former name.
-        let former = Names::read(&link.inbox).map_err(inbox_failed)?;
+        let former = Names::read(&link.inbox)?;
         let busy = busy.flat_map(|name| former.aliases(name).chain([name]));
         Ok(Demand { busy: busy.cloned().collect(), rows })
     }
@@ -166,7 +170,8 @@ mod tests {
 
     #[test]
     fn only_a_fast_destination_gets_more_than_its_configured_size() {
-        let (mut prefetch, start) = (Prefetch::default(), clock::mono());
+        let mut prefetch = Prefetch::default();
+        let start = clock::mono();
         for (second, fast_total, slow_total, expected) in [
             (0, 90_000, 90_000, [16, 16]), // the first sample gives no rate
             (1, 90_400, 90_020, [100, 16]),
@@ -200,7 +205,8 @@ mod tests {
 
     #[test]
     fn expired_messages_are_claimed_despite_frequent_refills() {
-        let (mut prefetch, start) = (Prefetch::default(), clock::mono());
+        let mut prefetch = Prefetch::default();
+        let start = clock::mono();
         let claims = |ms: &u64| {
             let now = start + Duration::from_millis(*ms);
             prefetch.last_refill = Some(now);

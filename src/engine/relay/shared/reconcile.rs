@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Lease, Membership, ask, opt_outs, reports};
-use crate::engine::relay::{BATCH, Link, inbox_failed};
+use crate::engine::relay::{BATCH, Link, RelayError};
 use crate::model::reason::ReasonCode;
 use crate::store::inbox;
 use crate::store::outbox::{Compared, batches};
@@ -21,55 +21,56 @@ impl Membership {
         link: &mut Link,
         mut cursor: i64,
         agents: u32,
-    ) -> Result<Duration, String> {
+    ) -> Result<Duration, RelayError> {
         let source = link.source.name.clone();
+
         // Forbid a hand-back until a later round completes. Even a reconciliation that reports an error may have committed, and the outbox
         // would then no longer show that it has lost rows.
         self.agents = None;
         self.lease.revoke(link, agents)?;
-        if inbox::is_sending_from(&link.inbox, &source).map_err(inbox_failed)? {
+        if inbox::is_sending_from(&link.inbox, &source)? {
             return Ok(SOON);
         }
+
         let name = source.clone();
         link.write(move |turn| turn.stop_retries_from(&name))?;
+
         opt_outs::publish_all(link)?;
-        let definitions =
-            batches::to_share(&link.inbox, &link.context.state_dir, &source).map_err(inbox_failed)?;
+        let definitions = batches::to_share(&link.inbox, &link.context.state_dir, &source)?;
         if !definitions.is_empty() {
             ask(link, |store, _| store.define_batches(&definitions))?;
         }
+
         if self.runs.is_empty() {
             self.runs = link.write(|turn| turn.begin_run())?;
         }
         link.taken.clear();
         link.notice = None;
         self.confirmed.clear();
+
         loop {
-            let changed = inbox::changed_after(&link.inbox, &source, cursor, BATCH).map_err(inbox_failed)?;
+            let changed = inbox::changed_after(&link.inbox, &source, cursor, BATCH)?;
             let (ids, changes): (Vec<i64>, Vec<i64>) = changed.into_iter().unzip();
             let Some(last) = changes.last() else { break };
             reports::publish_vendor_ids(link, cursor, *last)?;
             cursor = *last;
-            let records = inbox::records(&link.inbox, &ids).map_err(inbox_failed)?;
-            if link
-                .outbox
-                .compare(&self.runs, &records, cursor, false)
-                .map_err(|error| error.source_reason())?
-                .is_none()
-            {
+
+            let records = inbox::records(&link.inbox, &ids)?;
+            if link.outbox.compare(&self.runs, &records, cursor, false)?.is_none() {
                 return suspend_as_copy(link, ANOTHER);
             }
         }
-        let ids = inbox::could_be_sent(&link.inbox, &source).map_err(inbox_failed)?;
-        let mine = inbox::records(&link.inbox, &ids).map_err(inbox_failed)?;
-        let compared =
-            link.outbox.compare(&self.runs, &mine, cursor, true).map_err(|error| error.source_reason())?;
+
+        let ids = inbox::could_be_sent(&link.inbox, &source)?;
+        let mine = inbox::records(&link.inbox, &ids)?;
+        let compared = link.outbox.compare(&self.runs, &mine, cursor, true)?;
         let Some(Compared { lost, doubtful, may_send }) = compared else {
             return suspend_as_copy(link, ANOTHER);
         };
         if !lost.is_empty() {
             log::warn!("source {source}: {} messages belong to another agent now", lost.len());
         }
+
         let ours = mine.into_iter().filter(|one| !lost.contains(&one.id));
         let ours: Vec<_> = ours.map(|one| one.message.message_id).collect();
         link.write(move |turn| {
@@ -81,6 +82,7 @@ impl Membership {
             }
             Ok(())
         })?;
+
         // The lease may be granted only now, after this agent has given up the messages that other agents own.
         if may_send {
             replay_cancels(link)?;
@@ -92,9 +94,9 @@ impl Membership {
 
 /// Applies again the cancellations that the outbox shows as answered, because a restored inbox may lack them. This happens once after
 /// `adopt`, before the first lease.
-fn replay_cancels(link: &mut Link) -> Result<(), String> {
+fn replay_cancels(link: &mut Link) -> Result<(), RelayError> {
     let mut after = 0;
-    while inbox::actions::requests::needs_replay(&link.inbox, &link.source.name).map_err(inbox_failed)? {
+    while inbox::actions::requests::needs_replay(&link.inbox, &link.source.name)? {
         let cancels = ask(link, |store, _| store.answered_cancels(after, BATCH))?;
         after = cancels.last().map_or(after, |last| last.row);
         let source = link.source.name.clone();
@@ -107,7 +109,7 @@ fn replay_cancels(link: &mut Link) -> Result<(), String> {
 }
 
 /// Marks this agent as a copy, which suspends sending from every source until an operator runs `adopt`.
-pub(super) fn suspend_as_copy(link: &Link, why: &'static str) -> Result<Duration, String> {
+pub(super) fn suspend_as_copy(link: &Link, why: &'static str) -> Result<Duration, RelayError> {
     if link.write(move |turn| inbox::mark_as_copy(turn, why))? {
         log::error!("sending is suspended: {why}. See `onceward adopt`");
     }

@@ -1,29 +1,32 @@
 //! Imports the delivery reports that other agents have received, and republishes those that a database failover has lost.
 
-use super::ask;
+use super::{Progress, ask};
 use crate::base::clock;
-use crate::engine::relay::{Link, inbox_failed};
+use crate::engine::relay::{Link, RelayError};
 use crate::store::inbox::shared::report_exchange::{self, ReportCursor, ReportPage, SharedReport};
 use crate::store::outbox::Row;
 use crate::store::outbox::shared::report_log::LogEntry;
 
-/// Imports one page of the shared outbox's report log, and republishes one page if needed. Returns true if there is more to do.
-pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
-    let Some(log) = ask(link, |store, _| store.report_log())? else { return Ok(false) };
-    let stored = report_exchange::cursor(&link.inbox, &link.source.name).map_err(inbox_failed)?;
+/// Imports one page of the shared outbox's report log, and republishes one page if needed.
+pub(super) fn follow(link: &mut Link) -> Result<Progress, RelayError> {
+    let Some(log) = ask(link, |store, _| store.report_log())? else { return Ok(Progress::Complete) };
+    let stored = report_exchange::cursor(&link.inbox, &link.source.name)?;
     let mut cursor = match stored.epoch == log.epoch {
         true => stored.clone(),
         false => ReportCursor { epoch: log.epoch, read_to: 0, republish_before: Some(i64::MAX) },
     };
+
     if let Some(before) = cursor.republish_before {
         cursor.republish_before = republish(link, before)?;
     }
+
     let mut page = ReportPage::default();
     if cursor.read_to < log.end {
         page = ask(link, |store, _| store.reports_after(cursor.read_to))?;
         cursor.read_to = page.last.unwrap_or(log.end);
     }
     let has_more = cursor.republish_before.is_some() || cursor.read_to < log.end;
+
     if cursor != stored {
         let source = link.source.name.clone();
         link.write(move |turn| {
@@ -36,16 +39,17 @@ pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
             Ok(())
         })?;
     }
+
     if has_more {
         link.waker.interrupt();
+        return Ok(Progress::More);
     }
-    Ok(has_more)
+    Ok(Progress::Complete)
 }
 
 /// Appends one page of stored reports with ids below `before` to the shared log again. Returns the next `before`, or `None` at the end.
-fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, String> {
-    let page =
-        report_exchange::foreign_before(&link.inbox, before, clock::wall_ms()).map_err(inbox_failed)?;
+fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, RelayError> {
+    let page = report_exchange::foreign_before(&link.inbox, before, clock::wall_ms())?;
     if !page.reports.is_empty() {
         let entries: Vec<LogEntry> = page.reports.into_iter().map(LogEntry::Report).collect();
         ask(link, |store, _| store.append_to_report_log(&entries))?;
@@ -55,7 +59,11 @@ fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, String> {
 
 /// Publishes the vendor's message ids, so that any agent can find the recipient of an opt-out that names only such an id. Call this before
 /// writing the changes to the outbox, which moves this agent's cursor past them.
-pub(super) fn publish_vendor_ids(link: &mut Link, after_change: i64, last_change: i64) -> Result<(), String> {
+pub(super) fn publish_vendor_ids(
+    link: &mut Link,
+    after_change: i64,
+    last_change: i64,
+) -> Result<(), RelayError> {
     let destinations = &link.context.intake.policy.settings().destinations;
     let mut entries = Vec::new();
     for destination in destinations.iter().filter(|one| one.capabilities().opt_outs_by_vendor_ref) {
@@ -66,8 +74,9 @@ pub(super) fn publish_vendor_ids(link: &mut Link, after_change: i64, last_change
             after_change,
             last_change,
         );
-        entries.extend(ids.map_err(inbox_failed)?.into_iter().map(LogEntry::VendorId));
+        entries.extend(ids?.into_iter().map(LogEntry::VendorId));
     }
+
     if !entries.is_empty() && ask(link, |store, _| store.report_log())?.is_some() {
         ask(link, |store, _| store.append_to_report_log(&entries))?;
     }
@@ -76,7 +85,7 @@ pub(super) fn publish_vendor_ids(link: &mut Link, after_change: i64, last_change
 
 /// Fetches the reports about newly claimed rows that another agent may have sent. This agent ignored those reports when it read the log,
 /// because it did not own the messages then.
-pub(super) fn about_doubtful(link: &mut Link, rows: &[Row]) -> Result<Vec<SharedReport>, String> {
+pub(super) fn about_doubtful(link: &mut Link, rows: &[Row]) -> Result<Vec<SharedReport>, RelayError> {
     let ids: Vec<&str> =
         rows.iter().filter(|row| row.initial.is_some()).map(|row| row.message.message_id.as_str()).collect();
     if ids.is_empty() || ask(link, |store, _| store.report_log())?.is_none() {
