@@ -14,6 +14,7 @@ use super::reach::Context;
 use crate::base::clock;
 use crate::base::user;
 use crate::operations::{Kind, Refusal};
+use crate::store::db::whole_file;
 use crate::store::inbox;
 use crate::store::outbox::sqlite;
 
@@ -52,7 +53,7 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
             .replace('#', "%23");
         format!("file:{path}?mode=ro")
     };
-    let attach = format!("ATTACH '{}' AS producers", uri(&sqlite::own_path(state_dir)).replace('\'', "''"));
+    let attach = whole_file::attach_as_producers(&uri(&sqlite::own_path(state_dir)));
     let mut shell = Command::new("sqlite3");
     shell.env("TZ", zone_for_libc(&context.settings.agent.timezone));
     shell.args(["-readonly", "-header", "-column", "-cmd", ".timeout 5000", "-cmd", &attach]);

@@ -4,3 +4,4 @@ pub mod db;
 pub mod inbox;
 pub mod lock;
 pub mod outbox;
+pub(crate) mod restore;

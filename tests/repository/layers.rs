@@ -7,7 +7,7 @@ use regex_lite::Regex;
 
 /// The order of a module's children, where they have one.
 const INNER_ORDERS: &[(&str, &[&str])] = &[
-    ("store", &["db", "inbox", "outbox", "lock"]),
+    ("store", &["db", "inbox", "outbox", "restore", "lock"]),
     ("engine", &["destination", "dispatcher", "worker", "relay"]),
     (
         "service",
@@ -165,4 +165,33 @@ fn an_upward_import_is_found_however_it_is_written() {
     assert_eq!(check("use crate::store; fn f() { store::outbox::open() }"), ["store"]);
     assert_eq!(check("use crate::relay::Relay;"), ["relay::Relay"]);
     assert_eq!(check("#[cfg(test)]\nmod tests {\n}\nuse crate::engine;"), ["engine"]);
+}
+
+#[test]
+fn only_the_store_has_sql() {
+    const VERBS: [&str; 11] = [
+        "SELECT ",
+        "INSERT ",
+        "UPDATE ",
+        "DELETE FROM",
+        "WITH ",
+        "CREATE ",
+        "ALTER ",
+        "DROP ",
+        "PRAGMA ",
+        "ATTACH ",
+        "VACUUM",
+    ];
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut found = Vec::from_iter(source_files(&src));
+    found.retain(|file| {
+        let text = fs::read_to_string(file).unwrap();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        !file.ends_with("tests.rs")
+            && code.split('"').any(|piece| VERBS.iter().any(|verb| piece.trim_start().starts_with(verb)))
+    });
+    assert!(found.contains(&src.join("store/restore/rules.rs")));
+
+    found.retain(|file| !file.starts_with(src.join("store")));
+    assert!(found.is_empty(), "{found:?}");
 }

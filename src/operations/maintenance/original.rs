@@ -23,7 +23,7 @@ impl Original {
 
     /// Makes a consistent snapshot. Fails on a damaged file.
     pub(super) fn copy_rows(&self, to: &Path) -> Result<(), Refusal> {
-        self.copy_with(to, || self.reader.execute("VACUUM INTO ?1", [to.to_string_lossy()]).map(drop))
+        self.copy_with(to, || db::whole_file::copy_rows(&self.reader, to))
     }
 
     /// Like [`Self::copy_rows`], but each page keeps its place, so that two copies have most of their bytes in common. It copies damage too.
@@ -39,8 +39,7 @@ impl Original {
 
     fn copy_with(&self, to: &Path, copy: impl FnOnce() -> rusqlite::Result<()>) -> Result<(), Refusal> {
         // A file without a WAL can be read from any medium.
-        let copied = copy()
-            .and_then(|()| Connection::open(to)?.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(())));
+        let copied = copy().and_then(|()| db::whole_file::leave_wal_mode(&Connection::open(to)?));
         copied.map_err(|error| match error.sqlite_error_code() {
             Some(ErrorCode::DiskFull) => {
                 let folder = to.parent().unwrap_or(to).display();

@@ -261,16 +261,14 @@ fn rebuild(path: &Path) -> Result<(), DbError> {
             format!("erasing deleted text needs {} MiB of free disk space", needed >> 20),
         ));
     }
-    // In memory, the temporary copy would exceed the service's limit.
-    let rebuilt = db::open(path, Use::Own)?.execute_batch("PRAGMA temp_store = FILE; VACUUM");
+    let rebuilt = db::whole_file::rebuild(&db::open(path, Use::Own)?);
     let truncated = truncate_wal(path);
     rebuilt.map_err(|error| DbError::new(path, error)).and(truncated.map(drop))
 }
 
 fn truncate_wal(path: &Path) -> Result<bool, DbError> {
     let connection = db::open(path, Use::Own)?;
-    // The passive checkpoint copies most frames without blocking writers.
-    let copied = connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |_| Ok(()));
+    let copied = db::whole_file::checkpoint(&connection);
     match copied.and_then(|()| db::try_truncate_wal(&connection)) {
         Ok(()) => Ok(true),
         Err(error) if db::is_busy(&error) => Ok(false),

@@ -18,6 +18,7 @@ pub(crate) mod scrub;
 pub(crate) mod side_files;
 pub(crate) mod sql_text;
 pub(crate) mod wal;
+pub(crate) mod whole_file;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

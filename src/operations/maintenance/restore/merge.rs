@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::{Connection, ErrorCode};
 
-use super::rules::{self, Rule, Table};
-use super::{Restored, salvage};
+use super::Restored;
 use crate::base::clock;
 use crate::operations::Refusal;
 use crate::operations::maintenance::backup::Database;
@@ -16,6 +15,8 @@ use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Fact, Inbox, Witness, Witnessed};
 use crate::store::outbox::{OWN, suppress};
+use crate::store::restore::rules::{self, Rule, Table};
+use crate::store::restore::{attach_replaced, count_rows, drop_triggers, is_later_state, salvage};
 
 /// A sound copy of what is readable in a file that is being replaced. It is deleted when it is dropped.
 pub(super) struct Replaced {
@@ -130,7 +131,7 @@ impl Identity {
         let read = || {
             Ok(Self {
                 agent: inbox::agent_id(&inbox)?,
-                turn: inbox.query_row("SELECT number FROM turn", [], |row| row.get(0))?,
+                turn: inbox::recovery::progress::last_turn(&inbox)?,
                 messages: inbox::taken_over(&inbox)?,
                 is_superseded: inbox::needs_adopt(&inbox)?.is_some() || Retirement::exists(&inbox)?,
                 complete_after_ms: inbox::queries::usage::deleted_until_ms(
@@ -250,8 +251,7 @@ pub(super) fn outbox(
     }
     let failed = |error| DbError::new(path, error);
     let mut restored = db::open(path, Use::Application)?;
-    restored.execute("ATTACH ?1 AS replaced", [replaced.path.to_string_lossy()]).map_err(failed)?;
-    rules::define_functions(&restored).map_err(failed)?;
+    attach_replaced(&restored, &replaced.path).map_err(failed)?;
     let mut tx = restored.transaction().map_err(failed)?;
     let triggers = drop_triggers(&tx).map_err(failed)?;
     let (is_newer, rows_before) = (is_later_state(&tx).unwrap_or(false), count_rows(&tx).map_err(failed)?);
@@ -266,27 +266,4 @@ pub(super) fn outbox(
     }
     report.outbox_rows += count_rows(&tx).map_err(failed)? - rows_before;
     tx.execute_batch(&triggers).and_then(|()| tx.commit()).map_err(failed)
-}
-
-/// Returns the statements that create them again.
-fn drop_triggers(outbox: &Connection) -> rusqlite::Result<String> {
-    let (drop, create): (Option<String>, Option<String>) = outbox.query_row(
-        "SELECT group_concat(format('DROP TRIGGER main.\"%w\"', name), ';'), group_concat(sql, ';' ORDER BY rowid)
-           FROM main.sqlite_schema WHERE type = 'trigger' AND tbl_name GLOB 'outbox*'",
-        [],
-        |row| Ok((row.get(0)?, row.get(1)?)),
-    )?;
-    outbox.execute_batch(&drop.unwrap_or_default())?;
-    Ok(create.unwrap_or_default())
-}
-
-/// Whether the replaced outbox has the backup's agent, and at least as many of its status changes.
-fn is_later_state(outbox: &Connection) -> rusqlite::Result<bool> {
-    let sql = "SELECT sum(iif(key = 'told', theirs.value >= ours.value, theirs.value = ours.value)) IS 2
-                 FROM main.outbox_meta AS ours JOIN replaced.outbox_meta AS theirs USING (key) WHERE key IN ('served_by', 'told')";
-    outbox.query_row(sql, [], |row| row.get(0))
-}
-
-fn count_rows(outbox: &Connection) -> rusqlite::Result<u32> {
-    outbox.query_row("SELECT count(*) FROM main.outbox", [], |row| row.get(0))
 }

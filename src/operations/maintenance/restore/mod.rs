@@ -5,12 +5,8 @@
 mod merge;
 mod mirrors;
 mod report;
-mod rules;
-mod salvage;
 
 use std::path::{Path, PathBuf};
-
-use rusqlite::Connection;
 
 use self::merge::Replaced;
 pub(crate) use self::report::Restored;
@@ -23,11 +19,11 @@ use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
-use crate::store::inbox::doubt::trace;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::lock::Lock;
 use crate::store::outbox::{sqlite, suppress};
+use crate::store::restore::{pair, rules};
 
 pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> {
     user::as_owner_of(state_dir, || merge_and_replace(state_dir, folder))
@@ -169,25 +165,10 @@ fn make_outbox(path: &Path, inbox: &Path) -> Result<(), Refusal> {
     Ok(FinalMark::remove(&inbox)?)
 }
 
-/// Tells `adopt` which outbox belongs to this inbox, and which of its rows are the backup's own.
-fn pair(outbox: &Connection, inbox: &Connection) -> rusqlite::Result<()> {
-    let token = inbox::set_restore_token(inbox)?;
-    outbox.execute(
-        "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES (?1, ?2)",
-        [inbox::RESTORE_TOKEN, &token],
-    )?;
-    trace::note_backup_rows(
-        inbox,
-        outbox.query_row("SELECT coalesce(max(id), 0) FROM outbox", [], |row| row.get(0))?,
-    )
-}
-
 /// Fails while a program has the database open, because its later writes would be lost. A damaged database counts as unused.
 fn check_unused(path: &Path) -> Result<(), Refusal> {
     let Ok(database) = db::open(path, Use::Application) else { return Ok(()) };
-    // Leaving WAL mode needs exclusive access, and checkpoints the file.
-    let left = database.query_row("PRAGMA journal_mode = DELETE", [], |row| row.get::<_, String>(0));
-    match left.map_err(|error| DbError::new(path, error)) {
+    match db::whole_file::leave_wal_mode(&database).map_err(|error| DbError::new(path, error)) {
         Err(DbError::Locked { holder, .. }) => Err(Refusal::try_again(format!(
             "{} is in use{holder}. Stop the programs that have it open, Litestream too, then try again",
             path.display()

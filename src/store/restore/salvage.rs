@@ -9,7 +9,7 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, params_from_iter};
 const SINGLE_STEPS: u32 = 10_000;
 
 /// Returns `None` if the file was intact, or else the tables that may have lost rows.
-pub(super) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<Vec<String>>> {
+pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<Vec<String>>> {
     let from = &Connection::open_with_flags(from, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
     // Otherwise SQLite reads nothing from a file that is shorter than its header says.
     from.execute_batch("PRAGMA writable_schema = ON")?;
@@ -39,7 +39,7 @@ pub(super) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
 }
 
 /// All columns of all tables but Litestream's, as text that can be compared.
-pub(super) fn columns(database: &Connection) -> rusqlite::Result<Option<String>> {
+pub(crate) fn columns(database: &Connection) -> rusqlite::Result<Option<String>> {
     let sql = "SELECT group_concat(t.name || '.' || c.name ORDER BY t.name, c.name) FROM sqlite_schema AS t, pragma_table_info(t.name) AS c
                 WHERE t.type = 'table' AND t.name NOT GLOB '_litestream_*' AND t.name NOT GLOB 'sqlite_*'";
     database.query_row(sql, [], |row| row.get(0))

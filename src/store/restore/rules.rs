@@ -13,12 +13,12 @@ use crate::store::inbox::Meta;
 use crate::store::inbox::meta_keys::OnRestore;
 use crate::store::inbox::recovery::revisions::FORKED;
 
-pub(super) struct Table {
-    pub(super) name: &'static str,
-    pub(super) rule: Rule,
+pub(crate) struct Table {
+    pub(crate) name: &'static str,
+    pub(crate) rule: Rule,
 }
 
-pub(super) enum Rule {
+pub(crate) enum Rule {
     /// [`crate::store::inbox::recovery::merge`] combines both copies of each message, and fills the table `merged` for later rules.
     Messages,
     /// `suppress` gets every opt-out that either replaced file has, and the agent rebuilds its index from that.
@@ -36,7 +36,7 @@ pub(super) enum Rule {
 }
 
 impl Rule {
-    pub(super) fn sql(&self, is_newer: bool) -> Cow<'static, str> {
+    pub(crate) fn sql(&self, is_newer: bool) -> Cow<'static, str> {
         match *self {
             Self::Keys(union, newer) => {
                 let keys = String::from_iter(Meta::ALL.iter().map(|key| key_rule(*key, is_newer)));
@@ -64,7 +64,7 @@ fn key_rule(key: Meta, is_newer: bool) -> String {
 }
 
 /// For the rules of an outbox. Each function takes the restored and the replaced file's revision of a row.
-pub(super) fn define_functions(outbox: &Connection) -> rusqlite::Result<()> {
+pub(crate) fn define_functions(outbox: &Connection) -> rusqlite::Result<()> {
     let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
     let both = |call: &rusqlite::functions::Context<'_>| {
         Ok::<_, rusqlite::Error>((call.get::<Revision>(0)?, call.get::<Revision>(1)?))
@@ -120,7 +120,7 @@ macro_rules! batches {
 }
 
 #[rustfmt::skip]
-pub(super) const INBOX: &[Table] = &[
+pub(crate) const INBOX: &[Table] = &[
     // A source stays removed unless it was added again later.
     table("source", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.source (name, path, added_at_ms, follows) SELECT name, path, added_at_ms, follows FROM replaced.source;
@@ -310,7 +310,7 @@ macro_rules! both_wait {
 
 /// The triggers that guard the rows against applications are off while these rules run.
 #[rustfmt::skip]
-pub(super) const OUTBOX: &[Table] = &[
+pub(crate) const OUTBOX: &[Table] = &[
     table("suppress", Rule::OptOuts),
     table("suppress_log", Rule::Nothing), // the triggers of suppress write it
     table("outbox_conflict", Rule::Union(
@@ -384,7 +384,7 @@ pub(super) const OUTBOX: &[Table] = &[
 
 /// What a mirror has besides [`OUTBOX`]. It applies only to an intact file, because a record without its message would hide a row.
 #[rustfmt::skip]
-pub(super) const MIRROR: &[Table] = &[
+pub(crate) const MIRROR: &[Table] = &[
     table("log_row", Rule::UnionAndNewer(
         "INSERT INTO main.log_row SELECT * FROM replaced.log_row WHERE TRUE
          ON CONFLICT DO UPDATE SET is_disputed = 1 WHERE excluded.is_disputed",
