@@ -43,8 +43,8 @@
         mode: "0600"
       no_log: true
 
-    - name: Apply the changes to an agent that runs
-      ansible.builtin.command: systemctl try-restart onceward
+    - name: Apply the changes to an agent that runs, which keeps its settings if the new ones are invalid
+      ansible.builtin.command: systemctl try-reload-or-restart onceward
       when: secrets is changed or settings is changed
 
     - name: Open the repository

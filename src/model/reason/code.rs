@@ -68,7 +68,7 @@ codes! {
     Window = "WINDOW",
     /// The message is late, and would arrive during the quiet hours.
     QuietHours = "QUIET_HOURS",
-    /// The message is older than its route's `max_age`.
+    /// The message is older than its route's `max_age`, or nobody decided within `[retention] undecided`.
     MaxAge = "MAX_AGE",
     /// The server's clock is not trusted.
     Clock = "CLOCK",

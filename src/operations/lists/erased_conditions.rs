@@ -1,14 +1,15 @@
 //! Erases a customer's name from the conditions that a batch remembers, as in `--where Guardian=NAME`.
 //!
-//! The condition stays and matches no row, because without it the next update would send to everybody.
+//! A placeholder stays, and makes the next update ask for its conditions. Without it, that update would send to everybody.
 
 use std::sync::PoisonError;
 
 use super::identity;
 use super::key::RowKey;
 use super::locks::UPLOAD;
+use crate::base::text::remark::{Remark, remark};
 use crate::ingest::list::filter::{Condition, fold};
-use crate::ingest::list::mailing::is_booked;
+use crate::ingest::list::mailing::{is_booked, is_void};
 use crate::model::recipient::RecipientSearch;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::admin::batches::{self, Member, MemberQuery};
@@ -16,33 +17,50 @@ use crate::store::inbox::admin::sheet_rows::number_of;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 
-/// Call this before the customer's texts are wiped.
+const PLACEHOLDER: &str = "=(erased)";
+
+/// Call this before the customer's texts are wiped. Returns the customer's batches whose conditions may be about a person.
 pub(in crate::operations) fn erase_conditions(
     operator: &Operator,
     customer: &RecipientSearch,
-) -> Result<(), Refusal> {
+) -> Result<Vec<String>, Refusal> {
     let batches = identity::definitions_in_inbox(&*operator.read()?)?;
+    let mut names = Vec::new();
     for batch in batches {
-        let personal = personal_conditions(operator, &batch, customer)?;
+        let Some(personal) = personal_conditions(operator, &batch, customer)? else { continue };
         if !personal.is_empty() {
             erase(operator, &batch.name, &personal)?;
         }
+        names.push(batch.name);
     }
-    Ok(())
+    Ok(names)
+}
+
+/// Other customers may meet an erased condition by now.
+pub(super) fn require_intact(inherited: &[String]) -> Result<(), Remark> {
+    let Some(column) = inherited.iter().find_map(|text| text.strip_suffix(PLACEHOLDER)) else {
+        return Ok(());
+    };
+    Err(remark!(
+        "CONDITION_ERASED",
+        "this list's condition on column {column} was erased with a customer. Give all its conditions again, with --where",
+        "{column} 열의 조건이 고객 정보와 함께 삭제되었습니다. 조건을 다시 정해 주세요"
+    ))
 }
 
 /// Those whose value only this customer's texts quote, or all if the batch has nobody else.
+/// `None` if the batch is not the customer's, or no condition of it can be a name.
 fn personal_conditions<'a>(
     operator: &Operator,
     batch: &'a Definition,
     customer: &RecipientSearch,
-) -> Result<Vec<Condition<'a>>, Refusal> {
+) -> Result<Option<Vec<Condition<'a>>>, Refusal> {
     let conditions = batch.written.conditions.iter().filter_map(|text| Condition::parse(text).ok());
     let mut conditions = Vec::from_iter(
-        conditions.filter(|one| one.is_wanted && one.value.len() > 1 && !is_booked(one.value)),
+        conditions.filter(|one| one.value.len() > 1 && !is_booked(one.value) && !is_void(one.value)),
     );
     if conditions.is_empty() {
-        return Ok(conditions);
+        return Ok(None);
     }
 
     let batch_key = &batch.key();
@@ -58,7 +76,7 @@ fn personal_conditions<'a>(
         let text = fold(&member.payload.unwrap_or_default());
         if own_keys.iter().any(|key| key == number_of(&member.key)) {
             own_texts.push(text);
-        } else if !text.is_empty() {
+        } else {
             has_others = true;
             conditions.retain(|one| !text.contains(&fold(one.value)));
         }
@@ -68,8 +86,10 @@ fn personal_conditions<'a>(
     operator.batch_source(OWN).batch_members(query, &mut visit)?;
     batches::members(&*operator.read()?, query, &mut visit)?;
 
-    conditions.retain(|one| own_texts.iter().any(|text| !has_others || text.contains(&fold(one.value))));
-    Ok(conditions)
+    conditions.retain(|one| {
+        one.is_wanted && own_texts.iter().any(|text| !has_others || text.contains(&fold(one.value)))
+    });
+    Ok((!own_texts.is_empty()).then_some(conditions))
 }
 
 fn erase(operator: &Operator, name: &str, personal: &[Condition<'_>]) -> Result<(), Refusal> {
@@ -82,7 +102,7 @@ fn erase(operator: &Operator, name: &str, personal: &[Condition<'_>]) -> Result<
             Condition::parse(text).is_ok_and(|own| (own.column, own.value) == (one.column, one.value))
         };
         if let Some(condition) = personal.iter().find(is_same) {
-            *text = format!("{}=(erased)", condition.column);
+            *text = format!("{}{PLACEHOLDER}", condition.column);
         }
     }
 

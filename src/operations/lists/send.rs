@@ -91,6 +91,7 @@ impl ListOptions {
         let batch = Batch::open(operator, self)?;
         let options = &self.continuing(&batch.definition, &mailing);
         if options.conditions != self.conditions {
+            super::erased_conditions::require_intact(&options.conditions)?;
             mailing = Mailing::new(&sheets, &options.choices(), agent.region)?;
         }
         let times = match confirmation {

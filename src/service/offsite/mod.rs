@@ -68,6 +68,8 @@ pub(crate) struct Record {
     fork: Option<(String, i64)>,
     /// The branches that had this server's name when it began its own, until it is restored from one.
     pub(crate) namesakes: Vec<String>,
+    /// The last snapshot of the branch that this server had until that restore. All of that branch expires.
+    pub(crate) merged: Option<String>,
     /// The snapshot that was read back last.
     pub(crate) proven: Option<String>,
     /// Snapshots may have been removed, but not their data.
@@ -149,7 +151,7 @@ impl Record {
         };
         Some(format!(
             "If this server replaces that one, run `sudo systemctl stop onceward` and `sudo onceward restore --offsite{argument}`. \
-             If it is a new branch, name a repository of its own in restic.env"
+             If it is a new branch, name a repository of its own in restic.env, and run `sudo onceward backup --offsite`"
         ))
     }
 

@@ -455,10 +455,17 @@ fn a_replacement_is_told_to_restore_until_it_has_or_gets_its_own_repository() {
     assert_eq!((problems(&replacement), repository.branches()), ("FAILING restore".into(), vec![1, 1]));
 
     let branch = advice.split("--offsite ").nth(1).unwrap().split('`').next().unwrap();
+    let drill = World::new();
+    repository.give_to(&drill);
+    assert!(
+        drill.exits(0, &["restore", "--offsite", &format!("{branch}-2")]).contains("without the opt-outs")
+    );
+
+    replacement.skip(DAY);
     replacement.exits(0, &["restore", "--offsite", branch, "--yes"]);
     replacement.exits(0, &["adopt"]);
     assert!(store(&replacement).contains(&format!("of the branch {branch}.")));
-    assert_eq!(problems(&replacement), "");
+    assert_eq!((problems(&replacement), repository.branches()), (String::new(), vec![2]));
 
     // As release 0.4.0 has left a second branch.
     new.insert("c");

@@ -56,7 +56,7 @@ fn undecided_messages_end_after_counted_days_and_send_nothing() {
     hurry(&world, "they have ended", || states(&world).contains("parked EXPIRED"));
     assert_eq!(states(&world), "doubt ERROR wiped, held EXPIRED, behind HELD, later HELD, parked EXPIRED");
     hurry(&world, "it alerts", || {
-        agent.log().lines().any(|line| line.contains("alert: ") && line.contains("expired"))
+        agent.log().lines().any(|line| line.contains("alert: ") && line.contains("nobody decided"))
     });
 
     pass_days(&world, 12, DAY);
@@ -94,14 +94,25 @@ fn an_erasure_reaches_a_lists_condition_and_a_restore_asks_to_repeat_it() {
     let [file, backup] = ["list.csv", "backup"].map(|name| world.path(name).display().to_string());
     world.write("list.csv", "Phone,Guardian\n010-2000-0001,Zenobia\n010-2000-0002,Yuri\n");
     let conditions = ["--where", "Guardian=Zenobia", "--where", "Guardian=Yuri"];
-    world.exits(0, &[&["send", &file, "--batch", "b", "--destination", "biz", "--text", "Dear #{Guardian}", "--yes"][..], &conditions].concat());
+    world.exits(
+        0,
+        &[
+            &["send", &file, "--batch", "b", "--dest", "biz", "--text", "Dear #{Guardian}", "--yes"][..],
+            &conditions,
+        ]
+        .concat(),
+    );
     world.exits(0, &["backup", &backup]);
 
-    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    assert!(world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]).contains("The list b remembers"));
     for (database, table) in [("inbox", "meta"), ("outbox", "outbox_meta")] {
         let stored = world.rows(database, &format!("SELECT value FROM {table} WHERE key = 'batch:b'"));
         assert!(stored.contains("Yuri") && !stored.contains("Zenobia"), "{stored}");
     }
+    let update =
+        world.command(&["send", &file, "--batch", "b", "--text", "Dear #{Guardian}", "--update", "--yes"]);
+    assert!(update.code != 0 && update.text().contains("Give all its conditions again"), "{}", update.text());
+
     assert!(world.exits(0, &["restore", &backup]).contains("run `onceward erase` for them again"));
     for (database, table) in [("inbox", "meta"), ("outbox", "outbox_meta")] {
         assert!(

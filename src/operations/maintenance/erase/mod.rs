@@ -46,12 +46,10 @@ impl Request for Erase {
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
             return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
         }
-        if self.confirm {
-            erase_conditions(operator, &customer)?;
-        }
 
         let by = By::new(who, Did::Erase, None);
         let mut sweep = Sweep::new(operator, customer.clone(), by.clone(), self.confirm);
+        let with_conditions = if self.confirm { erase_conditions(operator, &customer)? } else { Vec::new() };
         let found = sweep.pass()?;
         // Searches accept the last digits. Here they must not pass for a customer without messages.
         if found == 0 && matches!(self.to.trim().parse::<u32>(), Ok(..1_000_000)) {
@@ -81,6 +79,9 @@ impl Request for Erase {
         }
         for path in &OwnFiles::new(&operator.settings.agent.state_dir).all() {
             sweep.leave_file(path, blocked.iter().any(|one| one == path));
+        }
+        for batch in &with_conditions {
+            sweep.leave(Remainder::Conditions, batch);
         }
         sweep.finish()
     }

@@ -39,6 +39,7 @@ pub(crate) enum Remainder {
     Copies,
     Replica,
     Offsite,
+    Conditions,
 }
 
 impl Remainder {
@@ -61,6 +62,7 @@ impl Remainder {
             Self::UnknownOutcomes => format!("Unknown outcomes stay open ({detail}). They can be settled, but not sent again."),
             Self::Copies => "Backups, the .old-* files of a restore, downloaded files, notes typed by staff and the vendor's records are not erased. Opt-outs stay.".into(),
             Self::Offsite => format!("Off-site snapshots keep the data for up to {detail} days, if `backup --offsite` goes on running."),
+            Self::Conditions => format!("The list {detail} remembers its --where conditions, except values that were only this customer's. If one may have been about them, give the conditions again with its next update."),
             Self::Replica => "A replica, such as Litestream's, still has the data. Once the erasure is complete with Litestream stopped, delete the replica and the hidden .*-litestream folder beside each database, and start Litestream again.".into(),
         };
         Leftover { code: self, detail: detail.to_owned(), text }

@@ -63,7 +63,7 @@ impl Repository {
             is_sample = usage == Usage::Initialised;
             if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
                 confirm(format!(
-                    "This server has messages of its own, and did not store the branch {}. A restore merges the two for good.",
+                    "This server has messages of its own, and did not store the branch {}. A restore merges the two for good, which is right if this server replaces that one.",
                     snapshot.branch
                 ))?;
             }
@@ -101,11 +101,21 @@ impl Repository {
         let newest = &self.snapshots.of(&snapshot.branch)[0];
         if record.branch.as_ref() != Some(&newest.branch) {
             record.time = RunningTime::from_ms(newest.label.running_ms);
-            record.namesakes.clear();
+            if record.namesakes.contains(&newest.branch) && restored.has_read_all() {
+                record.merged = record.continues(state_dir).map(str::to_owned);
+            }
+            record.namesakes = Vec::from_iter(
+                snapshot.label.lacks.clone().filter(|name| !self.snapshots.of(name).is_empty()),
+            );
         }
         record.continue_from(&newest.id, &newest.branch, store::location(&self.restic), state_dir);
         super::write_record(&record, state_dir)?;
         say(restored.in_words(&settings.agent.timezone));
+        if let Some(name) = record.namesakes.first() {
+            say(format!(
+                "This branch was begun without the opt-outs and keys of {name}. Before `adopt`, also run `sudo onceward restore --offsite {name}`."
+            ));
+        }
         Ok(settings)
     }
 

@@ -27,13 +27,16 @@ pub(super) struct Label {
     pub(super) bytes: u64,
     /// The branch's [`RunningTime`](crate::service::offsite::RunningTime).
     pub(super) running_ms: i64,
+    /// A branch that had this one's name before it, and whose data it does not have.
+    pub(super) lacks: Option<String>,
 }
 
 impl Label {
     pub(super) fn tags(&self) -> String {
-        let Self { number, agent, state, turn, bytes, running_ms } = self;
+        let Self { number, agent, state, turn, bytes, running_ms, lacks } = self;
+        let lacks = lacks.as_ref().map(|branch| format!(",lacks:{branch}")).unwrap_or_default();
         format!(
-            "{TAG},number:{number},agent:{agent},state:{state},turn:{turn},bytes:{bytes},running:{running_ms}"
+            "{TAG},number:{number},agent:{agent},state:{state},turn:{turn},bytes:{bytes},running:{running_ms}{lacks}"
         )
     }
 
@@ -46,6 +49,7 @@ impl Label {
             turn: tag("turn")?.parse().ok()?,
             bytes: tag("bytes")?.parse().ok()?,
             running_ms: tag("running").map_or(Some(0), |ms| ms.parse().ok())?,
+            lacks: tag("lacks").map(str::to_owned),
         })
     }
 }
@@ -136,9 +140,7 @@ impl Snapshots {
         let is_numbered = |name: &str| {
             name.rsplit_once('-').is_some_and(|(start, end)| start == host && end.parse::<u32>().is_ok())
         };
-        if self.of(host).is_empty() {
-            return Vec::new();
-        }
+
         self.branches.keys().filter(|name| *name == host || is_numbered(name)).cloned().collect()
     }
 
@@ -164,8 +166,15 @@ mod tests {
     fn listed(all: &[(&str, &str, i64)]) -> Snapshots {
         let one = |((branch, agent, hours), number): (&(&str, &str, i64), u64)| {
             let running_ms = NOW_MS - hours * 3_600_000;
-            let label =
-                Label { number, agent: (*agent).into(), state: "s".into(), turn: 1, bytes: 1, running_ms };
+            let label = Label {
+                number,
+                agent: (*agent).into(),
+                state: "s".into(),
+                turn: 1,
+                bytes: 1,
+                running_ms,
+                lacks: None,
+            };
             let time = "2001-01-01T00:00:00Z";
             serde_json::json!({ "id": format!("{number}"), "hostname": branch, "time": time, "tags": Vec::from_iter(label.tags().split(',')) })
         };

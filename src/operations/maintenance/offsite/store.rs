@@ -221,7 +221,15 @@ impl Run<'_> {
         )?;
         // A page copy would pass damage on, and the good snapshots would expire.
         let turn = state::verify(&workspace.databases())?;
-        let label = Label { number, agent, state: digest, turn, bytes, running_ms: self.record.time.read() };
+        let label = Label {
+            number,
+            agent,
+            state: digest,
+            turn,
+            bytes,
+            running_ms: self.record.time.read(),
+            lacks: self.record.namesakes.first().cloned(),
+        };
         setup.write(&workspace.contents())?;
         let _ = kill::point("offsite-before-upload");
         restic.store(&workspace, branch, &label, clock::wall_ms())?;
@@ -253,8 +261,14 @@ impl Run<'_> {
 
     fn expire(&mut self, restic: &Restic, snapshots: &Snapshots, branch: &str) -> Result<(), Refusal> {
         let running_ms = self.record.time.read();
-        let expired =
+        let mut expired =
             snapshots.expired(branch, self.record.proven.as_deref().unwrap_or_default(), running_ms);
+        // Unless another server has continued it since.
+        let merged = snapshots
+            .newest_of_each()
+            .find(|newest| Some(&newest.id) == self.record.merged.as_ref() && newest.branch != branch);
+        expired.extend(merged.into_iter().flat_map(|newest| snapshots.of(&newest.branch)));
+
         if !expired.is_empty() {
             self.record.must_prune = true;
             self.save()?;

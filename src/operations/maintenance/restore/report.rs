@@ -79,6 +79,10 @@ impl Restored {
         lines.join("\n")
     }
 
+    pub(crate) fn has_read_all(&self) -> bool {
+        self.unread.is_empty()
+    }
+
     fn kept(&self) -> Option<String> {
         let counts = [
             (self.messages as u32, "message", "messages"),

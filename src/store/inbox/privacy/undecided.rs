@@ -60,12 +60,13 @@ impl Turn<'_> {
         // That day may have had a wrong date.
         let due_ms = day.began_ms.min(self.now_ms - ms(period));
         let rows: Vec<(i64, i64, bool)> = self
-.prepare_cached(&format!(
-                "SELECT id, change, {IS_UNDECIDED} AND (status = 'ERROR' OR not_before_ms <= ?3) FROM inbox INDEXED BY inbox_alert
+            .prepare_cached(&format!(
+                "SELECT id, change, {IS_UNDECIDED} AND (status = 'ERROR' OR not_before_ms <= ?3)
+                 FROM inbox INDEXED BY inbox_alert
                  WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 ORDER BY change LIMIT {READ_MAX}"
-))?
-.query_map([position, day.change, due_ms], |row| Ok((row.get(0)?, row.lossy(1)?, row.get(2)?)))?
-.collect::<Result<_>>()?;
+            ))?
+            .query_map([position, day.change, due_ms], |row| Ok((row.get(0)?, row.lossy(1)?, row.get(2)?)))?
+            .collect::<Result<_>>()?;
 
         let mut ids = Vec::new();
         walk.position = None;
@@ -90,10 +91,13 @@ impl Turn<'_> {
     fn first_day_of(&self, period: Duration, at_once: bool) -> Result<Day> {
         let latest_ms = if at_once { self.now_ms - ms(period) } else { i64::MAX };
         let days = if at_once { 0 } else { (ms(period) + DAY_MS - 1) / DAY_MS };
-        self.prepare_cached("SELECT change, began_ms FROM day WHERE began_ms <= ?1 ORDER BY change DESC, day DESC LIMIT 1 OFFSET ?2")?
-.query_row([latest_ms, days], |row| Ok(Day { change: row.lossy(0)?, began_ms: row.lossy(1)? }))
-.optional()
-.map(Option::unwrap_or_default)
+        self.prepare_cached(
+            "SELECT change, began_ms FROM day WHERE began_ms <= ?1
+             ORDER BY change DESC, day DESC LIMIT 1 OFFSET ?2",
+        )?
+        .query_row([latest_ms, days], |row| Ok(Day { change: row.lossy(0)?, began_ms: row.lossy(1)? }))
+        .optional()
+        .map(Option::unwrap_or_default)
     }
 
     fn end(&self, record: &Record) -> Result<()> {
@@ -115,14 +119,16 @@ impl Turn<'_> {
         self.track_wipes(1, true)
     }
 
-    /// Otherwise its end would send them, however old they are.
+    /// Those that have been due for a day. Otherwise its end would send them, however old they are.
     fn hold_those_behind(&self, record: &Record) -> Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(
                 "SELECT id FROM inbox WHERE source = ?1 AND ordering_key = ?2
-                 AND status = 'PENDING' AND behind & 1 AND min(not_before_ms, due_ms) <= ?3",
+                 AND status = 'PENDING' AND behind & 1 AND max(not_before_ms, taken_at_ms) <= ?3",
             )?
-            .query_map(params![record.source, record.message.ordering_key, self.now_ms], |row| row.get(0))?
+            .query_map(params![record.source, record.message.ordering_key, self.now_ms - DAY_MS], |row| {
+                row.get(0)
+            })?
             .collect::<Result<_>>()?;
         self.hold(&ids, &ReasonCode::Hold.with("it has waited behind a message that nobody decided"))
     }

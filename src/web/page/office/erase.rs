@@ -74,6 +74,7 @@ fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
             "Litestream 등의 복제본에는 정보가 그대로 남아 있습니다. 서버 담당자가 복제를 중지한 상태에서 다시 삭제한 뒤, 복제본을 지우고 새로 만들어야 합니다.".into()
         }
         Remainder::Offsite => format!("외부 백업에는 정보가 최대 {detail}일 동안 남습니다."),
+        Remainder::Conditions => format!("‘{detail}’ 명단의 조건에 이 고객의 이름을 썼다면 다음에 올릴 때 조건을 다시 정해 주세요."),
         Remainder::Copies => {
             "백업, 내려받은 파일, 담당자 메모, 발송 업체의 기록은 삭제되지 않습니다. 수신 거부는 유지됩니다."
                 .into()

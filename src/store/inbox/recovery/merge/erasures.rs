@@ -48,11 +48,12 @@ impl Turn<'_> {
         };
         let both = ["main", "replaced"].map(erasures).join(" UNION ALL ");
         self.prepare(&format!(
-            "SELECT DISTINCT target FROM ({both}) WHERE EXISTS (SELECT 1 FROM replaced.audit UNION ALL SELECT 1 FROM replaced.inbox)
+            "SELECT DISTINCT target FROM ({both})
+             WHERE EXISTS (SELECT 1 FROM replaced.audit UNION ALL SELECT 1 FROM replaced.inbox)
              GROUP BY target, at_ms HAVING count(*) = 1"
-))?
-.query_map([Did::Erase.as_str()], |row| row.lossy(0))?
-.collect()
+        ))?
+        .query_map([Did::Erase.as_str()], |row| row.lossy(0))?
+        .collect()
     }
 
     /// A message that the erasing file has, and has not erased, is newer than the erasure.
