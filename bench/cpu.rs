@@ -1,4 +1,4 @@
-//! CPU time per message, relative to release 0.2.0. The two programs run alternately, so that a busy machine affects both.
+//! CPU time per message, relative to release 0.4.0. The two programs run alternately, so that a busy machine affects both.
 
 use std::process::{Command, Stdio};
 use std::thread::sleep;
@@ -50,19 +50,19 @@ fn baseline() -> String {
         return path;
     }
     let built = Command::new("tests/support/build-release")
-        .args(["0.2.0", "release"])
+        .args(["0.4.0", "dist"])
         .stderr(Stdio::inherit())
         .output()
         .expect("runs");
-    assert!(built.status.success(), "cannot build release 0.2.0");
+    assert!(built.status.success(), "cannot build release 0.4.0");
     String::from_utf8(built.stdout).expect("a path")
 }
 
 pub fn compare() {
     let baseline = baseline();
-    for (name, measure) in [("drain", of_drain as fn(&str) -> f64), ("trickle", of_trickle)] {
+    for (name, measure, goal) in [("drain", of_drain as fn(&str) -> f64, 1.0), ("trickle", of_trickle, 0.8)] {
         let (old, new) = (0..3).map(|_| (measure(baseline.trim()), measure(&program()))).unzip();
         let (old, new) = (median(old), median(new));
-        println!("{name}: {new:.2} CPU s per 10,000, release 0.2.0 {old:.2}: {:.2} (goal 0.7)", new / old);
+        println!("{name}: {new:.2} CPU s per 10,000, release 0.4.0 {old:.2}: {:.2} (goal {goal})", new / old);
     }
 }

@@ -18,6 +18,7 @@ mod postgres;
 #[path = "../tests/support/programs.rs"]
 #[allow(dead_code, reason = "only PostgreSQL is needed here")]
 mod programs;
+mod queue;
 mod shared;
 mod sink;
 mod slow_vendor;
@@ -319,6 +320,7 @@ fn main() {
         ("follow", follow::run),
         ("million", million),
         ("history", history),
+        ("queue", queue::run),
         ("idle", idle),
         ("lists", lists::run),
         ("updates", updates::run),

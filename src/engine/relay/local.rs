@@ -52,9 +52,6 @@ impl Link {
         let claims = !stopping && self.can_claim(&look);
         let wait = self.wait_for_changes(look.last_change);
         if !claims && !stopping && !wait.is_zero() {
-            if self.changes_wait_since.is_none() {
-                self.follow_opt_outs(); // when idle, in case the last attempt failed
-            }
             return Ok(NextRound::After(wait));
         }
 
@@ -118,7 +115,7 @@ impl Link {
         }
     }
 
-    /// A failure is reported later, when a message needs the index.
+    /// After a failure, the maintenance thread tries again. It is reported when a message needs the index.
     pub(super) fn follow_opt_outs(&self) {
         if self.source.name == outbox::OWN {
             let _ = self.context.dispatcher.sync_opt_outs();

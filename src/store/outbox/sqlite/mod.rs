@@ -167,6 +167,14 @@ impl SqliteOutbox {
     /// Runs `work` on the open file, and closes the file after an error.
     fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
         self.connect()?;
+        self.with_connected(work)
+    }
+
+    /// The same, right after [`Self::connect`] has checked the file.
+    fn with_connected<T>(
+        &mut self,
+        work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
+    ) -> Result<T, DbError> {
         let Some(connection) = &mut self.connection else {
             return Err(DbError::unusable(
                 &self.source.path,
@@ -203,7 +211,7 @@ impl Outbox for SqliteOutbox {
             return Ok(None);
         }
         let (own, schema_cookie) = (self.is_own(), self.schema_cookie);
-        let (look, log) = self.with(|file| {
+        let (look, log) = self.with_connected(|file| {
             let snapshot = file.snapshot()?;
             let is_plain =
                 snapshot.schema_cookie()? == schema_cookie && !requests::has_unanswered(&snapshot)?;

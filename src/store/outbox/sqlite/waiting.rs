@@ -85,8 +85,8 @@ fn matching(
         conditions.push_str(&format!(" AND created_at_ms >= ?{}", values.len()));
     }
     filter.prepare(outbox.connection(), region)?;
-    // The plus sign keeps SQLite from choosing its index by the condition on `id`.
-    find(outbox, &format!("AND +id < ?2 {conditions} ORDER BY id DESC LIMIT ?1"), values)
+    // The plus signs keep SQLite from reading every finished row in the order of `id`.
+    find(outbox, &format!("AND +id < ?2 {conditions} ORDER BY +id DESC LIMIT ?1"), values)
 }
 
 /// The waiting row with this message id or key.
