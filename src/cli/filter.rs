@@ -19,7 +19,7 @@ pub struct Filters {
     /// Filter by deduplication key, including conflicting messages; * is a wildcard
     #[arg(long)]
     key: Option<String>,
-    /// Filter by batch (the name given to `send`)
+    /// Filter by list (the name given to `send`)
     #[arg(long, value_name = "NAME", conflicts_with = "key")]
     pub batch: Option<String>,
     /// Filter by kind; * is a wildcard

@@ -124,7 +124,7 @@ fn upload(
         outln!("Saved the new options for later uploads.");
     }
     if report.cancels_related {
-        outln!("Cancelled in other batches: {}.", report.related.len());
+        outln!("Cancelled in other lists: {}.", report.related.len());
     }
     if report.invalid > 0 {
         if args.confirm.is_some() {
@@ -133,7 +133,7 @@ fn upload(
         outln!("Went on without {}.", words::count(report.invalid, "invalid row", "invalid rows"));
     }
     let queued = words::count(report.queued.unwrap_or(0), "row", "rows");
-    outln!("Added {queued} to the batch. Follow it with `onceward batch {}`.", report.batch);
+    outln!("Added {queued} to the list. Follow it with `onceward batch {}`.", report.batch);
     Ok(())
 }
 
@@ -214,7 +214,7 @@ pub(super) fn print_preview(report: &ListReport, zone: &TimeZone) {
     let types: Vec<_> = report.types.iter().map(|(name, count)| format!("{count} {name}")).collect();
     let has_row_times = report.columns.iter().any(|column| column.roles.iter().any(|role| role == "time"));
     print::facts(&[
-        ("Batch", Some(format!("{} in {}", report.batch, words::outbox(&report.source)))),
+        ("List", Some(format!("{} in {}", report.batch, words::outbox(&report.source)))),
         ("Sheet", report.sheet.clone()),
         ("Phone column", Some(report.phone_column.clone())),
         ("Key column", report.key_column.clone()),
@@ -360,7 +360,7 @@ fn outcome(change: &RowChange, zone: &TimeZone) -> String {
 
 fn print_related(report: &ListReport, zone: &TimeZone) {
     if !report.related.is_empty() {
-        outln!("\nReminders in other batches whose appointments are gone or have moved:");
+        outln!("\nReminders in other lists whose appointments are gone or have moved:");
     }
     for RelatedReminder { batch, row, recipient, not_before_ms, .. } in &report.related {
         let who = Vec::from_iter([batch].into_iter().chain(&row.name).chain([recipient]).map(String::as_str))
@@ -396,7 +396,7 @@ pub(super) fn summary(report: &ListReport) -> String {
         (report.update.as_ref().map_or(0, |update| update.returned), "returning"),
         (report.changed, "changed"),
         (report.repeated, "repeated"),
-        (report.duplicates, "in another batch"),
+        (report.duplicates, "in another list"),
         (report.opted_out, "opted out"),
         (report.too_late, "too late"),
         (report.file_rows() - report.rows, "left out"),
@@ -412,7 +412,7 @@ pub(super) fn summary(report: &ListReport) -> String {
 
 #[derive(clap::Args)]
 pub(super) struct BatchArgs {
-    /// The batch to show; without it, lists all batches
+    /// The list to show; without it, shows all lists
     name: Option<String>,
     /// Print JSON
     #[arg(long)]

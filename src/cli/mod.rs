@@ -262,6 +262,14 @@ impl Command {
 
 /// Suggests a command for common guesses that are not similar to its name.
 fn suggest(error: &mut clap::Error) {
+    let text_of = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+    if text_of(ContextKind::InvalidArg) == "--to" && text_of(ContextKind::Usage).contains(" send ") {
+        let tip = "`send` reads a spreadsheet. For one message, use `onceward enqueue --to`";
+        error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::Usage);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    }
+
     let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else { return };
     let meant = match given.as_str() {
         "stop" => "pause",
@@ -319,6 +327,15 @@ mod tests {
         suggest(&mut error);
         let text = error.to_string();
         assert!(text.contains("suppress") && !text.contains("adopt"), "{text}");
+    }
+
+    #[test]
+    fn sending_to_one_number_leads_to_enqueue() {
+        let mut error =
+            table().try_get_matches_from(["onceward", "send", "--to", "1"]).expect_err("no such flag");
+        suggest(&mut error);
+        let text = error.to_string();
+        assert!(text.contains("enqueue") && !text.contains("--at-column"), "{text}");
     }
 
     #[test]

@@ -385,7 +385,7 @@ impl<'a> Composer<'a> {
         if first != self.region && self.mailing.number(row, first).ok().as_ref() != number.as_ref().ok() {
             return Err(remark!(
                 "REGION_CHANGED",
-                "this batch was started with the region {first}, which has changed. Write the number with + and its country code",
+                "this list was started with the region {first}, which has changed. Write the number with + and its country code",
                 "이 발송을 시작한 뒤 국가 설정({first})이 바뀌었습니다. +와 국가 번호를 붙여 적어 주세요"
             ));
         }
@@ -481,12 +481,12 @@ fn key_columns(
     match names.join(", ").as_str() {
         "" => Err(ListError::Conflict(remark!(
             "OTHER_KEY_COLUMN",
-            "this batch was started without a key column. With one, customers could get a second message",
+            "this list was started without a key column. With one, customers could get a second message",
             "구분 열 없이 시작한 발송입니다. 같은 고객에게 다시 발송될 수 있어 구분 열을 추가할 수 없습니다"
         ))),
         name => Err(ListError::Conflict(remark!(
             "OTHER_KEY_COLUMN",
-            "this batch has the key column {name:?}. With another one, customers could get a second message",
+            "this list has the key column {name:?}. With another one, customers could get a second message",
             "이 발송의 구분 열은 {name:?}입니다. 같은 고객에게 다시 발송될 수 있어 바꿀 수 없습니다"
         ))),
     }

@@ -46,7 +46,7 @@ impl Batch {
         if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(
                 "HISTORY_LOST",
-                "part of this batch's history is missing, with the secret that recognises its customers, so they could get a second message. \
+                "part of this list's history is missing, with the secret that recognises its customers, so they could get a second message. \
                  Check the vendor's history, and send only to the remaining customers, under a new name",
                 "복원이나 서버 이전 등으로 이 발송의 기록이 온전한지 알 수 없어 같은 고객에게 다시 발송될 수 있습니다. \
                  업체의 발송 내역을 확인하고, 받지 못한 고객에게만 새 이름으로 보내 주세요"
@@ -155,7 +155,7 @@ fn choose(
     if let Some(Definition { host, .. }) = shared.iter().find(|batch| Some(&batch.secret) != secret) {
         return Err(remark!(
             "OTHER_SERVER",
-            "a batch with this name was started separately on the server {host}. Upload the file there",
+            "a list with this name was started separately on the server {host}. Upload the file there",
             "같은 이름의 발송을 {host} 서버에서 따로 시작했습니다. 그 서버에서 파일을 올려 주세요"
         ));
     }
@@ -200,7 +200,7 @@ fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
     if source != OWN && !operator.is_shared(source) {
         return Err(remark!(
             "SOURCE_REMOVED",
-            "this batch is in the source {source}, which is no longer in the settings. Add it again",
+            "this list is in the source {source}, which is no longer in the settings. Add it again",
             "이 발송의 기록은 설정에서 빠진 {source}에 있습니다. 서버 담당자에게 알려 주세요"
         ));
     }
@@ -225,7 +225,7 @@ pub(super) fn check_age(operator: &Operator, plan: &Plan<'_>) -> Result<(), List
 fn too_old() -> Remark {
     remark!(
         "TOO_OLD",
-        "this batch is older than [retention] keys, so its recipients are no longer known. Use a new name",
+        "this list is older than [retention] keys, so its recipients are no longer known. Use a new name",
         "보관 기간이 지나 누구에게 보냈는지 알 수 없는 발송입니다. 새 이름을 사용해 주세요"
     )
 }
@@ -235,7 +235,7 @@ fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListEr
     if batch.source != OWN {
         return Err(ListError::Conflict(remark!(
             "SHARED_BATCH",
-            "a batch in a shared outbox cannot be updated, because other servers send it too. Cancel the messages that are out of date, \
+            "a list in a shared outbox cannot be updated, because other servers send it too. Cancel the messages that are out of date, \
              and send their rows under a new name",
             "여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없습니다. 바뀐 메시지를 취소하고 그 행만 새 이름으로 보내 주세요"
         )));

@@ -28,7 +28,7 @@ pub(crate) struct ListOptions {
     /// Subject for --text
     #[arg(long)]
     pub(crate) subject: Option<String>,
-    /// Send time, such as 'tomorrow 09:00' (default: that of the batch, or now); with --at-column, the time of day
+    /// Send time, such as 'tomorrow 09:00' (default: that of the list, or now); with --at-column, the time of day
     #[arg(long, value_name = "TIME")]
     pub(crate) at: Option<String>,
     /// Column with each row's appointment or send time; repeat it if the date and the time are two columns
@@ -40,13 +40,13 @@ pub(crate) struct ListOptions {
     /// Deadline after which the messages expire unsent; same formats as --at, or sending-day for the end of each one's day
     #[arg(long, value_name = "TIME")]
     pub(crate) expires: Option<String>,
-    /// Make the batch follow the file: change the waiting messages, and cancel those of removed rows
+    /// Make the list follow the file: change the waiting messages, and cancel those of removed rows
     #[arg(long)]
     pub(crate) update: bool,
     /// Confirm an update that cancels most of the waiting messages
     #[arg(long, requires = "update")]
     pub(crate) cancel_most: bool,
-    /// Also cancel the reminders that other batches have for the appointments that an update removes or moves
+    /// Also cancel the reminders that other lists have for the appointments that an update removes or moves
     #[arg(long, requires = "update")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) cancel_related: bool,
@@ -89,10 +89,10 @@ pub(crate) struct ListOptions {
     /// Send as advertising, with its marks, hours and opt-outs
     #[arg(long)]
     pub(crate) advertising: bool,
-    /// Kind of the messages, for routes and reports (default: that of the batch, or LIST)
+    /// Kind of the messages, for routes and reports (default: that of the list, or LIST)
     #[arg(long)]
     pub(crate) kind: Option<String>,
-    /// Destination (default: that of the batch, or selected by the routes)
+    /// Destination (default: that of the list, or selected by the routes)
     #[arg(long = "dest", value_name = "NAME")]
     pub(crate) destination: Option<String>,
 }

@@ -129,7 +129,7 @@ impl ShowBatch {
     }
 
     fn definition(&self, operator: &Operator) -> Result<Definition, Refusal> {
-        let unknown = || Refusal::not_found(format!("unknown batch {:?}. See `onceward batch`", self.name));
+        let unknown = || Refusal::not_found(format!("unknown list {:?}. See `onceward batch`", self.name));
         let name = BatchName::parse(&self.name).map_err(|_| unknown())?;
         let named = |all: Vec<Definition>| {
             all.into_iter().filter(|batch| batch.name == name.as_str()).max_by_key(|batch| batch.revision)

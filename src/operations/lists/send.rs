@@ -117,7 +117,7 @@ impl ListOptions {
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
             return Err(ListError::Conflict(remark!(
                 "PREVIEW_OUTDATED",
-                "the file, the options, the batch or the settings have changed since the preview. Nothing was queued; check the file again",
+                "the file, the options, the list or the settings have changed since the preview. Nothing was queued; check the file again",
                 "미리 보기 이후 파일이나 설정이 바뀌어 등록하지 않았습니다. 파일을 다시 확인해 주세요"
             )));
         }

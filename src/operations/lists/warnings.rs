@@ -263,28 +263,28 @@ impl Plan<'_> {
             all.extend((*left_out > 0).then(|| {
                 remark!(
                     "IN_OTHER_BATCH",
-                    "rows are left out because the batch {batch} has their reminders: {left_out}. If this is its sheet, update that batch",
+                    "rows are left out because the list {batch} has their reminders: {left_out}. If this is its sheet, update that list",
                     "{left_out}개 행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
                 )
             }));
             all.extend(self.about_rows(rows, &remark!(
                 "OVERLAP",
-                "these rows will be sent, although the batch {batch} has the same text or appointment for their numbers",
+                "these rows will be sent, although the list {batch} has the same text or appointment for their numbers",
                 "‘{batch}’ 명단에도 있는 고객이지만 또 발송합니다"
             )));
             all.extend(self.about_rows(cancelled_rows, &remark!(
                 "OVERLAP",
-                "these rows will be sent, although their messages in the batch {batch} were cancelled or ended unsent",
+                "these rows will be sent, although their messages in the list {batch} were cancelled or ended unsent",
                 "‘{batch}’ 명단에서는 취소했거나 보내지 않은 행이지만 발송합니다"
             )));
             all.extend(self.about_rows(moved_rows, &remark!(
                 "OVERLAP",
-                "these rows will be sent, although the batch {batch} reminds their customers of another time. One of the sheets may be out of date",
+                "these rows will be sent, although the list {batch} reminds their customers of another time. One of the sheets may be out of date",
                 "‘{batch}’ 명단에는 다른 시각으로 예약된 고객입니다. 두 알림이 모두 발송되니 어느 쪽이 맞는지 확인해 주세요"
             )));
             all.extend((*uncovered > 0).then(|| remark!(
                 "LEFT_TO_THIS_BATCH",
-                "the batch {batch} has left some reminders to this one, which no longer has their appointments: {uncovered}. If they stand, upload {batch} again",
+                "the list {batch} has left some reminders to this one, which no longer has their appointments: {uncovered}. If they stand, upload {batch} again",
                 "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
             )));
         }
@@ -308,7 +308,7 @@ impl Plan<'_> {
         (has_holds && added.any(|row| !self.is_held_afterwards(row))).then(|| {
             remark!(
                 "ON_HOLD",
-                "this batch has messages on hold, but new rows will be sent unless they are shown as held",
+                "this list has messages on hold, but new rows will be sent unless they are shown as held",
                 "이 발송에 확인 대기 중인 메시지가 있지만, 확인 대기로 표시되지 않은 새 행은 그대로 발송됩니다"
             )
         })
@@ -345,7 +345,7 @@ impl Plan<'_> {
 pub(super) fn nothing_to_update(name: &str) -> Remark {
     remark!(
         "NO_SUCH_BATCH",
-        "there is no batch {name} to update, so this starts one, and every row is new. Check the name",
+        "there is no list {name} to update, so this starts one, and every row is new. Check the name",
         "‘{name}’ 발송이 없어 새로 시작하며 모든 행에 발송합니다. 이름이 맞는지 확인해 주세요"
     )
 }

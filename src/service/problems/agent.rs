@@ -22,6 +22,8 @@ use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Erasure, EventWebhookStatus};
 use crate::store::outbox::sqlite;
 
+const DAILY_BACKUPS: &str = "Run `sudo systemctl start onceward-backup` for one now. If daily backups are off, run `sudo systemctl enable --now onceward-backup.timer`";
+
 /// SQLite's `journal_size_limit` for our files. A WAL has more content only while it cannot be restarted.
 const WAL_BYTES_MAX: u64 = 32 << 20;
 
@@ -185,9 +187,11 @@ impl Survey<'_> {
                 .then(|| format!("the last backup was made {} ago", format::span(age_ms))),
         };
         if let Some(why) = backup {
-            self.add(BackupMissing, Notice, "", "A backup is due")
-                .because(why)
-                .advise("Run `sudo systemctl start onceward-backup` for one now. If daily backups are off, run `sudo systemctl enable --now onceward-backup.timer`");
+            let advice = match self.settings.file.as_path() {
+                file if file == Path::new(DEFAULT_PATH) => DAILY_BACKUPS.to_owned(),
+                file => format!("Run `onceward --config {} backup --keep 7 FOLDER` daily", file.display()),
+            };
+            self.add(BackupMissing, Notice, "", "A backup is due").because(why).advise(advice);
         }
         if Erasure::read(self.inbox)?.needs_rebuild() {
             let why = match disk::free_bytes(folder).is_some_and(|free| free < db::scrub::FREE_BYTES_MIN) {

@@ -29,26 +29,26 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         upload_route(),
         Route::new("GET /v1/batches", "listBatches", |call| call.reply(&ListBatches {}))
-            .summary("List batches, newest first")
-            .returns::<Batches>(200, "All batches."),
+            .summary("Get all lists, newest first")
+            .returns::<Batches>(200, "All lists."),
         named("GET /v1/batches/{batch}", "getBatch", |call| call.reply(&ShowBatch { name: call.subject() }))
-            .summary("Get the progress of a batch")
-            .returns::<Progress>(200, "The batch's messages, counted by status."),
+            .summary("Get the progress of a list")
+            .returns::<Progress>(200, "The list's messages, counted by status."),
         action(named("POST /v1/batches/{batch}/hold", "holdBatch", |call| change(call, Action::Hold)))
-            .summary("Put the queued messages of a batch on hold"),
+            .summary("Put the queued messages of a list on hold"),
         action(named("POST /v1/batches/{batch}/release", "releaseBatch", |call| {
             change(call, Action::Release)
         }))
-        .summary("Release the held messages of a batch"),
+        .summary("Release the held messages of a list"),
         action(named("POST /v1/batches/{batch}/cancel", "cancelBatch", |call| change(call, Action::Cancel)))
-            .summary("Cancel the unsent messages of a batch"),
+            .summary("Cancel the unsent messages of a list"),
     ]
 }
 
 fn named(endpoint: &'static str, operation_id: &'static str, handler: Handler) -> Route {
     Route::new(endpoint, operation_id, handler)
-        .parameter::<String>("batch", "The name of the batch.")
-        .refuses(404, "The batch does not exist.")
+        .parameter::<String>("batch", "The name of the list.")
+        .refuses(404, "The list does not exist.")
 }
 
 fn upload_route() -> Route {
@@ -76,7 +76,7 @@ fn upload_route() -> Route {
         .parameter::<String>("where", "`COLUMN=VALUE` or `COLUMN!=VALUE`: selects rows. Can be repeated.")
         .parameter::<String>("ignore_column", "A column to disregard. Can be repeated.")
         .parameter::<String>("key_column", "A column that tells apart rows with the same number. Can be repeated.")
-.parameter::<bool>("cancel_related", "An update also cancels other batches' reminders of the appointments that it removes or moves.")
+.parameter::<bool>("cancel_related", "An update also cancels other lists' reminders of the appointments that it removes or moves.")
 .parameter::<bool>("skip_invalid", "Go on without the invalid rows. An update holds the messages that may be theirs.")
 .parameter::<u32>("expect_rows", "Refuse the file unless it has this many rows below its headings.")
         .parameter::<String>("column", "The phone column, if it is not certain.")
@@ -91,7 +91,7 @@ fn upload_route() -> Route {
             schema: |_| json_schema!({"type": "string", "format": "binary"}),
         })
         .returns::<ListReport>(200, "The preview, or the result if `queued` is set.")
-        .refuses(409, "The preview is outdated, or the batch does not allow this upload.")
+        .refuses(409, "The preview is outdated, or the list does not allow this upload.")
         .returns_text(413, "The file is too large.")
         .returns::<ListReport>(422, "Rows are invalid.")
         .refuses(422, "The file or an option is invalid.")

@@ -32,7 +32,7 @@ fn filtered(endpoint: &'static str, operation_id: &'static str, handler: Handler
         .parameter::<String>("source", "Only this source.")
         .parameter::<String>("to", "Only this recipient, or numbers that end in these digits.")
         .parameter::<String>("key", "Only this deduplication key. A trailing `*` matches any text.")
-        .parameter::<String>("batch", "Only this batch. Excludes `key`.")
+        .parameter::<String>("batch", "Only this list. Excludes `key`.")
         .parameter::<String>("kind", "Only this kind.")
         .parameter::<String>("dest", "Only this destination.")
         .parameter::<String>("since", "Only messages since this time, such as `2h` or `2026-01-31`.")

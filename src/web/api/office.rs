@@ -21,14 +21,14 @@ pub(super) fn routes() -> Vec<Route> {
         })
         .summary("Count a month's messages by day, kind, destination and type")
         .parameter::<String>("month", MONTH)
-        .parameter::<String>("batch", "Count only this batch.")
-        .refuses(404, "The batch does not exist.")
+        .parameter::<String>("batch", "Count only this list.")
+        .refuses(404, "The list does not exist.")
         .returns::<Usage>(200, "The counts."),
         Route::new("GET /v1/usage.csv", "getMonthlyReportAsCsv", usage_file)
             .summary("Download a month's counts as a spreadsheet")
             .parameter::<String>("month", MONTH)
-            .parameter::<String>("batch", "Count only this batch.")
-            .refuses(404, "The batch does not exist.")
+            .parameter::<String>("batch", "Count only this list.")
+            .refuses(404, "The list does not exist.")
             .returns_csv("The counts."),
         Route::new("POST /v1/settlements", "settleMessagesFromList", settle)
             .summary("Settle unknown outcomes from a list downloaded from the vendor")

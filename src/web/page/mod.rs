@@ -215,10 +215,7 @@ impl<'a> Visit<'a> {
 
     fn remark(&self, Remark { code, text, korean }: &Remark) -> String {
         match self.words.ko {
-            // The commands call a list a batch.
-            false => sentence(&["the", "this", "that", "a", "no"].iter().fold(text.clone(), |text, word| {
-                text.replace(&format!("{word} batch"), &format!("{word} list"))
-            })),
+            false => sentence(text),
             true if korean.is_empty() => {
                 format!("{}.", self.words.explain(Reason::parse(&format!("{code}: {text}"))))
             }

@@ -24,7 +24,7 @@ impl Words {
     pub(super) fn problem_heading(&self, kind: ProblemKind) -> &'static str {
         match kind {
             ProblemKind::ToCall => self.say("Customer to call", "전화로 알릴 고객"),
-            ProblemKind::Rejected => self.say("Refused", "거절"),
+            ProblemKind::Rejected => self.say("Rejected", "거절"),
             ProblemKind::Undelivered => self.say("Not delivered", "미도착"),
             ProblemKind::Expired => self.say("Expired", "기한 지남"),
             ProblemKind::InputUnused => self.say("Input that was not used", "반영되지 않은 요청"),
@@ -213,7 +213,7 @@ impl Words {
             Rejected => (
                 say!(
                     self,
-                    "{count} refused in the last 7 days, not resent",
+                    "{count} rejected in the last 7 days, not resent",
                     "최근 7일 거절 {count}건(재발송한 것 제외)"
                 ),
                 say!(

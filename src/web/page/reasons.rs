@@ -80,7 +80,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         VendorBusy => ("The vendor was too busy", "발송 업체에 요청이 몰려 접수되지 않았습니다"),
         AccessDenied => ("The vendor denied access", "발송 업체 인증에 실패했습니다"),
         VendorRefused => ("The vendor did not accept it", "발송 업체가 접수하지 않았습니다"),
-        VendorRejected => ("The vendor refused it", "발송 업체가 거절했습니다"),
+        VendorRejected => ("The vendor rejected it", "발송 업체가 거절했습니다"),
         AgentDied => ("Onceward stopped while it was being sent", "발송 도중에 프로그램이 멈췄습니다"),
         Internal => ("Onceward had an internal error", "처리 중에 프로그램 오류가 발생했습니다"),
         InDoubt => ("The vendor never confirmed it", "발송 업체의 접수 여부를 확인하지 못했습니다"),

@@ -129,7 +129,7 @@ impl Visit<'_> {
         let unsure = || Some(say!(words, "It may or may not have been sent.", "발송 여부를 알 수 없습니다."));
         let (icon, text, detail) = match attempt.outcome.as_str() {
             "ACCEPTED" => ("check", say!(words, "The vendor accepted it", "업체가 접수함"), None),
-            "REJECTED" => ("cross", say!(words, "The vendor refused it", "업체가 거절함"), why()),
+            "REJECTED" => ("cross", say!(words, "The vendor rejected it", "업체가 거절함"), why()),
             "NOT_SENT" => ("again", say!(words, "It was not sent", "발송되지 않음"), why()),
             _ if attempt.reason_code == Some(ReasonCode::Timeout) => {
                 ("unknown", say!(words, "No response for {waited}", "{waited} 동안 응답 없음"), unsure())
@@ -158,7 +158,7 @@ impl Visit<'_> {
         let answer = match action.after.as_deref() {
             Some("SENT") => words.say("Sent", "발송했음"),
             Some("PENDING") => words.say("Never received", "받은 적 없음"),
-            _ => words.say("Refused", "거절했음"),
+            _ => words.say("Rejected", "거절했음"),
         };
         let is_outdated = action.note.as_deref() == Some(OUTDATED);
         let did = match known {

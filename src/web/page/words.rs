@@ -191,7 +191,7 @@ impl Words {
             (Status::Sent, _) => ("check", "Sent", "발송"),
             (Status::Pending, _) => ("clock", "Waiting", "대기"),
             (Status::Sending, _) => ("arrow", "Sending", "발송 중"),
-            (Status::Failed, _) => ("cross", "Refused", "거절"),
+            (Status::Failed, _) => ("cross", "Rejected", "거절"),
             (Status::Error, _) => ("unknown", "Outcome unknown", "결과 미확인"),
             (Status::Parked, _) => ("parked", "Parked", "발송 보류"),
             (Status::Held, _) => ("held", "On hold", "확인 대기"),

@@ -229,7 +229,7 @@ fn the_same_sheet_under_another_name_repeats_nothing() {
         let report = preview(&flags);
         assert_eq!(report["new"], 6);
         assert!(
-            report["warnings"][0]["text"].as_str().is_some_and(|text| text.contains("the batch week")),
+            report["warnings"][0]["text"].as_str().is_some_and(|text| text.contains("the list week")),
             "{report}"
         );
     }

@@ -21,7 +21,7 @@ fn the_report_can_count_one_batch() {
     wait_until_sent(&world, 3);
     assert_eq!(json(&world.command(&["report", "--json"]))["total"]["sent"], 3);
     assert_eq!(json(&world.command(&["report", "--batch", "Flu", "--json"]))["total"]["sent"], 2);
-    assert!(world.command(&["report", "--batch", "flue"]).text().contains("unknown batch"));
+    assert!(world.command(&["report", "--batch", "flue"]).text().contains("unknown list"));
 }
 
 #[track_caller]

@@ -155,7 +155,7 @@ impl SourceStore for SharedSource<'_> {
             return Ok(());
         }
         Err(Refusal::try_again(
-            "another server has just started a batch with this name. Upload the file again",
+            "another server has just started a list with this name. Upload the file again",
         ))
     }
 
