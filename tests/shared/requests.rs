@@ -137,7 +137,7 @@ fn a_restored_agent_does_not_resend_what_was_cancelled_after_the_backup() {
     world.faults(&[]);
 
     succeeds(world, &["restore", &backup]);
-    succeeds(world, &["adopt"]);
+    assert!(!world.exits(0, &["adopt"]).contains("cannot be read"));
     let _agent = world.start();
     commit(&server, &[book("b", 0)]);
     wait("it has reconciled", || server.count("SENT") == 1);

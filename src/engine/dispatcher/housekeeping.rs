@@ -97,7 +97,7 @@ impl Housekeeping {
             }
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
             planner.attempt("end undecided messages", |turn| {
-                self.undecided = turn.end_undecided(settings, self.undecided, false)?;
+                self.undecided = turn.end_undecided(settings, self.undecided)?;
                 Ok(())
             })?;
             if self.is_heartbeat_due(planner.mono) {

@@ -15,7 +15,7 @@ use crate::operations::{Operator, Refusal};
 use crate::store::inbox::admin::batches::{self, Member, MemberQuery};
 use crate::store::inbox::admin::sheet_rows::number_of;
 use crate::store::outbox::OWN;
-use crate::store::outbox::batches::Definition;
+use crate::store::outbox::batches::{Definition, Written};
 
 const PLACEHOLDER: &str = "=(erased)";
 
@@ -36,6 +36,27 @@ pub(in crate::operations) fn erase_conditions(
     Ok(names)
 }
 
+/// Puts an upload's values in place of the erased ones. The batch then still has its own conditions, so a row that fails them is cancelled.
+pub(super) fn replace_erased(written: &mut Written, given: &[String]) {
+    if given.is_empty() {
+        return;
+    }
+
+    let erased = Vec::from_iter(written.conditions.extract_if(.., |text| text.ends_with(PLACEHOLDER)));
+    for column in erased.iter().map(|text| text.trim_end_matches(PLACEHOLDER)) {
+        if let Some(at) = written.filtered.iter().position(|name| name == column) {
+            written.filtered.remove(at);
+        }
+        for text in given {
+            let is_value = Condition::parse(text).is_ok_and(|one| one.is_wanted && one.column == column);
+            if is_value && !written.conditions.contains(text) {
+                written.conditions.push(text.clone());
+                written.filtered.push(column.to_owned());
+            }
+        }
+    }
+}
+
 /// Other customers may meet an erased condition by now.
 pub(super) fn require_intact(inherited: &[String]) -> Result<(), Remark> {
     let Some(column) = inherited.iter().find_map(|text| text.strip_suffix(PLACEHOLDER)) else {
@@ -48,7 +69,7 @@ pub(super) fn require_intact(inherited: &[String]) -> Result<(), Remark> {
     ))
 }
 
-/// Those whose value only this customer's texts quote, or all if the batch has nobody else.
+/// Those whose value only this customer's texts quote.
 /// `None` if the batch is not the customer's, or no condition of it can be a name.
 fn personal_conditions<'a>(
     operator: &Operator,
@@ -71,13 +92,12 @@ fn personal_conditions<'a>(
             .map(|number| format!("{batch_key}:{}", RowKey::new(&batch.digest_key(), number, &[]))),
     );
     let mut own_texts = Vec::new();
-    let mut has_others = false;
+
     let mut visit = |member: Member| {
         let text = fold(&member.payload.unwrap_or_default());
         if own_keys.iter().any(|key| key == number_of(&member.key)) {
             own_texts.push(text);
         } else {
-            has_others = true;
             conditions.retain(|one| !text.contains(&fold(one.value)));
         }
     };
@@ -86,9 +106,7 @@ fn personal_conditions<'a>(
     operator.batch_source(OWN).batch_members(query, &mut visit)?;
     batches::members(&*operator.read()?, query, &mut visit)?;
 
-    conditions.retain(|one| {
-        one.is_wanted && own_texts.iter().any(|text| !has_others || text.contains(&fold(one.value)))
-    });
+    conditions.retain(|one| one.is_wanted && own_texts.iter().any(|text| text.contains(&fold(one.value))));
     Ok((!own_texts.is_empty()).then_some(conditions))
 }
 

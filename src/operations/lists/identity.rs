@@ -34,7 +34,8 @@ impl Batch {
         let stored = choose(&name, local_definitions(operator)?, shared_definitions(operator)?)
             .map_err(ListError::Conflict)?;
         let is_new = stored.is_none();
-        let definition = stored.unwrap_or_else(|| new_definition(operator, &name, options));
+        let mut definition = stored.unwrap_or_else(|| new_definition(operator, &name, options));
+        super::erased_conditions::replace_erased(&mut definition.written, &options.conditions);
         check_usable(operator, &definition).map_err(ListError::Conflict)?;
         if options.update {
             check_updatable(operator, &definition)?;

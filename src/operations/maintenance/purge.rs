@@ -69,7 +69,7 @@ fn end_undecided(operator: &Operator) -> Result<(), Refusal> {
     let mut walk = Walk::default();
     loop {
         let settings = operator.settings.clone();
-        walk = operator.write(move |turn| turn.end_undecided(&settings, walk, true))?;
+        walk = operator.write(move |turn| turn.end_undecided(&settings, walk))?;
         if walk.has_ended() {
             return Ok(());
         }

@@ -145,3 +145,34 @@ fn a_restore_names_the_application_that_is_missing() {
     std::fs::rename(&away, &shop).unwrap();
     assert!(world.exits(0, &["adopt"]).contains("as usual"));
 }
+
+#[test]
+fn a_list_still_cancels_by_its_conditions_after_an_erasure() {
+    let world = World::with(BIZPPURIO);
+    let file = world.path("list.csv").display().to_string();
+    let upload = |rows: &str| {
+        world.write("list.csv", &format!("Phone,Plan,Consent\n{rows}"));
+        let send = [
+            "send",
+            &file,
+            "--batch",
+            "b",
+            "--dest",
+            "biz",
+            "--text",
+            "Your #{Plan} plan",
+            "--at",
+            "2090-01-05 10:00",
+        ];
+        world.exits(
+            0,
+            &[&send[..], &["--where", "Plan=basic", "--where", "Consent=yes", "--update", "--yes"]].concat(),
+        );
+    };
+    upload("010-2000-0001,basic,yes\n");
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+
+    upload("010-2000-0002,basic,yes\n010-2000-0003,basic,yes\n");
+    upload("010-2000-0002,basic,no\n010-2000-0003,basic,yes\n");
+    assert_eq!(sql(&world, "SELECT status FROM inbox WHERE recipient LIKE '%0002'"), "CANCELLED");
+}

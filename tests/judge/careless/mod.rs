@@ -153,7 +153,7 @@ impl Branch {
         world.write("onceward.toml", &format!("{settings}\n[retention]\nundecided = '2d'"));
         let waiting = world.count("PENDING");
         world.write("steady", "600000");
-        for days in [60, 3] {
+        for days in [60, 1, 1, 1] {
             world.skip(Duration::from_secs(days * 86_400));
             self.run(&["purge"]);
         }

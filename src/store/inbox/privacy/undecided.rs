@@ -48,10 +48,10 @@ pub(crate) fn count_before(inbox: &Connection, time_ms: i64) -> Result<u32> {
 }
 
 impl Turn<'_> {
-    /// Runs one short step. A new walk begins each day. With `at_once`, the clock decides instead of counted days.
-    pub(crate) fn end_undecided(&self, settings: &Settings, mut walk: Walk, at_once: bool) -> Result<Walk> {
+    /// Runs one short step. A new walk begins each day.
+    pub(crate) fn end_undecided(&self, settings: &Settings, mut walk: Walk) -> Result<Walk> {
         let Some(period) = settings.undecided else { return Ok(Walk::default()) };
-        let day = self.first_day_of(period, at_once)?;
+        let day = self.first_day_of(period)?;
         if walk.has_ended() && walk.day != day {
             walk = Walk { day, position: Some(0) };
         }
@@ -88,14 +88,12 @@ impl Turn<'_> {
         Ok(walk)
     }
 
-    fn first_day_of(&self, period: Duration, at_once: bool) -> Result<Day> {
-        let latest_ms = if at_once { self.now_ms - ms(period) } else { i64::MAX };
-        let days = if at_once { 0 } else { (ms(period) + DAY_MS - 1) / DAY_MS };
+    fn first_day_of(&self, period: Duration) -> Result<Day> {
+        let days = (ms(period) + DAY_MS - 1) / DAY_MS;
         self.prepare_cached(
-            "SELECT change, began_ms FROM day WHERE began_ms <= ?1
-             ORDER BY change DESC, day DESC LIMIT 1 OFFSET ?2",
+            "SELECT change, began_ms FROM day ORDER BY change DESC, day DESC LIMIT 1 OFFSET ?1",
         )?
-        .query_row([latest_ms, days], |row| Ok(Day { change: row.lossy(0)?, began_ms: row.lossy(1)? }))
+        .query_row([days], |row| Ok(Day { change: row.lossy(0)?, began_ms: row.lossy(1)? }))
         .optional()
         .map(Option::unwrap_or_default)
     }
