@@ -6,7 +6,8 @@ set -euo pipefail
 program=$(realpath "${1:-target/debug/onceward}"); out=$(realpath "${2:-$(dirname "$0")}")
 work=$(mktemp -d); cd "$work"
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
-export ONCEWARD_CONFIG=$work/onceward.toml
+echo 600000 >steady-ms # a debug build then trusts an unsynchronised clock
+export ONCEWARD_CONFIG=$work/onceward.toml ONCEWARD_CLOCK_STEADY_FILE=$work/steady-ms
 destination() { printf '[[destination]]\nname = "%s"\ntype = "bizppurio"\nurl = "http://127.0.0.1:%s"\naccount = "%s"\npassword = "file:password"\nfrom = "0212345678"\ntimeout = "2s"\nreports = { poll = "1s" }\n' "$1" "$2" "$1"; }
 {
   printf '[agent]\nstate_dir = "state"\n[listen]\nsocket = "%s/socket"\nhttp = "127.0.0.1:7781"\n' "$work"
