@@ -40,6 +40,25 @@ fn of_trickle(program: &str) -> f64 {
     (after - before) * 10_000.0 / COUNT as f64
 }
 
+/// CPU seconds per 10,000 idle seconds, with a followed source.
+fn of_idle(program: &str) -> f64 {
+    const TIME: Duration = Duration::from_secs(20);
+    let (vendor, _sink) = sink(Duration::ZERO);
+    let folder = Folder::with_program(program, vendor, 16);
+    let shop = folder.open("../shop.db");
+    let schema = folder.command(&["schema", "--follow"]);
+    shop.execute_batch(&format!("PRAGMA journal_mode = WAL; {schema}")).expect("created");
+    folder.command(&["source", "add", "shop", shop.path().expect("a file"), "--follow"]);
+
+    let agent = folder.agent();
+    sleep(Duration::from_secs(3));
+    let before = agent.thread_seconds();
+    sleep(TIME);
+    let seconds = agent.thread_seconds() - before;
+    agent.stop();
+    seconds * 10_000.0 / TIME.as_secs_f64()
+}
+
 pub fn trickle() {
     println!("a trickle of 20 a second: {:.1} CPU s per 10,000 messages", of_trickle(&program()));
 }
@@ -60,7 +79,11 @@ fn baseline() -> String {
 
 pub fn compare() {
     let baseline = baseline();
-    for (name, measure, goal) in [("drain", of_drain as fn(&str) -> f64, 1.0), ("trickle", of_trickle, 0.8)] {
+    for (name, measure, goal) in [
+        ("drain", of_drain as fn(&str) -> f64, 1.0),
+        ("trickle", of_trickle, 0.8),
+        ("idle seconds", of_idle, 0.5),
+    ] {
         let (old, new) = (0..3).map(|_| (measure(baseline.trim()), measure(&program()))).unzip();
         let (old, new) = (median(old), median(new));
         println!("{name}: {new:.2} CPU s per 10,000, release 0.4.0 {old:.2}: {:.2} (goal {goal})", new / old);

@@ -217,6 +217,14 @@ impl Agent {
         ((fields[11] + fields[12]) / 100.0, self.megabytes("VmHWM:"))
     }
 
+    /// The processor seconds of its living threads. Unlike [`Self::usage`], this is exact enough for an idle agent.
+    pub fn thread_seconds(&self) -> f64 {
+        let tasks = std::fs::read_dir(format!("/proc/{}/task", self.0.id())).expect("alive");
+        let lines =
+            tasks.flatten().filter_map(|task| std::fs::read_to_string(task.path().join("schedstat")).ok());
+        lines.filter_map(|line| line.split(' ').next()?.parse::<f64>().ok()).sum::<f64>() / 1e9
+    }
+
     /// A line of `/proc/PID/status`.
     pub fn megabytes(&self, name: &str) -> f64 {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.0.id())).expect("alive");
