@@ -8,7 +8,7 @@ use crate::operations::{Filter, Kind, MarkHandled, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
-This applies to messages that failed, expired, were not delivered or have no result, to unused input, and to customers who must be
+This applies to messages that were rejected, expired, were not delivered or have no result, to unused input, and to customers who must be \
 called after an update of a list. It changes no status. An unknown outcome needs `onceward settle` instead.
 
 Examples:

@@ -7,7 +7,7 @@ use crate::operations::{Filter, Kind, Refusal, Resend, Selection};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
-A message is resent only if the vendor has refused it, or has reported a final failure on every channel.
+A message is resent only if the vendor has rejected it, or has reported a final failure on every channel.
 The copy has the original's key followed by #resend, so repeating the command adds nothing.
 
 Examples:
@@ -17,7 +17,7 @@ pub(super) struct Args {
     /// Message ids or keys; - reads them from standard input, one per line
     #[arg(conflicts_with = "all")]
     messages: Vec<String>,
-    /// Apply to all failed and undelivered messages that match the filters; implied by any filter
+    /// Apply to all rejected and undelivered messages that match the filters; implied by any filter
     #[arg(long)]
     all: bool,
     #[command(flatten)]

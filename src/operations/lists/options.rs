@@ -16,7 +16,7 @@ use crate::store::outbox::batches::{Definition, Written};
 #[derive(Clone, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ListOptions {
-    /// Name of this mailing; uploads under the same name never send a row twice
+    /// Name of this list; uploads under the same name never send a row twice
     #[arg(long, value_name = "NAME")]
     pub(crate) batch: String,
     /// Template from the settings; columns fill its variables

@@ -22,7 +22,7 @@ pub(crate) struct MonthlyReport {
     /// The month, such as 2026-12, in the configured time zone [default: this month]
     #[arg(long)]
     pub month: Option<String>,
-    /// Count only this batch (the name given to `send`)
+    /// Count only this list (the name given to `send`)
     #[arg(long, value_name = "NAME")]
     pub batch: Option<String>,
 }

@@ -24,7 +24,7 @@ pub(super) fn meaning(status: Status, code: Option<ReasonCode>) -> String {
         Status::Held => "On hold until somebody decides.",
         Status::Parked => "Not sent until the cause is fixed.",
         Status::Failed if code == Some(ReasonCode::VendorRejected) => "Not sent.",
-        Status::Failed => "Failed at the vendor.",
+        Status::Failed => "Rejected by the vendor.",
         Status::Expired => "Not sent in time.",
         _ => return "The vendor reports that the delivery has failed.".to_owned(),
     };
