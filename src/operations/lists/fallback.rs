@@ -68,9 +68,14 @@ impl<'a> Fallback<'a> {
             && likeliest
                 .and_then(|row| row.times)
                 .is_some_and(|(_, own)| calendar.may_be_about_another(known, own));
-        let is_stopped = known.is_held_by_hand() || known.is_cancelled_by_hand();
-        let stopped_cell = known.identity.key_cell.filter(|_| is_stopped && quoted.is_none());
-        let has_its_cell = |row: &Entry| stopped_cell.is_none() || stopped_cell == row.identity.key_cell;
+
+        // A text that quotes nobody is the same for every booking of its slot, so only the key cell tells whose it is.
+        let unsent_cell = known.identity.key_cell.filter(|_| !known.has_gone());
+        let has_its_cell = |row: &Entry| {
+            unsent_cell.is_none()
+                || unsent_cell == row.identity.key_cell
+                || !composer.quoted(&self.plan.row(row.row)).is_empty()
+        };
         let identity = match twin {
             Some(row) if known.identity.name.is_none() && has_its_cell(row) => row.identity,
             _ if is_guess && known.has_gone() => Identity::default(),

@@ -891,3 +891,27 @@ fn a_preview_says_how_many_changed_rows_it_does_not_list() {
     assert_eq!(codes(&report["left_out"]).len(), 200);
     assert!(report["warnings"].to_string().contains("are not listed: 3."), "{report}");
 }
+
+#[test]
+fn a_cancelled_booking_without_a_stored_name_is_known_by_its_key_cell() {
+    let world = clinic("");
+    let upload = |visits: &[Visit<'_>]| {
+        let csv = sheet(&world, visits).replace("No,Name", "No,Bk");
+        json(&run(
+            &world,
+            &csv,
+            &["--text", "Visit: #{Visit}", "--key-column", "Bk", "--update", "--yes", "--json"],
+        ));
+    };
+    let agent = world.start();
+    upload(&[("A", 1, "4 14:00")]);
+    messages(&world);
+    world.exits(0, &["cancel", &world.rows("inbox", "SELECT dedup_key FROM inbox")]);
+    agent.stop();
+    // As the migration leaves a row of release 0.4.0.
+    world.open("inbox").execute_batch("UPDATE sheet_row SET name_digest = NULL").expect("updated");
+
+    let _agent = world.start();
+    upload(&[("B", 1, "4 14:00"), ("A", 1, "4 15:00")]);
+    assert_eq!(messages(&world), ["Visit 14:00 CANCELLED", "Visit 14:00 HELD"]);
+}
