@@ -19,6 +19,10 @@ const FIRST_PAUSE: (Duration, Duration) = (Duration::from_micros(100), Duration:
 /// commit, and may have discarded another program's events with them.
 const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(200);
 
+/// Room for [`EVENTS_PER_READ`] events, even with the longest file names.
+const EVENT_BUFFER_BYTES: usize = 4096;
+const EVENTS_PER_READ: usize = 14;
+
 /// The next, longer pause after a look that found nothing. `None` after more than a second in total, when regular polling takes over.
 fn next_pause(pause: Duration) -> Option<Duration> {
     let next = if pause < Duration::from_millis(8) { pause * 4 } else { pause * 3 / 2 };
@@ -38,6 +42,8 @@ pub(super) struct Watch {
     first_pause: Duration,
     /// Whether the last wait ended with a hint, so that this look is the first after it.
     is_first_look: bool,
+    /// The last wait has just shown that no event is queued. One that has arrived since ends the next wait.
+    was_quiet: bool,
     /// The file is a followed one, so none of its events is the relay's own.
     is_followed: bool,
 }
@@ -54,6 +60,7 @@ impl Watch {
             next_look: None,
             first_pause: FIRST_PAUSE.0,
             is_first_look: false,
+            was_quiet: false,
             is_followed: false,
         }
     }
@@ -69,7 +76,7 @@ impl Watch {
         if self.events.is_none() {
             self.events = self.watch_folder().ok();
         }
-        if self.has_hint() {
+        if !std::mem::take(&mut self.was_quiet) && self.has_hint() {
             self.look_soon();
         }
     }
@@ -126,8 +133,10 @@ impl Watch {
         if !fds[0].revents().is_empty() {
             self.waker.drain();
         }
+        self.was_quiet = fds.get(1).is_none_or(|events| events.revents().is_empty());
         drop(fds);
-        self.is_first_look = woken && self.has_hint();
+
+        self.is_first_look = !self.was_quiet && self.has_hint();
         if self.is_first_look {
             std::thread::sleep(self.first_pause);
             self.next_look = Some(self.first_pause);
@@ -139,9 +148,11 @@ impl Watch {
     /// Reads the folder's events; true if one was about our database.
     fn has_hint(&self) -> bool {
         let Some(events) = &self.events else { return false };
-        let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
+        let mut buffer = [std::mem::MaybeUninit::uninit(); EVENT_BUFFER_BYTES];
         let mut reader = inotify::Reader::new(events, &mut buffer);
+
         let mut hint = false;
+        let mut count = 0;
         while let Ok(event) = reader.next() {
             let about = event.file_name().map(|name| name.to_bytes());
             let rest = about.and_then(|name| name.strip_prefix(self.name.as_slice()));
@@ -151,6 +162,12 @@ impl Watch {
                 Some(b"-journal") => deleted,
                 _ => event.events().contains(inotify::ReadFlags::QUEUE_OVERFLOW),
             };
+
+            // A read that had room left has emptied the queue.
+            count += 1;
+            if reader.is_buffer_empty() && count < EVENTS_PER_READ {
+                break;
+            }
         }
         hint
     }
@@ -159,6 +176,36 @@ impl Watch {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hint_is_found_behind_any_number_of_other_events() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let mut watch = Watch::new(&dir.path().join("shop.db"), Waker::new().expect("a waker"));
+        watch.before_look();
+
+        for others in 0..40 {
+            for other in 0..others {
+                std::fs::write(dir.path().join(format!("{other:0255}")), "x").expect("written");
+            }
+            std::fs::write(dir.path().join("shop.db-wal"), "x").expect("written");
+
+            assert!(watch.has_hint(), "behind {others}");
+            assert!(!watch.has_hint(), "behind {others}");
+        }
+    }
+
+    #[test]
+    fn a_hint_just_after_a_quiet_wait_ends_the_next_wait() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let mut watch = Watch::new(&dir.path().join("shop.db"), Waker::new().expect("a waker"));
+        watch.before_look();
+        watch.wait(Duration::ZERO);
+
+        std::fs::write(dir.path().join("shop.db-wal"), "x").expect("written");
+        watch.before_look();
+        watch.wait(Duration::ZERO);
+        assert!(watch.looks_soon());
+    }
 
     #[test]
     fn a_slow_commit_is_seen_within_twice_its_sync_time() {
