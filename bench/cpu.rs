@@ -1,14 +1,13 @@
-//! CPU time per message, relative to release 0.4.0. The two programs run alternately, so that a busy machine affects both.
+//! CPU time and speed, relative to release 0.4.0. The two programs run alternately, so that a busy machine affects both.
 
-use std::process::{Command, Stdio};
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use crate::folder::{Folder, INSERT, PAYLOAD, median, program};
-use crate::sink::{sink, wait_total};
+use crate::folder::{Folder, INSERT, PAYLOAD, baseline, median, program};
+use crate::sink::{rate, sink, wait_total};
 
-/// CPU seconds per 10,000 messages of a backlog.
-fn of_drain(program: &str) -> f64 {
+/// CPU seconds per 10,000 messages of a backlog, and its messages per second.
+fn of_drain(program: &str) -> [f64; 2] {
     const COUNT: usize = 30_000;
     let (vendor, sink) = sink(Duration::ZERO);
     let folder = Folder::with_program(program, vendor, 16);
@@ -18,7 +17,7 @@ fn of_drain(program: &str) -> f64 {
     sleep(Duration::from_millis(500)); // the last statuses are written back
     let (seconds, _) = agent.usage();
     agent.stop();
-    seconds * 10_000.0 / COUNT as f64
+    [seconds * 10_000.0 / COUNT as f64, rate(&sink)]
 }
 
 /// CPU seconds per 10,000 messages that arrive at 20 per second.
@@ -40,10 +39,10 @@ fn of_trickle(program: &str) -> f64 {
     (after - before) * 10_000.0 / COUNT as f64
 }
 
-/// CPU seconds per 10,000 idle seconds, with a followed source.
-fn of_idle(program: &str) -> f64 {
+/// CPU seconds per 10,000 idle seconds, with a followed source, and the median milliseconds from a commit there to its request.
+fn of_idle(program: &str) -> [f64; 2] {
     const TIME: Duration = Duration::from_secs(20);
-    let (vendor, _sink) = sink(Duration::ZERO);
+    let (vendor, sink) = sink(Duration::ZERO);
     let folder = Folder::with_program(program, vendor, 16);
     let shop = folder.open("../shop.db");
     let schema = folder.command(&["schema", "--follow"]);
@@ -55,37 +54,40 @@ fn of_idle(program: &str) -> f64 {
     let before = agent.thread_seconds();
     sleep(TIME);
     let seconds = agent.thread_seconds() - before;
+
+    let insert = INSERT.replace("outbox", "onceward_log");
+    let wake_up = |number: usize| {
+        sleep(Duration::from_millis(1_500)); // the looks that follow a commit have ended
+        let began = Instant::now();
+        crate::insert(&shop, &insert, [&format!("wake:{number}"), PAYLOAD]).expect("inserted");
+        wait_total(&sink, number);
+        let arrived = sink.0.lock().expect("sound").by_id.values().map(|(_, at)| *at).max();
+        (arrived.expect("a request") - began).as_secs_f64() * 1_000.0
+    };
+    let wake_up_ms = median((1..=7).map(wake_up).collect());
+
     agent.stop();
-    seconds * 10_000.0 / TIME.as_secs_f64()
+    [seconds * 10_000.0 / TIME.as_secs_f64(), wake_up_ms]
 }
 
 pub fn trickle() {
     println!("a trickle of 20 a second: {:.1} CPU s per 10,000 messages", of_trickle(&program()));
 }
 
-/// `BENCH_BASELINE` names a build of it that exists already.
-fn baseline() -> String {
-    if let Ok(path) = std::env::var("BENCH_BASELINE") {
-        return path;
-    }
-    let built = Command::new("tests/support/build-release")
-        .args(["0.4.0", "dist"])
-        .stderr(Stdio::inherit())
-        .output()
-        .expect("runs");
-    assert!(built.status.success(), "cannot build release 0.4.0");
-    String::from_utf8(built.stdout).expect("a path")
+pub fn compare() {
+    println!("| against release 0.4.0 | now | then | ratio | goal |\n|---|---|---|---|---|");
+    compare_with_baseline(of_drain, [("drain, CPU s per 10,000", 1.0), ("drain, messages/s", 1.0)]);
+    compare_with_baseline(|program| [of_trickle(program)], [("trickle, CPU s per 10,000", 0.8)]);
+    compare_with_baseline(of_idle, [("idle, CPU s per 10,000 s", 0.5), ("wake-up, ms", 1.0)]);
 }
 
-pub fn compare() {
+/// `figures` has the name and the goal of each result of `measure`.
+fn compare_with_baseline<const N: usize>(measure: fn(&str) -> [f64; N], figures: [(&str, f64); N]) {
     let baseline = baseline();
-    for (name, measure, goal) in [
-        ("drain", of_drain as fn(&str) -> f64, 1.0),
-        ("trickle", of_trickle, 0.8),
-        ("idle seconds", of_idle, 0.5),
-    ] {
-        let (old, new) = (0..3).map(|_| (measure(baseline.trim()), measure(&program()))).unzip();
-        let (old, new) = (median(old), median(new));
-        println!("{name}: {new:.2} CPU s per 10,000, release 0.4.0 {old:.2}: {:.2} (goal {goal})", new / old);
+    let (old, new): (Vec<_>, Vec<_>) = (0..3).map(|_| (measure(&baseline), measure(&program()))).unzip();
+
+    for (at, (name, goal)) in figures.into_iter().enumerate() {
+        let [old, new] = [&old, &new].map(|runs| median(runs.iter().map(|run| run[at]).collect()));
+        println!("| {name} | {new:.2} | {old:.2} | {:.2} | {goal} |", new / old);
     }
 }

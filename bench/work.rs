@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use onceward_sandbox::{Options, Sandbox};
 use rusqlite::Connection;
 
-use crate::folder::Folder;
+use crate::folder::{Folder, baseline, program};
 use crate::support::wait;
 use crate::trace::Work;
 
@@ -43,17 +43,26 @@ pub fn run() {
     for (is_lone, load) in [(true, "lone"), (false, "backlog")] {
         for (setup, name) in setups {
             let name = format!("{load}, {name}");
-            if name.contains(&wanted) {
-                count(&name, setup, is_lone);
+            if !name.contains(&wanted) {
+                continue;
+            }
+
+            if is_lone && setup == Setup::Plain {
+                let old = count(&baseline(), &format!("{name}, release 0.4.0"), setup, is_lone);
+                let new = count(&program(), &name, setup, is_lone);
+                println!("  calls relative to release 0.4.0: {:.2} (goal 0.8)", new as f64 / old as f64);
+            } else {
+                count(&program(), &name, setup, is_lone);
             }
         }
     }
 }
 
-fn count(name: &str, setup: Setup, is_lone: bool) {
+/// Prints the work, and returns the number of system calls.
+fn count(program: &str, name: &str, setup: Setup, is_lone: bool) -> u64 {
     let vendor =
         Sandbox::start(Options { report_delay: Duration::ZERO, ..Options::default() }).expect("started");
-    let folder = Folder::new(vendor.address(), 5);
+    let folder = Folder::with_program(program, vendor.address(), 5);
     configure(&folder, &vendor, setup);
     let outbox = if setup == Setup::OwnFile { own_file(&folder) } else { folder.outbox() };
     let trace_file = folder.dir.path().join("trace");
@@ -85,7 +94,10 @@ fn count(name: &str, setup: Setup, is_lone: bool) {
     if let Ok(copy) = std::env::var("BENCH_TRACE") {
         std::fs::write(copy, std::fs::read(&trace_file).expect("read")).expect("copied");
     }
-    print(name, &Work::read(&std::fs::read_to_string(trace_file).expect("a trace"), &span), messages);
+
+    let work = Work::read(&std::fs::read_to_string(trace_file).expect("a trace"), &span);
+    print(name, &work, messages);
+    work.calls.values().sum()
 }
 
 fn now() -> f64 {
