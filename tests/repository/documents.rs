@@ -112,6 +112,18 @@ fn each_row_of_the_failure_table_has_its_test() {
     }
 }
 
+#[test]
+fn each_korean_page_has_the_sections_and_examples_of_the_english_one() {
+    let outline = |page: String| -> Vec<String> {
+        let text = fs::read_to_string(manual::path(&page)).expect("text");
+        let marks = text.lines().filter(|line| line.starts_with('#') || line.starts_with("```"));
+        marks.map(|line| line.split(' ').next().unwrap().to_owned()).collect()
+    };
+    for page in ["README", "docs/tutorial", "docs/operators/lists", "docs/operators/operating"] {
+        assert_eq!(outline(format!("{page}.ko.md")), outline(format!("{page}.md")), "{page}");
+    }
+}
+
 /// The page's copy cannot run here, but the recipe runs in `tests/integrations`.
 #[test]
 fn the_manual_shows_the_fields_of_the_django_recipe() {
