@@ -51,7 +51,7 @@ fn expand_groups(code: &str) -> String {
 
 /// Every path in a module's code that starts with `crate` or `super`, made absolute. Unit tests may import anything.
 fn imports(module: &[&str], code: &str) -> Vec<Vec<String>> {
-    let code = Regex::new(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}").unwrap().replace_all(code, "");
+    let code = without_tests(code);
     let code = expand_groups(&Regex::new(r"(?m)^\s*//.*").unwrap().replace_all(&code, ""));
     let path = Regex::new(r"\b(crate|super)(::(\w+|\*))+").unwrap();
     let absolute = |found: &str| {
@@ -169,29 +169,22 @@ fn an_upward_import_is_found_however_it_is_written() {
 
 #[test]
 fn only_the_store_has_sql() {
-    const VERBS: [&str; 11] = [
-        "SELECT ",
-        "INSERT ",
-        "UPDATE ",
-        "DELETE FROM",
-        "WITH ",
-        "CREATE ",
-        "ALTER ",
-        "DROP ",
-        "PRAGMA ",
-        "ATTACH ",
-        "VACUUM",
-    ];
+    let statement =
+        r#""[\\\s]*(SELECT|INSERT|REPLACE|UPDATE|DELETE FROM|WITH|CREATE|ALTER|DROP|PRAGMA|ATTACH)\s"#;
+    let call = r"\.(execute|execute_batch|query_row|query_map|prepare_cached|pragma\w*)\(";
+    let sql = Regex::new(&format!("{statement}|{call}")).unwrap();
+
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut found = Vec::from_iter(source_files(&src));
     found.retain(|file| {
-        let text = fs::read_to_string(file).unwrap();
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        !file.ends_with("tests.rs")
-            && code.split('"').any(|piece| VERBS.iter().any(|verb| piece.trim_start().starts_with(verb)))
+        !file.ends_with("tests.rs") && sql.is_match(&without_tests(&fs::read_to_string(file).unwrap()))
     });
     assert!(found.contains(&src.join("store/restore/rules.rs")));
 
     found.retain(|file| !file.starts_with(src.join("store")));
     assert!(found.is_empty(), "{found:?}");
+}
+
+fn without_tests(code: &str) -> String {
+    Regex::new(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}").unwrap().replace_all(code, "").into_owned()
 }

@@ -6,9 +6,8 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
-use rusqlite::{Connection, TransactionBehavior};
+use rusqlite::Connection;
 
 use super::{ToDispatcher, WriteError};
 use crate::base::{clock, kill, systemd};
@@ -16,7 +15,7 @@ use crate::model::message::{LogPosition, Message};
 use crate::model::recipient::Region;
 use crate::policy::consent::OptOut;
 use crate::store::db::FilePlace;
-use crate::store::db::migrate::{OUTBOX, SUPPRESS_LOG};
+use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::opt_outs::{Change, Entry, Update};
 use crate::store::inbox::{Inbox, opt_outs as index};
@@ -184,16 +183,9 @@ impl OptOutSync {
         Ok(())
     }
 
-    /// Installs the change log by migrating `outbox.db` or repairing its triggers. Fails at once if the file is locked.
     fn install_log(&self) -> Result<(), DbError> {
         let mut outbox = OUTBOX.open(self.path(), Use::Application)?;
-        let mut install = || {
-            outbox.busy_timeout(Duration::ZERO)?;
-            let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            tx.execute_batch(&(OUTBOX.statements(OUTBOX.version(&tx)?, true) + SUPPRESS_LOG))?;
-            tx.commit()
-        };
-        install().map_err(|error| DbError::new(self.path(), error))
+        change_log::install(&mut outbox).map_err(|error| DbError::new(self.path(), error))
     }
 
     /// Records in both databases which regions were used to parse phone numbers, so that the index can be rebuilt from either.

@@ -122,8 +122,8 @@ fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
 /// a Litestream replica cannot continue with a different page size.
 fn page_bytes(state_dir: &Path) -> [u32; 2] {
     let has_former_size = |path: PathBuf| {
-        let size = |file: Connection| file.pragma_query_value(None, "page_size", |row| row.get(0));
-        db::open(&path, Use::Reading).is_ok_and(|file| size(file) == Ok(db::FORMER_PAGE_BYTES))
+        db::open(&path, Use::Reading)
+            .is_ok_and(|file| db::whole_file::page_bytes(&file) == Ok(db::FORMER_PAGE_BYTES))
     };
     match [inbox::path(state_dir), sqlite::own_path(state_dir)].into_iter().any(has_former_size) {
         true => [db::FORMER_PAGE_BYTES; 2],

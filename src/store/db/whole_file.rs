@@ -24,6 +24,10 @@ pub(crate) fn leave_wal_mode(database: &Connection) -> Result<()> {
     database.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(()))
 }
 
+pub(crate) fn page_bytes(database: &Connection) -> Result<u32> {
+    database.pragma_query_value(None, "page_size", |row| row.get(0))
+}
+
 /// For the `sqlite3` program.
 pub(crate) fn attach_as_producers(uri: &str) -> String {
     format!("ATTACH '{}' AS producers", uri.replace('\'', "''"))

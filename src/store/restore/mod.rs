@@ -29,8 +29,18 @@ pub(crate) fn attach_replaced(outbox: &Connection, replaced: &Path) -> rusqlite:
     rules::define_functions(outbox)
 }
 
-/// Returns the statements that create them again.
-pub(crate) fn drop_triggers(outbox: &Connection) -> rusqlite::Result<String> {
+#[must_use]
+pub(crate) struct DroppedTriggers {
+    definitions: String,
+}
+
+impl DroppedTriggers {
+    pub(crate) fn create_again(self, outbox: &Connection) -> rusqlite::Result<()> {
+        outbox.execute_batch(&self.definitions)
+    }
+}
+
+pub(crate) fn drop_triggers(outbox: &Connection) -> rusqlite::Result<DroppedTriggers> {
     let (drop, create): (Option<String>, Option<String>) = outbox.query_row(
         "SELECT group_concat(format('DROP TRIGGER main.\"%w\"', name), ';'), group_concat(sql, ';' ORDER BY rowid)
            FROM main.sqlite_schema WHERE type = 'trigger' AND tbl_name GLOB 'outbox*'",
@@ -38,7 +48,7 @@ pub(crate) fn drop_triggers(outbox: &Connection) -> rusqlite::Result<String> {
         |row| Ok((row.get(0)?, row.get(1)?)),
     )?;
     outbox.execute_batch(&drop.unwrap_or_default())?;
-    Ok(create.unwrap_or_default())
+    Ok(DroppedTriggers { definitions: create.unwrap_or_default() })
 }
 
 /// Whether the replaced outbox has the backup's agent, and at least as many of its status changes.

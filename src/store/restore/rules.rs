@@ -36,7 +36,11 @@ pub(crate) enum Rule {
 }
 
 impl Rule {
-    pub(crate) fn sql(&self, is_newer: bool) -> Cow<'static, str> {
+    pub(crate) fn apply(&self, restored: &rusqlite::Connection, is_newer: bool) -> rusqlite::Result<()> {
+        restored.execute_batch(&self.sql(is_newer))
+    }
+
+    fn sql(&self, is_newer: bool) -> Cow<'static, str> {
         match *self {
             Self::Keys(union, newer) => {
                 let keys = String::from_iter(Meta::ALL.iter().map(|key| key_rule(*key, is_newer)));

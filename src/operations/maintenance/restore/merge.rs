@@ -195,7 +195,7 @@ pub(super) fn inbox(
     for table in rules::INBOX {
         let merged = turn.alone(|turn| match table.rule {
             Rule::Messages => turn.merge_messages(trust, OWN),
-            _ => turn.execute_batch(&table.rule.sql(is_newer)).map(|()| 0),
+            _ => table.rule.apply(turn, is_newer).map(|()| 0),
         });
         let merged = match merged {
             Err(error) if db::is_about_the_file(&error) => return Err(failed(error)),
@@ -256,14 +256,13 @@ pub(super) fn outbox(
     let triggers = drop_triggers(&tx).map_err(failed)?;
     let (is_newer, rows_before) = (is_later_state(&tx).unwrap_or(false), count_rows(&tx).map_err(failed)?);
     for table in tables {
-        let merged = tx
-            .savepoint()
-            .and_then(|step| step.execute_batch(&table.rule.sql(is_newer)).and_then(|()| step.commit()));
+        let merged =
+            tx.savepoint().and_then(|step| table.rule.apply(&step, is_newer).and_then(|()| step.commit()));
         report.unless_unreadable(
             &format!("the table {} of {}", table.name, replaced.name),
             merged.map_err(failed),
         )?;
     }
     report.outbox_rows += count_rows(&tx).map_err(failed)? - rows_before;
-    tx.execute_batch(&triggers).and_then(|()| tx.commit()).map_err(failed)
+    triggers.create_again(&tx).and_then(|()| tx.commit()).map_err(failed)
 }

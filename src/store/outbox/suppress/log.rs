@@ -3,12 +3,15 @@
 //! The inbox's opt-out index has a cursor: the number and random token of the last entry that it applied. If the log has that entry, all
 //! later ones are newer than the index. If not, one of the two files was restored, and the log's removals are not trusted.
 
-use rusqlite::{Connection, OptionalExtension};
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 
 use super::BATCH;
 use crate::model::message::LogPosition;
 use crate::model::recipient::Region;
 use crate::store::db::Lossy;
+use crate::store::db::migrate::{OUTBOX, SUPPRESS_LOG};
 use crate::store::inbox::opt_outs::{Change, Entry, OptOutRow};
 
 pub(crate) struct Batch {
@@ -26,6 +29,14 @@ pub(crate) fn is_installed(outbox: &Connection) -> rusqlite::Result<bool> {
                 AND name IN ('suppress_log', 'suppress_log_insert', 'suppress_log_update', 'suppress_log_delete')",
         )?
         .query_row([], |row| row.get(0))
+}
+
+/// Installs the log by migrating `outbox.db` or repairing its triggers. Fails at once if the file is locked.
+pub(crate) fn install(outbox: &mut Connection) -> rusqlite::Result<()> {
+    outbox.busy_timeout(Duration::ZERO)?;
+    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    tx.execute_batch(&(OUTBOX.statements(OUTBOX.version(&tx)?, true) + SUPPRESS_LOG))?;
+    tx.commit()
 }
 
 pub(crate) fn head(outbox: &Connection) -> rusqlite::Result<Option<LogPosition>> {
