@@ -45,7 +45,13 @@ impl Link {
     }
 
     fn copy_with(&mut self, follower: &mut Follower) -> Result<Mirrored, RelayError> {
-        let file = sources::followed_file(&self.inbox, &self.source.name)?;
+        let snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per query
+        let file = sources::followed_file(&snapshot, &self.source.name)?;
+        let agent = inbox::agent_id(&snapshot)?;
+        let retention = &self.context.intake.policy.settings().retention;
+        let too_old_before_ms = follow::too_old_before_ms(&snapshot, retention)?;
+        drop(snapshot);
+
         self.context.dispatcher.requests.require_row_checks(&self.source.name, file.is_some());
 
         let resolved = file.as_ref().map(|file| SqliteLog::new(Path::new(file)));
@@ -54,7 +60,6 @@ impl Link {
             follower.mark = None;
         }
 
-        let agent = inbox::agent_id(&self.inbox)?;
         let mirror = match follower.mirror.take().filter(Mirror::is_in_place) {
             Some(mirror) => mirror,
             None => self.open_mirror(&agent, file.is_some())?,
@@ -72,8 +77,6 @@ impl Link {
         if let Some(outbox) = self.outbox.as_file() {
             outbox.before_reading(log.path());
         }
-        let retention = &self.context.intake.policy.settings().retention;
-        let too_old_before_ms = follow::too_old_before_ms(&self.inbox, retention)?;
 
         mirror.check_owner(&agent)?;
         if follower.next_stray_check.is_none_or(|next| next <= clock::mono()) {
