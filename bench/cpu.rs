@@ -27,14 +27,14 @@ fn of_trickle(program: &str) -> f64 {
     let folder = Folder::with_program(program, vendor, 16);
     let (agent, outbox) = (folder.agent(), folder.outbox());
     sleep(Duration::from_secs(1));
-    let (before, _) = agent.usage();
+    let before = agent.thread_seconds();
     for number in 0..COUNT {
         crate::insert(&outbox, INSERT, [&format!("trickle:{number}"), PAYLOAD]).expect("inserted");
         sleep(Duration::from_millis(50));
     }
     wait_total(&sink, COUNT);
     sleep(Duration::from_secs(1));
-    let (after, _) = agent.usage();
+    let after = agent.thread_seconds();
     agent.stop();
     (after - before) * 10_000.0 / COUNT as f64
 }
@@ -58,11 +58,11 @@ fn of_idle(program: &str) -> [f64; 2] {
     let insert = INSERT.replace("outbox", "onceward_log");
     let wake_up = |number: usize| {
         sleep(Duration::from_millis(1_500)); // the looks that follow a commit have ended
-        let began = Instant::now();
         crate::insert(&shop, &insert, [&format!("wake:{number}"), PAYLOAD]).expect("inserted");
+        let committed = Instant::now();
         wait_total(&sink, number);
         let arrived = sink.0.lock().expect("sound").by_id.values().map(|(_, at)| *at).max();
-        (arrived.expect("a request") - began).as_secs_f64() * 1_000.0
+        arrived.expect("a request").saturating_duration_since(committed).as_secs_f64() * 1_000.0
     };
     let wake_up_ms = median((1..=7).map(wake_up).collect());
 
@@ -76,13 +76,19 @@ pub fn trickle() {
 
 pub fn compare() {
     println!("| against release 0.4.0 | now | then | ratio | goal |\n|---|---|---|---|---|");
-    compare_with_baseline(of_drain, [("drain, CPU s per 10,000", 1.0), ("drain, messages/s", 1.0)]);
-    compare_with_baseline(|program| [of_trickle(program)], [("trickle, CPU s per 10,000", 0.8)]);
-    compare_with_baseline(of_idle, [("idle, CPU s per 10,000 s", 0.5), ("wake-up, ms", 1.0)]);
+    compare_with_baseline(
+        of_drain,
+        [("drain, CPU s per 10,000", "at most 1"), ("drain, messages/s", "at least 1")],
+    );
+    compare_with_baseline(|program| [of_trickle(program)], [("trickle, CPU s per 10,000", "at most 0.8")]);
+    compare_with_baseline(
+        of_idle,
+        [("idle, CPU s per 10,000 s", "at most 0.5"), ("wake-up, ms", "at most 1")],
+    );
 }
 
 /// `figures` has the name and the goal of each result of `measure`.
-fn compare_with_baseline<const N: usize>(measure: fn(&str) -> [f64; N], figures: [(&str, f64); N]) {
+fn compare_with_baseline<const N: usize>(measure: fn(&str) -> [f64; N], figures: [(&str, &str); N]) {
     let baseline = baseline();
     let (old, new): (Vec<_>, Vec<_>) = (0..3).map(|_| (measure(&baseline), measure(&program()))).unzip();
 
