@@ -474,6 +474,6 @@ fn list_batches(context: &Context, json: bool) -> Result<(), Refusal> {
         .batches
         .into_iter()
         .map(|batch| vec![batch.name, batch.source, print::time(batch.created_at_ms, zone)]);
-    print::table(&["BATCH", "SOURCE", "CREATED"], rows);
+    print::table(&["LIST", "SOURCE", "CREATED"], rows);
     Ok(())
 }

@@ -14,6 +14,8 @@ use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
 use crate::base::clock;
 use crate::model::fingerprint::original_key;
+use crate::model::lifecycle::Status;
+use crate::model::problem::ProblemKind;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::wait::WaitReason;
 use crate::operations::messages::batch::Changed;
@@ -21,8 +23,8 @@ use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::messages::show::Story;
 use crate::operations::text::words;
 use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Fate, Filter, Kind, Limit, Queue,
-    QueueSelection, Refusal, ReleaseRestored, Selection, Settle, Show,
+    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Fate, Filter, GetStatus, Kind, Limit,
+    Queue, QueueSelection, Refusal, ReleaseRestored, Selection, Settle, Show,
 };
 
 /// On a terminal, a longer key is cut to its end, which usually has the order number.
@@ -88,7 +90,29 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     if all.next.is_some() {
         errln!("More messages match. Raise --limit to list them.");
     }
+    if filter.trouble {
+        print_other_trouble(context);
+    }
     Ok(())
+}
+
+/// Prints what `status` counts as needing attention, but the rows of `--trouble` lack or do not explain. Filters do not narrow it.
+fn print_other_trouble(context: &Context) {
+    let problems = match context.ask(&GetStatus::default()) {
+        Ok(overview) => overview.problems,
+        Err(refusal) => return errln!("Cannot tell what else needs attention: {}", refusal.text),
+    };
+
+    for problem in problems.iter().filter(|problem| problem.count.is_some()) {
+        match problem.kind {
+            ProblemKind::UnknownOutcome
+            | ProblemKind::Held
+            | ProblemKind::Parked
+            | ProblemKind::Undelivered => {}
+            ProblemKind::ToCall => errln!("Needs a call: {}.", problem.what()),
+            _ => errln!("Needs attention: {}", problem.text()),
+        }
+    }
 }
 
 /// `None` where the status, the due time or the stored reason in the same row already says it.
@@ -113,7 +137,11 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
     let due = due.map(|due_ms| format!("due {}", words::time(due_ms, now_ms, zone)));
     let reason = message.reason.as_deref().map(words::reason).or(message.delivery.as_deref());
     let at = message.agent.as_deref().map(|agent| format!("at {}", words::host(agent)));
-    let waits = message.waits_for.and_then(waiting_for);
+    let waits = match message.status {
+        // ERROR alone reads as "not sent".
+        Status::Error => Some("unknown outcome"),
+        _ => message.waits_for.and_then(waiting_for),
+    };
     let reason: Vec<&str> =
         at.as_deref().into_iter().chain(waits).chain(due.as_deref()).chain(reason).collect();
     // Hide the long fingerprint that is appended to the key of a conflict.
@@ -445,7 +473,7 @@ pub struct SettleArgs {
     /// The vendor sent the message: mark it SENT
     #[arg(long, group = "fate")]
     sent: bool,
-    /// Delivery failed permanently: mark the message FAILED and do not resend it
+    /// The vendor rejected it or could not deliver it: mark the message FAILED and do not resend it
     #[arg(long, group = "fate")]
     failed: bool,
     /// The vendor never received the message: send it again. Requires --note

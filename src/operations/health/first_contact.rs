@@ -346,7 +346,7 @@ impl Progress<'_> {
                     "the outcome is unknown: {why}. It may be retried until its deadline; see `onceward show`"
                 ),
             ),
-            Status::Failed => (Grade::Bad, format!("the vendor refused the message: {why}")),
+            Status::Failed => (Grade::Bad, format!("the vendor rejected the message: {why}")),
             Status::Skipped => (
                 Grade::Bad,
                 format!("not sent: {why}. See `onceward suppress list` and `allowed_recipients`"),

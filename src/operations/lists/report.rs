@@ -54,24 +54,24 @@ pub(crate) struct ListReport {
     /// What a vendor bills for the new rows. More than `new` if it splits long texts into parts.
     #[serde(default)]
     pub(crate) billed_parts: u32,
-    /// Recorded in the batch as SKIPPED.
+    /// Recorded in the list as SKIPPED.
     pub(crate) opted_out: u32,
     pub(crate) known: Counts,
     pub(crate) changed: u32,
     pub(crate) repeated: u32,
-    /// Left out, because another batch has their reminders.
+    /// Left out, because another list has their reminders.
     #[serde(default)]
     pub(crate) duplicates: u32,
-    /// Those of them that an existing batch has yet to note, so that an update of the other batch can warn of them.
+    /// Those of them that an existing list has yet to note, so that an update of the other list can warn of them.
     #[serde(default)]
     pub(crate) new_duplicates: u32,
-    /// Rows without a message of their own that the batch has yet to note as possibly sent in a missing period.
+    /// Rows without a message of their own that the list has yet to note as possibly sent in a missing period.
     #[serde(default)]
     pub(crate) new_doubts: u32,
-    /// Other things that the batch has yet to store, although they change no message: rows left out, names and stops.
+    /// Other things that the list has yet to store, although they change no message: rows left out, names and stops.
     #[serde(default)]
     pub(crate) new_notes: u32,
-    /// The upload changes options of the batch that later uploads depend on.
+    /// The upload changes options of the list that later uploads depend on.
     #[serde(default)]
     pub(crate) has_new_options: bool,
     #[serde(default)]
@@ -82,7 +82,7 @@ pub(crate) struct ListReport {
     pub(crate) update: Option<UpdateReport>,
     #[serde(default)]
     pub(crate) overlaps: Vec<Overlap>,
-    /// The waiting reminders in other batches whose appointments an update removes or moves.
+    /// The waiting reminders in other lists whose appointments an update removes or moves.
     #[serde(default)]
     pub(crate) related: Vec<RelatedReminder>,
     /// As the options say.
@@ -92,7 +92,7 @@ pub(crate) struct ListReport {
     pub(crate) skips_invalid: bool,
     /// Why rows are invalid. Without `skip_invalid`, one problem stops the whole file.
     pub(crate) problems: Vec<RowRemark>,
-    /// Rows that are neither sent nor invalid, nor already in the batch: the first 200 for each reason.
+    /// Rows that are neither sent nor invalid, nor already in the list: the first 200 for each reason.
     pub(crate) left_out: Vec<RowRemark>,
     /// Further upcoming appointments that get no reminder: theirs has ended without arriving, or they are opted out.
     #[serde(default)]
@@ -134,7 +134,7 @@ impl From<(String, u32)> for ValueCount {
     }
 }
 
-/// Another batch that has the text or the appointment of some rows, for the same number.
+/// Another list that has the text or the appointment of some rows, for the same number.
 #[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct Overlap {
     pub(crate) batch: String,
@@ -148,7 +148,7 @@ pub(crate) struct Overlap {
     pub(crate) moved_rows: Vec<u32>,
     /// It has reminders of some of these appointments on the same days, so this may be its sheet.
     pub(crate) is_twin: bool,
-    /// Appointments that an update removes, and that it has left out because this batch had their reminders.
+    /// Appointments that an update removes, and that it has left out because this list had their reminders.
     pub(crate) uncovered: u32,
 }
 
@@ -207,7 +207,7 @@ pub(crate) struct RowChange {
     pub(crate) row: SheetRow,
     /// Masked.
     pub(crate) recipient: String,
-    /// The row as the batch had it until now, if the file still has it.
+    /// The row as the list had it until now, if the file still has it.
     #[serde(default)]
     pub(crate) earlier: Option<SheetRow>,
     /// The message's status before the update.
@@ -302,7 +302,7 @@ impl ListReport {
     }
 }
 
-/// Messages of a batch, counted by progress.
+/// Messages of a list, counted by progress.
 #[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct Counts {
     pub(crate) sent: u32,

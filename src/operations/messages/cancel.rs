@@ -134,7 +134,7 @@ impl<'a> Canceller<'a> {
         })?;
         if failed > 0 {
             let failed =
-                words::count(failed, "failed or undelivered message", "failed or undelivered messages");
+                words::count(failed, "rejected or undelivered message", "rejected or undelivered messages");
             let verb = if self.dry_run { "could" } else { "can" };
             done.text += &format!(" {failed} {verb} no longer be resent.");
         }

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::named::MAY_MISS;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, ReasonCode};
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::obstacle::Obstacles;
@@ -178,12 +177,10 @@ impl Request for QueueSelection {
         recipients.extend(records.iter().map(|record| recipient_key(operator, &record.message)));
         page.recipients = recipients.len() as u32;
 
-        let unlisted = unlisted_trouble(&self.filter, &snapshot)?.filter(|_| self.after.is_none());
         if page.messages.is_empty() && page.next.is_none() && self.after.is_none() {
-            page.remarks.extend(unlisted.is_none().then(|| nothing_selected(&self.filter, &[])));
+            page.remarks.push(nothing_selected(&self.filter, &[]));
             page.remarks.extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
         }
-        page.remarks.extend(unlisted);
 
         let omits_others = !operator.settings.sources.is_empty() && !self.filter.is_specific();
         if omits_others && self.after.is_none() && (!may_wait || page.messages.is_empty()) {
@@ -332,25 +329,6 @@ impl Summary {
     pub fn in_outbox(message: &Message, source: &str) -> Self {
         Self { in_outbox: true, ..Self::from(&Record::not_ingested(message.clone(), source)) }
     }
-}
-
-/// `status` also counts rejected and expired messages, which `--trouble` does not select.
-fn unlisted_trouble(filter: &Selection, inbox: &rusqlite::Connection) -> rusqlite::Result<Option<String>> {
-    if *filter != (Filter { trouble: true, ..Filter::default() }).into() {
-        return Ok(None);
-    }
-
-    let mut sentences = Vec::new();
-    for (kind, word, state) in
-        [(ProblemKind::Rejected, "rejected", "FAILED"), (ProblemKind::Expired, "expired", "EXPIRED")]
-    {
-        if let Some((count, _)) = inbox::queries::views::troubled(inbox, kind, crate::base::clock::wall_ms())?
-        {
-            let need = if count == 1 { "message needs" } else { "messages need" };
-            sentences.push(format!("{count} {word} {need} attention: see `onceward queue --state {state}`."));
-        }
-    }
-    Ok((!sentences.is_empty()).then(|| sentences.join(" ")))
 }
 
 /// Says that nothing matches, and lists the filters. `fitting` has the states that the action applies to.

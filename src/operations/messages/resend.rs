@@ -257,7 +257,7 @@ impl Run<'_> {
             changed.text +=
                 &format!(" {} already resent.", words::count(already_copied, "message was", "messages were"));
         } else if changed.changed + changed.left + outdated + handled == 0 {
-            changed.text += " No failed or undelivered message matches.";
+            changed.text += " No rejected or undelivered message matches.";
         }
         if changed.may_repeat > 0 {
             let held = words::count(changed.may_repeat, "copy starts", "copies start");

@@ -96,7 +96,7 @@ impl Telling<'_> {
             Status::Sending => (format!("The request started at {at}."), "The vendor has not responded yet.".into()),
             Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}.{}", self.delivery()), String::new()),
             Status::Sent => (format!("The vendor accepted it at {at}.{}", self.delivery()), String::new()),
-            Status::Failed => (format!("It failed at {at}: {why}."), "It will not be retried.".into()),
+            Status::Failed => (format!("It was rejected at {at}: {why}."), "It will not be retried.".into()),
             // Another agent may have sent it before this one took it over.
             Status::Error if record.attempts == 0 => {
                 (format!("The outcome is unknown: {why}."), "It will not be retried automatically.".into())

@@ -14,7 +14,7 @@ impl Words {
         match (refusal.kind, refusal.field.as_deref()) {
             _ if !self.ko => return sentence(refusal.text.trim_end_matches('.')),
             (_, Some("month")) => "조회할 달을 2026-12와 같이 입력해 주세요.",
-            (_, Some("batch")) => "명단 이름이 올바르지 않습니다. ‘명단 발송’에서 명단을 다시 골라 주세요.",
+            (_, Some("batch")) => "발송 이름이 올바르지 않습니다. ‘명단 발송’에서 명단을 다시 골라 주세요.",
             (_, Some("class")) => "수신 거부 범위를 다시 선택해 주세요.",
             (Kind::Usage | Kind::NotPermitted, _) if !refusal.text.is_ascii() => &refusal.text,
             (Kind::Usage | Kind::BadData, _) => "입력한 내용을 확인하고 다시 시도해 주세요.",

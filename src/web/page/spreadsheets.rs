@@ -5,6 +5,7 @@ use crate::base::clock;
 use crate::base::text::pattern::captures;
 use crate::base::text::spreadsheet::{BYTE_ORDER_MARK, Cell, lines};
 use crate::config::Settings;
+use crate::model::lifecycle::Status;
 use crate::model::recipient::{self, Region};
 use crate::operations::messages::export::ExportRow;
 use crate::operations::messages::usage::{Usage, UsageRow};
@@ -158,7 +159,11 @@ impl Spreadsheet {
         vec![
             time(Some(message.created_at_ms)),
             self.recipient(&message.recipient),
-            Cell::text(words.state(message.status, message.delivery.as_deref()).1),
+            match message.status {
+                // Unlike the page, the file keeps the word of earlier releases, which formulas may count.
+                Status::Failed => Cell::text(words.say("Refused", "거절")),
+                status => Cell::text(words.state(status, message.delivery.as_deref()).1),
+            },
             optional(&message.reason.as_deref().map(|reason| words.reason(Some(reason)))),
             time(message.due_ms.map(|due_ms| due_ms.max(message.created_at_ms))),
             time(message.asked_at_ms),

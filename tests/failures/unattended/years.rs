@@ -59,7 +59,7 @@ fn undecided_messages_end_after_counted_days_and_send_nothing() {
         agent.log().lines().any(|line| line.contains("alert: ") && line.contains("nobody decided"))
     });
 
-    assert!(world.exits(0, &["queue", "--trouble"]).contains("2 expired messages need attention"));
+    assert!(world.exits(0, &["queue", "--trouble"]).contains("Needs attention: 2 messages expired"));
 
     pass_days(&world, 12, DAY);
     let kept = "SELECT dedup_key FROM outbox WHERE recipient <> '' OR ordering_key NOT NULL";

@@ -54,6 +54,18 @@ fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
     assert!(scene.get("/?lang=en", &cookie).contains("3 messages need attention"));
     assert_eq!(scene.sql("SELECT sum(count) FROM v_today"), "3");
 
+    let bad = scene.world.path("bad.jsonl");
+    std::fs::write(&bad, "{bad").unwrap();
+    scene.world.exits(65, &["enqueue", bad.to_str().unwrap()]);
+    let status = scene.world.exits(0, &["status"]);
+    assert!(status.contains(" 4 need attention"), "{status}");
+    let queue = scene.world.exits(0, &["queue", "--trouble", "--dest", "sol"]);
+    for one in ["unknown outcome: ", "UNDELIVERED", "1 message was rejected", "Input was not used"] {
+        assert!(queue.contains(one), "{queue}");
+    }
+    assert!(scene.world.exits(0, &["queue", "--csv"]).contains("Refused"));
+    scene.world.exits(0, &["handled", "--unused"]);
+
     scene.world.exits(0, &["resend", "0400"]);
     slowly("the copy fails too", || scene.world.count("FAILED") == 2);
     assert_eq!(problems(), "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME", "an event counts once");

@@ -165,7 +165,7 @@ impl fmt::Display for Objection {
             Self::Unproven(Status::Held | Status::Parked) => "it has not finished yet. Use `onceward release`",
             Self::Unproven(Status::Error) => "its outcome is unknown. Ask the vendor, then use `onceward settle`",
             Self::Unproven(Status::Skipped | Status::Expired | Status::Cancelled) => {
-                "the vendor did not refuse it. To send it, insert it with a new dedup_key"
+                "the vendor did not reject it. To send it, insert it with a new dedup_key"
             }
             Self::Unproven(Status::Sent | Status::Failed) | Self::IncompleteHistory => {
                 "the customer may have it: the vendor has not confirmed a final failure of every request and channel"
