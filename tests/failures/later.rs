@@ -57,8 +57,8 @@ fn f29_reports_that_are_fetched_settle_what_the_request_left_open() {
     ];
     let ids = cases.map(|(digits, ..)| insert(&world, digits));
     for (id, (_, status, expected)) in ids.iter().zip(cases) {
-        world.ends(id, status, 1);
         wait("its report has come", || delivery(&world, id) == expected);
+        world.ends(id, status, 1);
     }
     agent.stop();
 }

@@ -147,13 +147,14 @@ impl World {
         });
         assert_eq!(self.requests(id), requests, "requests for {id}, which is {status}");
         let trouble = self.command(&["queue", "--trouble", "--json", "--limit", "1000"]);
-        let needs_you = matches!(status, "ERROR" | "HELD" | "PARKED");
-        assert_eq!(
-            trouble.out.contains(&format!("\"message_id\": \"{id}\"")),
-            needs_you,
-            "{id} is {status}, and a person sees:\n{}",
-            trouble.text()
-        );
+        let answer: serde_json::Value = serde_json::from_str(&trouble.out).expect("JSON");
+        let listed =
+            answer["messages"].as_array().expect("a list").iter().find(|one| one["message_id"] == id);
+
+        // Its report can arrive at any moment.
+        let is_undelivered = status == "SENT" && listed.is_some_and(|one| one["delivery"] == "UNDELIVERED");
+        let needs_you = matches!(status, "ERROR" | "HELD" | "PARKED") || is_undelivered;
+        assert_eq!(listed.is_some(), needs_you, "{id} is {status}, and a person sees:\n{}", trouble.text());
     }
 
     /// How a message stands in the inbox; empty if it is not there.
