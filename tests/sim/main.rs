@@ -73,6 +73,12 @@ fn the_inbox_wal_is_not_rewritten_after_a_reboot_unless_the_former_boot_is_unkno
 }
 
 #[test]
+fn a_claim_that_appears_after_the_start_does_not_stay_sending() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    readers::claim_that_appears_after_the_start();
+}
+
+#[test]
 fn a_hole_in_the_inbox_file_is_repaired_despite_readers() {
     let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
     readers::hole_in_the_inbox_file(None);

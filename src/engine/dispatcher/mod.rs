@@ -124,14 +124,8 @@ impl Dispatcher {
         let (now, mono) = (clock::now(), clock::mono());
         inbox.region = settings.agent.region;
         let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
-        let Recovered { lost, closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)
+        let Recovered { closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)
             .map_err(|error| DbError::new(inbox.path(), error))?;
-        if lost > 0 {
-            log::warn!(
-                "{lost} messages were in flight when the agent stopped. Their outcome is unknown, so they will not be \
-                 retried. See `onceward queue --trouble`"
-            );
-        }
         let (events, receiver) = unbounded();
         let opt_outs = OptOutSync::start(rules.opt_outs.clone(), &mut inbox, settings.agent.region);
         let handle = ToDispatcher::new(events, opt_outs);

@@ -9,7 +9,6 @@ use crate::store::inbox::admin::inspection;
 use crate::store::inbox::{Inbox, Turn};
 
 pub(super) struct Recovered {
-    pub(super) lost: usize,
     /// The destinations that were CLOSED.
     pub(super) closed: Vec<String>,
     /// The names of the shared outboxes.
@@ -46,7 +45,14 @@ pub(super) fn clean_up(
         inspection::extend_calendar(&turn, &settings.agent.timezone, now_ms)?;
     }
     turn.commit()?;
-    Ok(Recovered { lost, closed, shared })
+
+    if lost > 0 {
+        log::warn!(
+            "{lost} messages were in flight when the agent stopped. Their outcome is unknown, so they will not be \
+             retried. See `onceward queue --trouble`"
+        );
+    }
+    Ok(Recovered { closed, shared })
 }
 
 pub(super) fn follow_reload(

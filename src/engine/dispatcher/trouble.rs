@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::Suspension;
+use super::recovery::clean_up;
 use super::{Dispatcher, Event};
 use crate::base::clock;
 use crate::policy::Policy;
@@ -16,6 +17,8 @@ pub(super) struct Trouble {
     /// `None` at startup, before any failure.
     pub(super) why: Option<String>,
     uncertain: Option<UncertainCommit>,
+    /// The previous run's last commit has become visible only after the clean-up at the start.
+    needs_clean_up: bool,
     pub(super) kept: Vec<Event>,
     pause: Duration,
     pub(super) next_try: Instant,
@@ -23,7 +26,14 @@ pub(super) struct Trouble {
 
 impl Trouble {
     pub(super) fn new(mono: Instant) -> Self {
-        Self { why: None, uncertain: None, kept: Vec::new(), pause: Duration::ZERO, next_try: mono }
+        Self {
+            why: None,
+            uncertain: None,
+            needs_clean_up: false,
+            kept: Vec::new(),
+            pause: Duration::ZERO,
+            next_try: mono,
+        }
     }
 }
 
@@ -50,8 +60,7 @@ impl Dispatcher {
 
         let pause = (known.pause * 2).clamp(RETRY.0, RETRY.1);
         let uncertain = uncertain.or(known.uncertain);
-        let trouble =
-            Trouble { why: Some(why.clone()), uncertain, kept: known.kept, pause, next_try: mono + pause };
+        let trouble = Trouble { why: Some(why.clone()), uncertain, pause, next_try: mono + pause, ..known };
 
         self.next_turn = trouble.next_try;
         self.handle.publish(Some(Suspension::Unwritable(why)));
@@ -75,7 +84,20 @@ impl Dispatcher {
         self.inbox.check_place().map_err(|why| DbError::unusable(self.inbox.path(), why))?;
         let Some(trouble) = &mut self.trouble else { return Ok(()) };
 
+        let known_turn = self.inbox.last_turn();
         self.inbox.reconnect()?;
+
+        // Before this run's first turn, no worker has a message.
+        let is_starting = self.housekeeping.has_never_run() && trouble.uncertain.is_none();
+        trouble.needs_clean_up |= is_starting && self.inbox.last_turn() > known_turn;
+        if trouble.needs_clean_up {
+            let policy = &self.rules.policy;
+            clean_up(&mut self.inbox, policy.settings(), clock::wall_ms(), policy, self.sends)
+                .inspect_err(|_| self.inbox.distrust_wal())
+                .map_err(|error| DbError::new(self.inbox.path(), error))?;
+            trouble.needs_clean_up = false;
+        }
+
         if let Some(uncertain) = &trouble.uncertain
             && self.inbox.last_turn() >= uncertain.turn
             && let Err(error) = take_back(&mut self.inbox, &self.rules.policy, &uncertain.claims)

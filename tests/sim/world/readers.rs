@@ -6,7 +6,7 @@ use onceward::db::{self, Use};
 use rusqlite::Connection;
 use simvfs::End;
 
-use super::{Figures, STEPS, World, set_recorded_boot, stage, turn};
+use super::{Figures, STEPS, Status, World, set_recorded_boot, stage, turn};
 
 pub const INBOX: &str = "inbox.db";
 pub const INBOX_WAL: &str = "inbox.db-wal";
@@ -44,6 +44,25 @@ pub fn hole_in_the_inbox_wal(disabled_rewrite: Option<&'static str>) {
     world.crash_after_failed_commit();
     world.begin_reading();
     world.send_and_cut_power();
+    world.finish();
+}
+
+/// A claim's sync fails and the agent dies. A reader keeps that commit hidden, and the next start's first rewrite fails too.
+pub fn claim_that_appears_after_the_start() {
+    let mut world = World { rounds_to_rest: 100, ..World::new(0, false) };
+    world.come_to_rest();
+    world.begin_reading();
+    world.insert();
+    simvfs::fail_next_sync(INBOX_WAL);
+    world.relay();
+    world.end_process(End::Kill);
+
+    simvfs::fail_next_sync(INBOX_WAL);
+    world.agent().expect("it starts");
+    assert_eq!(world.statuses(), [], "the commit is not hidden");
+
+    turn();
+    assert_eq!(world.statuses()[0].2, Status::Error);
     world.finish();
 }
 
