@@ -175,7 +175,7 @@ fn a_refusal_and_an_opt_out_fail_the_acceptance() {
     let world = SOLAPI.behind_nat();
     let _agent = world.start();
     world.faults(&["vendor_code=1011"]);
-    fails_at(&world, "acceptance", "refused");
+    fails_at(&world, "acceptance", "rejected");
     world.exits(0, &["suppress", "add", NUMBER]);
     fails_at(&world, "acceptance", "suppress list");
     assert_eq!(
