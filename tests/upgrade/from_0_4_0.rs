@@ -32,11 +32,15 @@ fn point_to_applications(world: &World, inbox: &Path) {
 }
 
 pub fn world() -> World {
-    let world = world_of(RELEASE);
+    world_with_mirror(RELEASE)
+}
+
+pub fn world_with_mirror(release: &str) -> World {
+    let world = world_of(release);
     for name in
         [MIRROR, &format!("{MIRROR}-wal"), "state/offsite.json", "backup/clinic.mirror.db", "clinic.db"]
     {
-        copy(&folder(RELEASE).join(name), &world.path(name));
+        copy(&folder(release).join(name), &world.path(name));
     }
     for inbox in [world.database("inbox"), world.path("backup/inbox.db")] {
         point_to_applications(&world, &inbox);
@@ -44,8 +48,8 @@ pub fn world() -> World {
     world
 }
 
-/// Uploads the list that 0.4.0 had last, with more rows.
-fn update_the_list(world: &World, more_rows: &str) -> Value {
+/// Uploads the list that 0.4.0 and 0.5.0 had last, with more rows.
+pub fn update_the_list(world: &World, more_rows: &str) -> Value {
     world
         .write("week.csv", &(std::fs::read_to_string(folder(RELEASE).join("week.csv")).unwrap() + more_rows));
     let file = world.path("week.csv").display().to_string();
@@ -111,7 +115,7 @@ fn each_appointment_keeps_its_one_reminder() {
     assert_eq!((world.requests(&reminded), world.vendor.ledger().totals().repeated), (0, 0));
 }
 
-fn is_adopted_in_doubt(world: &World) {
+pub fn is_adopted_in_doubt(world: &World) {
     world.exits(0, &["adopt"]);
     assert_eq!(world.count("PENDING"), 0);
     assert_eq!(
@@ -135,8 +139,13 @@ fn its_backup_is_restored_in_doubt() {
 #[test]
 #[ignore = "needs restic"]
 fn so_is_its_off_site_snapshot() {
-    let (world, repository) = (world(), Repository::new());
-    let stored = folder(RELEASE).join("offsite");
+    restore_off_site_snapshot(RELEASE);
+}
+
+pub fn restore_off_site_snapshot(release: &str) {
+    let world = world_with_mirror(release);
+    let repository = Repository::new();
+    let stored = folder(release).join("offsite");
     for file in manual::files_under(&stored) {
         copy(&file, &repository.path().join(file.strip_prefix(&stored).unwrap()));
     }
@@ -158,14 +167,19 @@ fn so_is_its_off_site_snapshot() {
 #[cfg(feature = "postgres")]
 #[ignore = "needs PostgreSQL"]
 fn its_shared_outbox_is_served_and_its_agent_counts_as_old() {
+    serve_shared_outbox(RELEASE);
+}
+
+#[cfg(feature = "postgres")]
+pub fn serve_shared_outbox(release: &str) {
     use crate::from_0_3_0::GATEWAY;
     use crate::shared_outbox::{server_with, source_settings};
 
-    let server = server_with(&std::fs::read_to_string(folder(RELEASE).join("postgres.sql")).unwrap());
+    let server = server_with(&std::fs::read_to_string(folder(release).join("postgres.sql")).unwrap());
     let world = World::with(&format!("{GATEWAY}\n{}", source_settings(&server)));
     let _agent = world.start();
     wait("the new message is sent", || server.count("SENT") == 2);
     fixture::assert_requests(&world, &["new"]);
     let refusal = world.command(&["migrate", "shop", "--refuse-old-agents"]);
-    assert!(refusal.code != 0 && refusal.text().contains("(0.4.0)"), "{}", refusal.text());
+    assert!(refusal.code != 0 && refusal.text().contains(&format!("({release})")), "{}", refusal.text());
 }

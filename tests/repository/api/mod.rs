@@ -10,4 +10,5 @@ include!("release_0_1_0.rs");
 include!("release_0_2_0.rs");
 include!("release_0_3_0.rs");
 include!("release_0_4_0.rs");
+include!("release_0_5_0.rs");
 include!("unreleased.rs");
