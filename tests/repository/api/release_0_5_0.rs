@@ -62,6 +62,7 @@ implement! { onceward::operator::Request { const NAME: &'static str = any(); typ
 implement! { onceward::operator::Request { const NAME: &'static str = any(); const ACTS: bool = any(); type Answer = (); fn answer(self: &Self, _: &onceward::operator::Operator, _: &str) -> Result<Self::Answer, onceward::Refusal> { any() } } }
 pin! { fn f(a0: &std::path::Path, a1: &jiff::tz::TimeZone, a2: &std::path::Path) -> Result<(), onceward::Refusal> { onceward::operator::backup::backup(a0, a1, a2) } }
 pin! { fn f(a0: &std::path::Path, a1: &std::path::Path) -> Result<Option<usize>, onceward::Refusal> { onceward::operator::backup::restore(a0, a1) } }
+pin! { fn f(it: &onceward::operator::change::Changed) { is::<u32>(&it.oldest_days); } }
 pin! { fn f<'s>(a0: &'s onceward::operator::changes::Changes<'_>, a1: &[String], a2: Option<&str>, a3: &mut onceward::operator::change::Changed) -> Result<(), onceward::Refusal> { onceward::operator::changes::Changes::named(a0, a1, a2, a3) } }
 pin! { fn f<'s>(a0: &'s onceward::operator::changes::Changes<'_>, a1: &onceward::inbox::Filter, a2: &mut onceward::operator::change::Changed) -> Result<(), onceward::Refusal> { onceward::operator::changes::Changes::all(a0, a1, a2) } }
 pin! { fn f(it: &onceward::operator::enqueue::Enqueued) { is::<Vec<onceward::Put>>(&it.messages); } }
@@ -83,4 +84,3 @@ pin! { fn f(a0: &rusqlite::Transaction<'_>, a1: &onceward_client::Message) -> ru
 pin! { fn f(a0: &rusqlite::Transaction<'_>, a1: &str) -> rusqlite::Result<()> { onceward_client::Log::cancel(a0, a1) } }
 pin! { fn f(a0: &rusqlite::Transaction<'_>, a1: &str, a2: std::time::SystemTime) -> rusqlite::Result<()> { onceward_client::Log::reschedule(a0, a1, a2) } }
 implements! { onceward_client::Log: Send + Sync }
-pin! { fn f(it: &onceward::operator::change::Changed) { is::<u32>(&it.oldest_days); } }
