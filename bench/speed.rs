@@ -6,6 +6,7 @@ mod cpu;
 mod failures;
 mod folder;
 mod follow;
+mod idle;
 mod instructions;
 mod jobs;
 mod latency;
@@ -282,27 +283,6 @@ fn history() {
     agent.stop();
 }
 
-fn idle() {
-    let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::new(vendor, 16);
-    folder.fill("idle", 10);
-    let agent = folder.agent();
-    wait_total(&sink, 10);
-    sleep(Duration::from_secs(3));
-    let (sleeps, cpu) = (agent.sleeps(), agent.usage().0);
-    sleep(Duration::from_secs(20));
-    let (sleeps, cpu) = ((agent.sleeps() - sleeps) / 20.0, (agent.usage().0 - cpu) * 5.0);
-    println!(
-        "idle: {sleeps:.1} wake-ups a second (goal 5), {cpu:.2} % of a processor, {:.0} MB",
-        agent.usage().1
-    );
-    agent.stop();
-    println!(
-        "release binary: {:.1} MB (at most 15)",
-        std::fs::metadata(program()).expect("there").len() as f64 / 1e6
-    );
-}
-
 fn main() {
     let wanted: Vec<String> =
         std::env::args().skip(1).filter(|argument| !argument.starts_with("--")).collect();
@@ -321,7 +301,7 @@ fn main() {
         ("million", million),
         ("history", history),
         ("queue", queue::run),
-        ("idle", idle),
+        ("idle", idle::run),
         ("lists", lists::run),
         ("updates", updates::run),
         ("jobs", jobs::run),

@@ -14,6 +14,7 @@ mod disk;
 mod drain;
 mod follow;
 mod handover;
+mod idle;
 mod later;
 mod litestream;
 mod open_readers;

@@ -2,10 +2,13 @@
 //!
 //! In WAL mode, an inotify event (a *hint*) arrives shortly before the commit is visible. So after a hint, the relay queries the outbox
 //! (*looks*) several times, with backoff.
+//!
+//! Other events in the folder must not end a wait. When the relay closes a WAL database that no other program has open, SQLite deletes
+//! `-wal` and `-shm`, so each round would cause the next.
 
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::inotify;
@@ -27,6 +30,14 @@ const EVENTS_PER_READ: usize = 14;
 fn next_pause(pause: Duration) -> Option<Duration> {
     let next = if pause < Duration::from_millis(8) { pause * 4 } else { pause * 3 / 2 };
     (next < Duration::from_millis(600)).then_some(next)
+}
+
+/// What has ended a wait.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ending {
+    Hint,
+    Waker,
+    Timeout,
 }
 
 #[derive(Debug)]
@@ -126,22 +137,44 @@ impl Watch {
     /// Blocks until a hint arrives, the next look is due, the waker fires or `longest` has passed.
     pub(super) fn wait(&mut self, longest: Duration) {
         let wait = self.next_look.map_or(longest, |pause| pause.min(longest));
-        let timeout = Timespec { tv_sec: wait.as_secs() as i64, tv_nsec: i64::from(wait.subsec_nanos()) };
-        let mut fds = vec![PollFd::new(self.waker.fd(), PollFlags::IN)];
-        fds.extend(self.events.as_ref().map(|events| PollFd::new(events, PollFlags::IN)));
-        let woken = poll(&mut fds, Some(&timeout)).unwrap_or(0) > 0;
-        if !fds[0].revents().is_empty() {
-            self.waker.drain();
-        }
-        self.was_quiet = fds.get(1).is_none_or(|events| events.revents().is_empty());
-        drop(fds);
+        let ending = self.wait_until(Instant::now() + wait);
 
-        self.is_first_look = !self.was_quiet && self.has_hint();
-        if self.is_first_look {
-            std::thread::sleep(self.first_pause);
-            self.next_look = Some(self.first_pause);
-        } else if !woken {
-            self.next_look = self.next_look.and_then(next_pause);
+        self.is_first_look = ending == Ending::Hint;
+        match ending {
+            Ending::Hint => {
+                std::thread::sleep(self.first_pause);
+                self.next_look = Some(self.first_pause);
+            }
+            Ending::Timeout => self.next_look = self.next_look.and_then(next_pause),
+            Ending::Waker => {}
+        }
+    }
+
+    fn wait_until(&mut self, deadline: Instant) -> Ending {
+        loop {
+            let left = deadline.saturating_duration_since(Instant::now());
+            let timeout = Timespec { tv_sec: left.as_secs() as i64, tv_nsec: i64::from(left.subsec_nanos()) };
+
+            let mut fds = vec![PollFd::new(self.waker.fd(), PollFlags::IN)];
+            fds.extend(self.events.as_ref().map(|events| PollFd::new(events, PollFlags::IN)));
+            let _ = poll(&mut fds, Some(&timeout));
+            let is_woken = !fds[0].revents().is_empty();
+            let has_events = fds.get(1).is_some_and(|events| !events.revents().is_empty());
+
+            if is_woken {
+                self.waker.drain();
+            }
+            self.was_quiet = !has_events;
+
+            if has_events && self.has_hint() {
+                return Ending::Hint;
+            }
+            if is_woken {
+                return Ending::Waker;
+            }
+            if !has_events || left.is_zero() {
+                return Ending::Timeout;
+            }
         }
     }
 
