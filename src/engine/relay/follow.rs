@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 use super::{BATCH, Link, RelayError};
 use crate::base::{clock, disk};
 use crate::model::fingerprint;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::policy::route;
 use crate::store::db::descriptors::Mark;
 use crate::store::db::{DbError, side_files};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
 use crate::store::inbox::{self, admin::sources};
-use crate::store::outbox::follow::{self, Copied, Ignored, Mirror, Review, SqliteLog, TABLE};
+use crate::store::outbox::follow::{Copied, CopyRules, Ignored, Mirror, Review, SqliteLog, TABLE};
 use crate::store::outbox::sqlite::unused::Note;
 
 /// How often to look for an application whose WAL is hidden behind stale side files.
@@ -48,8 +48,8 @@ impl Link {
         let snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per query
         let file = sources::followed_file(&snapshot, &self.source.name)?;
         let agent = inbox::agent_id(&snapshot)?;
-        let retention = &self.context.intake.policy.settings().retention;
-        let too_old_before_ms = follow::too_old_before_ms(&snapshot, retention)?;
+        let context = self.context.clone();
+        let rules = CopyRules::read(&snapshot, context.intake.policy.settings())?;
         drop(snapshot);
 
         self.context.dispatcher.requests.require_row_checks(&self.source.name, file.is_some());
@@ -87,19 +87,17 @@ impl Link {
         }
         follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
 
-        let Copied { is_complete, abandoned_outbox, .. } = mirror.copy_page(log, too_old_before_ms)?;
-        let missed = mirror.missed()?;
+        let Copied { is_complete, abandoned_outbox, .. } = mirror.copy_page(log, &rules)?;
+        let mut warnings = mirror.warnings()?;
         self.pass_on_ignored(mirror)?;
 
-        let unread = abandoned_outbox.map(|table| {
-            format!(
+        if let Some(table) = abandoned_outbox {
+            warnings.push(ReasonCode::RowsUnread.with(format_args!(
                 "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
-            )
-        });
-        let notice = match (missed, unread) {
-            (Some(missed), Some(unread)) => Some(format!("{missed}. Also, {unread}")),
-            (missed, unread) => missed.or(unread.map(|unread| ReasonCode::RowsUnread.with(unread))),
-        };
+            )));
+        }
+        let notice =
+            warnings.into_iter().reduce(|first, next| format!("{first}. Also, {}", reason::detail(&next)));
         if self.notice != notice {
             self.notice = notice;
             self.succeeded();

@@ -12,7 +12,7 @@ use crate::store::inbox::admin::sources::{followed_file, former_names};
 use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::Source;
 use crate::store::outbox::follow::{
-    self, Copied, Description, Existing, Mirror, Review, SqliteLog, TABLE, files,
+    Copied, CopyRules, Description, Existing, Mirror, Review, SqliteLog, TABLE, files,
 };
 use crate::store::outbox::sqlite::adopt;
 
@@ -63,6 +63,12 @@ impl Request for FollowSource {
         if mirror.path.exists() {
             let kept = Mirror::open(&mirror)?;
             kept.dismiss_missed()?;
+            if kept.accept_columns(&table.columns)? {
+                lines.push(
+                    "The table is accepted without the columns that it has lost. Messages on hold stay on hold."
+                        .into(),
+                );
+            }
             if let Some(choice) = self.existing {
                 lines.push(if followed_file(&*operator.read()?, name)?.is_some() {
                     "--existing has no effect, because the source is followed already.".into()
@@ -167,11 +173,11 @@ fn create_mirror(
     log: &mut SqliteLog,
     review: Review,
 ) -> Result<Copied, Refusal> {
-    let too_old_before_ms = follow::too_old_before_ms(&*operator.read()?, &operator.settings.retention)?;
+    let rules = CopyRules::read(&*operator.read()?, &operator.settings)?;
     let mut total = Copied::default();
     Mirror::create(mirror, agent, review, |mirror| {
         while !total.has_passed_existing {
-            total.add(mirror.copy_page(log, too_old_before_ms)?);
+            total.add(mirror.copy_page(log, &rules)?);
         }
         mirror.dismiss_missed() // the answer has the counts
     })

@@ -36,6 +36,11 @@ impl Survey<'_> {
                     format!("Rows of the source {name} may not have been sent"),
                     "Insert any that are still needed again, under the same keys. To dismiss this, repeat `onceward source add --follow`".into(),
                 ),
+                (Some(ReasonCode::RowChanged), true) => (
+                    SourceWarning,
+                    format!("The columns of the source {name} have changed"),
+                    "Undo a rename, or repeat `onceward source add --follow`".into(),
+                ),
                 (_, true) if source.reason.is_some() => (
                     SourceWarning,
                     format!("Messages wait in the outbox {name}"),

@@ -177,6 +177,11 @@ impl Words {
                 "Input from another program was not used: {count}",
                 "다른 프로그램의 요청 {count}건이 반영되지 않았습니다"
             )),
+            SourceWarning if problem.reason_code == Some(ReasonCode::RowChanged) => ask_admin(say!(
+                self,
+                "The message table of {name} has changed",
+                "{name}의 메시지 테이블 구조가 바뀌었습니다"
+            )),
             SourceWarning => ask_admin(say!(
                 self,
                 "Messages are waiting in {name}",

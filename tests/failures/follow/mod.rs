@@ -1,5 +1,6 @@
 //! Followed sources: the agent reads `onceward_log` in the application's file, and writes only its mirror.
 
+mod columns;
 mod field;
 mod files;
 mod histories;

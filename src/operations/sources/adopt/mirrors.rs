@@ -8,7 +8,7 @@ use crate::operations::{Operator, Refusal};
 use crate::store::db::{DbError, descriptors, side_files};
 use crate::store::inbox::admin::sources::followed_file;
 use crate::store::outbox::Source;
-use crate::store::outbox::follow::{self, Log, Mirror, Review, SqliteLog, files};
+use crate::store::outbox::follow::{CopyRules, Log, Mirror, Review, SqliteLog, files};
 use crate::store::outbox::sqlite::adopt::{self, Position};
 
 /// Gives a followed source an empty mirror if the restore has brought none.
@@ -34,8 +34,8 @@ pub(super) fn doubt_unknown_rows(operator: &Operator, source: &Source) -> Result
         return Err(DbError::unusable(log.path(), side_files::NOT_SHARED).into());
     }
 
-    let too_old_before_ms = follow::too_old_before_ms(&reader, &operator.settings.retention)?;
-    while !mirror.copy_page(&mut log, too_old_before_ms)?.is_complete {}
+    let rules = CopyRules::read(&reader, &operator.settings)?;
+    while !mirror.copy_page(&mut log, &rules)?.is_complete {}
     Ok(())
 }
 

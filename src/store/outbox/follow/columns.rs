@@ -1,12 +1,17 @@
 //! How the table's columns have changed since it was first read.
+//!
+//! A renamed column looks like a lost one beside a new one, and so does an unrelated migration. Only a row can tell the two apart: it is
+//! held if a new column has a value that fits a lost one. `source add` accepts the table as it is, which ends the comparison.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::types::Value;
 use serde::{Deserialize, Serialize};
 
-use super::values::COLUMNS;
-use super::{Page, TABLE};
+use super::row::text;
+use super::values::{COLUMNS, is_time};
+use super::{LogRow, Page, TABLE};
+use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
 
 /// They decide whether, when and where a message is sent.
@@ -17,11 +22,13 @@ const DECISIVE: [&str; 5] = ["action", "not_before_ms", "expires_at_ms", "class"
 pub(super) struct ColumnHistory {
     /// For each of our columns, the last row that may have been read without it.
     added_after: BTreeMap<String, i64>,
-    /// The columns at the first read.
+    /// The columns at the first read, or at the last `source add`.
     first: Vec<String>,
     current: Vec<String>,
-    /// Those of our columns that the application needs: it has filled them, or renamed them in place.
+    /// Those of our columns that the table has had, and has lost. Release 0.5.0 also listed those that a row had filled.
     needed: BTreeSet<String>,
+    /// Whether a row was held since the table lost a column.
+    pub(super) has_held_rows: bool,
 }
 
 impl ColumnHistory {
@@ -31,7 +38,8 @@ impl ColumnHistory {
         if is_first {
             self.first.clone_from(columns);
         }
-        self.note_needed(page);
+        self.needed = self.lost(columns).map(str::to_owned).collect();
+        self.has_held_rows &= !self.needed.is_empty();
         self.current.clone_from(columns);
 
         self.added_after.retain(|name, _| columns.contains(name));
@@ -42,37 +50,89 @@ impl ColumnHistory {
         }
     }
 
-    fn note_needed(&mut self, page: &Page) {
-        if self.current.len() == page.columns.len() {
-            let renamed =
-                self.current.iter().zip(&page.columns).filter(|(old, new)| is_ours(old) && !is_ours(new));
-            self.needed.extend(renamed.map(|(old, _)| old.clone()));
+    /// Takes the table as it is. Returns whether it had lost a column.
+    pub(super) fn accept(&mut self, columns: &[String]) -> bool {
+        let has_lost = self.lost(columns).next().is_some();
+        if !self.first.is_empty() {
+            self.first = columns.to_vec();
+            self.current = columns.to_vec();
         }
+        self.needed.clear();
+        self.has_held_rows = false;
+        has_lost
+    }
 
-        for row in &page.rows {
-            let values = [&row.action, &row.not_before_ms, &row.expires_at_ms, &row.class, &row.destination];
-            let used = DECISIVE.into_iter().zip(values).filter(|(_, value)| **value != Value::Null);
-            self.needed.extend(used.map(|(name, _)| name.to_owned()));
+    /// The decisive columns that the table has had, and that `columns` lacks.
+    fn lost(&self, columns: &[String]) -> impl Iterator<Item = &'static str> {
+        let has = |names: &[String], name: &str| names.iter().any(|one| one == name);
+        DECISIVE.into_iter().filter(move |name| {
+            !has(columns, name) && (self.needed.contains(*name) || has(&self.current, name))
+        })
+    }
+
+    /// The application's new columns, if one of them may stand for a lost one.
+    pub(super) fn successors(&self, columns: &[String]) -> Vec<String> {
+        if self.lost(columns).next().is_none() {
+            return Vec::new();
         }
+        columns.iter().filter(|name| !is_ours(name) && !self.first.contains(name)).cloned().collect()
     }
 
     pub(super) fn may_have_read_without(&self, column: &str, id: i64) -> bool {
         self.added_after.get(column).is_none_or(|last_id| id <= *last_id)
     }
 
-    pub(super) fn may_be_renamed(&self, column: &str) -> bool {
-        let is_lost = self.needed.contains(column) && !self.added_after.contains_key(column);
-        is_lost && self.current.iter().any(|name| !is_ours(name) && !self.first.contains(name))
+    /// Whether this row may be a request whose `action` has another name now.
+    pub(super) fn may_be_a_request(&self, row: &LogRow) -> bool {
+        self.needed.contains("action") && row.successors.iter().any(|(_, value)| is_action(value))
     }
 
-    /// The reason to hold new messages, whose time or class may be in a column that we ignore.
-    pub(super) fn hold(&self) -> Option<String> {
-        let name = DECISIVE.into_iter().find(|name| self.may_be_renamed(name))?;
-        Some(
-            ReasonCode::RowChanged
-                .with(format_args!("the column {name} of {TABLE} may have been renamed. Put it back")),
-        )
+    /// The reason to hold a new message, if a column that we ignore seems to say whether, when or where it goes.
+    pub(super) fn hold(&self, row: &LogRow, destinations: &[&str]) -> Option<String> {
+        for (successor, value) in &row.successors {
+            if let Some(lost) = self.lost(&self.current).find(|lost| fits(lost, value, destinations)) {
+                return Some(ReasonCode::RowChanged.with(format_args!(
+                    "the column {lost} of {TABLE} may have been renamed to {successor:?}, whose value is ignored"
+                )));
+            }
+        }
+        None
     }
+
+    /// What the table has lost and gained, and what to do about it.
+    pub(super) fn warning(&self) -> Option<String> {
+        let successors = self.successors(&self.current);
+        if successors.is_empty() {
+            return None;
+        }
+
+        let lost = Vec::from_iter(self.lost(&self.current)).join(", ");
+        let gained = successors.join(", ");
+        let effect = if self.has_held_rows {
+            "Messages were held, because a new column had a value that fits a lost one"
+        } else {
+            "Messages are sent, unless a new column has a value that fits a lost one"
+        };
+        Some(format!(
+            "{TABLE} has lost {lost}, and has gained {}. {effect}. If a column was renamed, give it its name again. \
+             Otherwise repeat `onceward source add --follow`, which accepts the table as it is",
+            gained.escape_debug()
+        ))
+    }
+}
+
+/// Whether this value would have had an effect in our column.
+fn fits(column: &str, value: &Value, destinations: &[&str]) -> bool {
+    match column {
+        "action" => is_action(value),
+        "class" => text(value).trim().eq_ignore_ascii_case(Class::Advertising.as_str()),
+        "destination" => destinations.contains(&text(value).trim()),
+        _ => is_time(value),
+    }
+}
+
+fn is_action(value: &Value) -> bool {
+    ["cancel", "reschedule"].iter().any(|action| text(value).trim().eq_ignore_ascii_case(action))
 }
 
 fn is_ours(name: &str) -> bool {

@@ -11,7 +11,7 @@ use super::row::{Identity, Purpose, UNREADABLE, hash};
 use super::values::Values;
 use super::{Log, LogRow, Mirror, Page, ignored};
 use crate::base::{clock, kill};
-use crate::config::RetentionSettings;
+use crate::config::Settings;
 use crate::model::fingerprint;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::{DbError, Lossy};
@@ -49,25 +49,42 @@ impl Copied {
     }
 }
 
-/// A message that was created before this time may have been sent, and its key deleted since.
-pub(crate) fn too_old_before_ms(inbox: &Connection, retention: &RetentionSettings) -> Result<i64> {
-    // The first does not follow a wrong clock, and the second protects a new agent's recent rows.
-    let by_age = inbox::forgotten_before_ms(inbox, retention.bodies)?
-        .min(clock::wall_ms() - clock::ms(retention.keys));
-    Ok(by_age.max(deleted_until_ms(inbox, retention.bodies)?.unwrap_or(i64::MIN)))
+/// What the inbox and the settings contribute to judging a row.
+pub(crate) struct CopyRules<'a> {
+    /// A message that was created before this time may have been sent, and its key deleted since.
+    too_old_before_ms: i64,
+    destinations: Vec<&'a str>,
+}
+
+impl<'a> CopyRules<'a> {
+    /// For a row whose key is known.
+    pub(super) const NONE: Self = Self { too_old_before_ms: i64::MIN, destinations: Vec::new() };
+
+    pub(crate) fn read(inbox: &Connection, settings: &'a Settings) -> Result<Self> {
+        let retention = &settings.retention;
+        // The first does not follow a wrong clock, and the second protects a new agent's recent rows.
+        let by_age_ms = inbox::forgotten_before_ms(inbox, retention.bodies)?
+            .min(clock::wall_ms() - clock::ms(retention.keys));
+        let deleted_ms = deleted_until_ms(inbox, retention.bodies)?.unwrap_or(i64::MIN);
+
+        Ok(Self {
+            too_old_before_ms: by_age_ms.max(deleted_ms),
+            destinations: settings.destinations.iter().map(|one| one.name.as_str()).collect(),
+        })
+    }
 }
 
 impl Mirror {
     /// Copies the next page of the log, and moves the cursor in the same commit.
-    pub(crate) fn copy_page(&self, log: &mut dyn Log, too_old_before_ms: i64) -> Result<Copied, DbError> {
+    pub(crate) fn copy_page(&self, log: &mut dyn Log, rules: &CopyRules<'_>) -> Result<Copied, DbError> {
         let failed = |error| self.failed(error);
         let before = Cursor::read(self.connection()).map_err(failed)?;
-        let page = log.page(before.last_id, PAGE_ROWS)?;
+        let page = log.page_with(before.last_id, PAGE_ROWS, &|columns| before.columns.successors(columns))?;
         let tx = self.begin().map_err(failed)?;
         if Cursor::read(&tx).map_err(failed)? != before {
             return Ok(Copied::default());
         }
-        let mut copier = Copier::new(self, before.clone(), too_old_before_ms);
+        let mut copier = Copier::new(self, before.clone(), rules);
         copier.page(page).map_err(failed)?;
         if copier.has_written {
             log.sync()?;
@@ -86,7 +103,7 @@ pub(super) struct Copier<'a> {
     mirror: &'a Connection,
     source: &'a str,
     cursor: Cursor,
-    too_old_before_ms: i64,
+    rules: &'a CopyRules<'a>,
     now_ms: i64,
     copied: Copied,
     /// Whether the agent will act on any of the rows.
@@ -94,13 +111,13 @@ pub(super) struct Copier<'a> {
 }
 
 impl<'a> Copier<'a> {
-    pub(super) fn new(mirror: &'a Mirror, cursor: Cursor, too_old_before_ms: i64) -> Self {
+    pub(super) fn new(mirror: &'a Mirror, cursor: Cursor, rules: &'a CopyRules<'a>) -> Self {
         let (mirror, source) = (mirror.connection(), &mirror.source.name);
         Self {
             mirror,
             source,
             cursor,
-            too_old_before_ms,
+            rules,
             now_ms: clock::wall_ms(),
             copied: Copied::default(),
             has_written: false,
@@ -173,7 +190,8 @@ impl<'a> Copier<'a> {
             .optional()?;
         match (row.purpose(), &known) {
             (Purpose::InvalidRequest, _) => ignored::dispute(self.mirror, &row.dedup_key)?,
-            (Purpose::Message, Some(_)) if self.cursor.columns.may_be_renamed("action") => {
+            (Purpose::Message, Some(_)) if self.cursor.columns.may_be_a_request(row) => {
+                self.cursor.columns.has_held_rows = true;
                 ignored::dispute(self.mirror, &row.dedup_key)?
             }
             (Purpose::Request, None) => ignored::dispute_other_spelling(self.mirror, &row.dedup_key)?,
@@ -249,7 +267,7 @@ impl<'a> Copier<'a> {
             ),
         };
         let hold = match treatment {
-            Treatment::Send => self.cursor.columns.hold(),
+            Treatment::Send => self.hold_for_lost_column(row),
             Treatment::Hold(reason) => Some(reason),
             Treatment::Skip => {
                 self.copied.skipped += 1;
@@ -270,13 +288,19 @@ impl<'a> Copier<'a> {
         self.insert_message(row, key, Some((&self.message_id(row, identity), reason))).map(|()| None)
     }
 
+    fn hold_for_lost_column(&mut self, row: &LogRow) -> Option<String> {
+        let hold = self.cursor.columns.hold(row, &self.rules.destinations);
+        self.cursor.columns.has_held_rows |= hold.is_some();
+        hold
+    }
+
     fn treatment(&self, row: &LogRow) -> Result<Treatment> {
         let Cursor { review, missing_period, .. } = &self.cursor;
         let is_missing = row.plausible_created_ms().is_some_and(|ms| missing_period.contains(&ms));
         Ok(
             match review
                 .as_ref()
-                .map_or(Treatment::Send, |review| review.treatment(row, self.too_old_before_ms))
+                .map_or(Treatment::Send, |review| review.treatment(row, self.rules.too_old_before_ms))
             {
                 // A period that has not ended was recorded by a clock that was ahead.
                 Treatment::Send if is_missing && missing_period.end <= application_time_ms(self.mirror)? => {

@@ -3,7 +3,7 @@
 
 use rusqlite::{Result, params};
 
-use super::copy::Copier;
+use super::copy::{Copier, CopyRules};
 use super::cursor::Cursor;
 use super::row::{Identity, Purpose};
 use super::{Log, LogRow, Mirror};
@@ -38,7 +38,8 @@ impl Mirror {
     pub(crate) fn accept(&self, edits: &[Edit]) -> Result<(), DbError> {
         let accept = || {
             let tx = self.begin()?;
-            let mut copier = Copier::new(self, Cursor::read(&tx)?, i64::MIN);
+            let rules = CopyRules::NONE;
+            let mut copier = Copier::new(self, Cursor::read(&tx)?, &rules);
             for Edit { recorded: Identity { key, created_at_ms, digest }, row } in edits {
                 tx.execute("UPDATE log_row SET is_disputed = 0 WHERE dedup_key = ?1", [key])?;
                 let Some(row) = row else { continue };

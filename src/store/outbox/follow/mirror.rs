@@ -11,6 +11,7 @@ use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior};
 use super::cursor::{Cursor, Missed, application_time_ms};
 use super::{ANCHORS, Existing, Log, LogRow, Review, files};
 use crate::base::clock;
+use crate::model::reason::ReasonCode;
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{self, OutboxFile};
@@ -111,6 +112,13 @@ impl Mirror {
         self.change_cursor(|cursor| cursor.missed = Missed::default())
     }
 
+    /// Stops comparing the table with its former columns. Returns whether it had lost one.
+    pub(crate) fn accept_columns(&self, columns: &[String]) -> Result<bool, DbError> {
+        let mut has_lost = false;
+        self.change_cursor(|cursor| has_lost = cursor.columns.accept(columns))?;
+        Ok(has_lost)
+    }
+
     fn change_cursor(&self, change: impl FnOnce(&mut Cursor)) -> Result<(), DbError> {
         let write = || {
             self.file.execute_batch("PRAGMA synchronous = FULL")?;
@@ -177,10 +185,19 @@ impl Mirror {
 
     /// The warning about missed rows, if it is still shown.
     pub(crate) fn missed(&self) -> Result<Option<String>, DbError> {
-        Ok(Cursor::read(self.connection())
-            .map_err(|error| self.failed(error))?
-            .missed
-            .reason(clock::wall_ms()))
+        Ok(self.cursor()?.missed.reason(clock::wall_ms()))
+    }
+
+    /// The warnings about missed rows and lost columns, each as a reason.
+    pub(crate) fn warnings(&self) -> Result<Vec<String>, DbError> {
+        let cursor = self.cursor()?;
+        let missed = cursor.missed.reason(clock::wall_ms());
+        let columns = cursor.columns.warning().map(|warning| ReasonCode::RowChanged.with(warning));
+        Ok(missed.into_iter().chain(columns).collect())
+    }
+
+    fn cursor(&self) -> Result<Cursor, DbError> {
+        Cursor::read(self.connection()).map_err(|error| self.failed(error))
     }
 
     pub(super) fn connection(&self) -> &Connection {

@@ -16,7 +16,7 @@ mod row;
 mod sqlite;
 mod values;
 
-pub(crate) use self::copy::{Copied, too_old_before_ms};
+pub(crate) use self::copy::{Copied, CopyRules};
 pub(crate) use self::cursor::{Existing, Review};
 pub(crate) use self::ignored::Ignored;
 pub(crate) use self::mirror::Mirror;
@@ -27,10 +27,17 @@ use crate::store::db::DbError;
 /// The number of rows at or before the cursor that show whether the log is still the one that was read.
 const ANCHORS: u32 = 8;
 
+/// Selects some of a table's columns.
+pub(crate) type ColumnChoice<'a> = dyn Fn(&[String]) -> Vec<String> + 'a;
+
 /// An application's table of messages and requests. Ids increase in commit order.
 pub(crate) trait Log {
     /// Reads up to `limit` rows with ids above `after`, in one snapshot of committed data.
-    fn page(&mut self, after: i64, limit: u32) -> Result<Page, DbError>;
+    fn page(&mut self, after: i64, limit: u32) -> Result<Page, DbError> {
+        self.page_with(after, limit, &|_| Vec::new())
+    }
+    /// Like [`Self::page`]. It also reads those of the table's columns that `successors` selects.
+    fn page_with(&mut self, after: i64, limit: u32, successors: &ColumnChoice<'_>) -> Result<Page, DbError>;
     /// Those of these rows that still exist.
     fn rows(&mut self, ids: &[i64]) -> Result<Vec<LogRow>, DbError>;
     /// Returns once no power cut can take back a row that was read.

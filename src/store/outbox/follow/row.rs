@@ -20,6 +20,8 @@ pub(crate) struct LogRow {
     pub(crate) id: i64,
     pub(super) written: Values,
     normalised: Values,
+    /// The names and values of the application's columns that may stand for lost ones: see [`super::columns`].
+    pub(super) successors: Vec<(String, Value)>,
 }
 
 impl Deref for LogRow {
@@ -114,7 +116,7 @@ impl LogRow {
     /// `jsonb` is the payload's text, if it is stored as JSONB.
     pub(super) fn new(id: i64, values: [Value; 14], jsonb: Option<String>) -> Self {
         let written = Values::as_written(values);
-        Self { id, normalised: written.clone().normalised(jsonb), written }
+        Self { id, normalised: written.clone().normalised(jsonb), written, successors: Vec::new() }
     }
 
     /// The key under which the mirror and the inbox have it.

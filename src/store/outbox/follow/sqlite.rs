@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use onceward_client::TableName;
 use rusqlite::types::{Value, ValueRef};
-use rusqlite::{Connection, OptionalExtension, Params, Result};
+use rusqlite::{Connection, ErrorCode, OptionalExtension, Params, Result};
 
 use super::values::{COLUMNS, REQUIRED};
-use super::{ANCHORS, Log, LogRow, Page, pitfalls};
+use super::{ANCHORS, ColumnChoice, Log, LogRow, Page, pitfalls};
 use crate::store::db::{self, DbError, Lossy, read_only};
 
 pub(crate) const TABLE: &str = "onceward_log";
@@ -28,6 +28,7 @@ pub(crate) struct Description {
     pub(crate) last_assigned_id: i64,
     /// Without it, ids are used again, and a row that was deleted unread leaves no trace.
     pub(crate) has_autoincrement: bool,
+    pub(crate) columns: Vec<String>,
     pub(crate) unknown_columns: Vec<String>,
     /// What will go wrong. Each continues a sentence that begins with the file's name.
     pub(crate) warnings: Vec<String>,
@@ -68,6 +69,7 @@ impl SqliteLog {
                 )?,
                 last_assigned_id: table.last_assigned_id()?,
                 has_autoincrement: table.has_autoincrement,
+                columns: table.columns.clone(),
                 unknown_columns: table.columns.iter().filter(|name| !is_known(name)).cloned().collect(),
                 // Advice must not make a table unusable.
                 warnings: pitfalls::of(&table).unwrap_or_default(),
@@ -79,7 +81,7 @@ impl SqliteLog {
 }
 
 impl Log for SqliteLog {
-    fn page(&mut self, after: i64, limit: u32) -> Result<Page, DbError> {
+    fn page_with(&mut self, after: i64, limit: u32, successors: &ColumnChoice<'_>) -> Result<Page, DbError> {
         if !self.is_behind {
             read_only::wait_for_brief_writer(&self.path);
         }
@@ -93,6 +95,10 @@ impl Log for SqliteLog {
                 table.select(&sql, (after, limit))?.into_iter().partition(|row| row.id <= after);
             let is_last = rows.len() <= limit as usize;
             rows.truncate(limit as usize);
+            for column in successors(&table.columns) {
+                table.add_successor(&column, &mut rows)?;
+            }
+
             Ok(Page {
                 anchors,
                 rows,
@@ -179,6 +185,26 @@ impl<'a> Table<'a> {
             false => None,
         };
         Ok(highest.max(sequence).unwrap_or(0))
+    }
+
+    /// Leaves out a value that is too long, or that only the application can compute.
+    fn add_successor(&self, column: &str, rows: &mut [LogRow]) -> Result<()> {
+        let quoted = format!("`{}`", column.replace('`', "``"));
+        let sql = format!(
+            "SELECT {quoted} FROM {TABLE} WHERE id = ?1 AND octet_length({quoted}) <= {OTHER_BYTES_MAX}"
+        );
+
+        for row in rows {
+            let value = self.file.prepare_cached(&sql).and_then(|mut select| {
+                select.query_row([row.id], |found| Ok(owned(found.get_ref_unwrap(0))))
+            });
+            match value {
+                Ok(value) => row.successors.push((column.to_owned(), value)),
+                Err(error) if error.sqlite_error_code().is_none_or(|code| code == ErrorCode::Unknown) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn select(&self, condition: &str, values: impl Params) -> Result<Vec<LogRow>> {

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use rusqlite::types::Value;
 
 use super::row::{UNREADABLE, integer};
-use crate::base::text::pattern::captures;
+use crate::base::text::pattern::{captures, is_match};
 use crate::model::message::Class;
 use crate::store::inbox::actions::requests::VALID_TIMES;
 
@@ -191,6 +191,15 @@ pub(super) fn creation_time(value: Value) -> Value {
         None => None,
     };
     scaled.or_else(|| milliseconds(&value)).map_or(value, Value::Integer)
+}
+
+/// Whether it looks like a time in any unit or spelling, even one that would park its message.
+pub(super) fn is_time(value: &Value) -> bool {
+    match creation_time(value.clone()) {
+        Value::Integer(ms) => VALID_TIMES.contains(&ms),
+        Value::Text(text) => is_match!(r"^\s*2\d{3}-\d\d-\d\d", &text),
+        _ => false,
+    }
 }
 
 /// Ten digits could also be a duration in milliseconds, unless the row's creation time is in seconds too.

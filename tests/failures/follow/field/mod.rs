@@ -229,24 +229,6 @@ fn the_rows_that_0_4_0_has_recorded_are_neither_new_nor_edited() {
 }
 
 #[test]
-fn a_renamed_column_holds_new_messages_until_it_is_back() {
-    let shop = Shop::followed("WAL");
-    let _agent = shop.start();
-    shop.sql("ALTER TABLE onceward_log DROP destination");
-    shop.order("a");
-    shop.expect("a=SENT");
-
-    shop.sql("ALTER TABLE onceward_log RENAME class TO category");
-    shop.order("b");
-    shop.expect("a=SENT b=HELD");
-    assert!(shop.reason("b").contains("column class"));
-
-    shop.sql("ALTER TABLE onceward_log RENAME category TO class");
-    shop.order("c");
-    shop.expect("a=SENT b=HELD c=SENT");
-}
-
-#[test]
 fn a_cancel_with_a_respelled_key_or_column_holds_its_message() {
     let shop = Shop::followed("WAL");
     let _agent = shop.start();
