@@ -13,6 +13,7 @@ use crate::store::db::descriptors::Mark;
 use crate::store::db::{DbError, side_files};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
+use crate::store::inbox::admin::followed_path::FollowedPath;
 use crate::store::inbox::{self, admin::sources};
 use crate::store::outbox::follow::{Copied, CopyRules, Ignored, Mirror, Review, SqliteLog, TABLE};
 use crate::store::outbox::sqlite::unused::Note;
@@ -46,7 +47,7 @@ impl Link {
 
     fn copy_with(&mut self, follower: &mut Follower) -> Result<Mirrored, RelayError> {
         let snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per query
-        let file = sources::followed_file(&snapshot, &self.source.name)?;
+        let file = FollowedPath::read(&snapshot, &self.source.name)?;
         let agent = inbox::agent_id(&snapshot)?;
         let context = self.context.clone();
         let rules = CopyRules::read(&snapshot, context.intake.policy.settings())?;
@@ -54,7 +55,7 @@ impl Link {
 
         self.context.dispatcher.requests.require_row_checks(&self.source.name, file.is_some());
 
-        let resolved = file.as_ref().map(|file| SqliteLog::new(Path::new(file)));
+        let resolved = file.as_ref().map(|file| SqliteLog::new(Path::new(file.current())));
         if follower.log.as_ref().map(SqliteLog::path) != resolved.as_ref().map(SqliteLog::path) {
             follower.log = resolved;
             follower.mark = None;
@@ -88,6 +89,10 @@ impl Link {
         follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
 
         let Copied { is_complete, abandoned_outbox, .. } = mirror.copy_page(log, &rules)?;
+        if let Some(file) = file {
+            self.remember_link_target(file, log.path())?;
+        }
+
         let mut warnings = mirror.warnings()?;
         self.pass_on_ignored(mirror)?;
 
@@ -104,6 +109,14 @@ impl Link {
         }
 
         Ok(if is_complete { Mirrored::All } else { Mirrored::Part })
+    }
+
+    fn remember_link_target(&self, known: FollowedPath, read: &Path) -> Result<(), RelayError> {
+        let Some(target) = read.to_str().filter(|target| *target != known.target) else { return Ok(()) };
+
+        let source = self.source.name.clone();
+        let path = FollowedPath { target: target.to_owned(), ..known };
+        self.write(move |turn| turn.remember_link_target(&source, &path))
     }
 
     /// Reports the rows that were partly ignored, and holds the messages that an invalid request has named.

@@ -8,7 +8,8 @@ use super::{check_name, check_not_registered, real_path, with_warnings};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{DbError, descriptors, location};
-use crate::store::inbox::admin::sources::{followed_file, former_names};
+use crate::store::inbox::admin::followed_path::{FollowedPath, followed_file};
+use crate::store::inbox::admin::sources::former_names;
 use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::Source;
 use crate::store::outbox::follow::{
@@ -102,6 +103,7 @@ impl Request for FollowSource {
         let (source, file) = (name.clone(), path.clone());
         operator.write(move |turn| {
             turn.follow_source(&source, &files::stored_path(&source), &named)?;
+            turn.remember_link_target(&source, &FollowedPath { named: named.clone(), target: file.clone() })?;
             turn.audit(&by, &source, None, Some(&file))
         })?;
         lines.push(format!(

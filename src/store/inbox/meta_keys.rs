@@ -74,6 +74,8 @@ keys! {
     // Sources and lists.
     Drift = "drift " => Union,
     Table = "table " => Union,
+    /// Where the path of a followed file led when the file was last read.
+    LinkTarget = "link target of " => Newer,
     LostKeys = "lost keys " => Union,
     CancelsReplayed = "cancels replayed " => Backup,
     NamedDestinationsRead = "named destinations read " => Backup,

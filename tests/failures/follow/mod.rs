@@ -4,6 +4,7 @@ mod columns;
 mod field;
 mod files;
 mod histories;
+mod links;
 mod rows;
 mod state;
 

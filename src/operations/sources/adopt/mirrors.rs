@@ -6,7 +6,7 @@ use super::ROWS_PER_TURN;
 use crate::model::reason;
 use crate::operations::{Operator, Refusal};
 use crate::store::db::{DbError, descriptors, side_files};
-use crate::store::inbox::admin::sources::followed_file;
+use crate::store::inbox::admin::followed_path::followed_file;
 use crate::store::outbox::Source;
 use crate::store::outbox::follow::{CopyRules, Log, Mirror, Review, SqliteLog, files};
 use crate::store::outbox::sqlite::adopt::{self, Position};

@@ -13,7 +13,7 @@ use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::{Migrations, OUTBOX};
 use crate::store::db::{DbError, Use, location, side_files};
 use crate::store::inbox::admin::batches::{Member, MemberQuery};
-use crate::store::inbox::admin::sources::followed_file;
+use crate::store::inbox::admin::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::{self, Load, Record, SourceState};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::drift::Drift;
@@ -61,6 +61,18 @@ impl<'a> FileSource<'a> {
             .for_each(|warning| verdicts.add(Grade::Warning, what, format!("{} {warning}", path.display())));
         if side_files::has_stray_user(path) {
             verdicts.add(Grade::Bad, what, format!("{}: {}", path.display(), side_files::NOT_SHARED));
+        }
+    }
+
+    /// The application may since use another file, which nothing leads to.
+    fn check_link(&self, what: &str, verdicts: &mut Verdicts) {
+        let name = &self.state.name;
+        let path = self.operator.read().ok().and_then(|inbox| FollowedPath::read(&inbox, name).ok()?);
+        if let Some(FollowedPath { named, target }) = path.filter(FollowedPath::has_lost_its_link) {
+            let text = format!(
+                "{named} is gone, so the agent reads the file that it led to. If that is right, run `onceward source add {name} {target} --follow`"
+            );
+            verdicts.add(Grade::Warning, what, text);
         }
     }
 
@@ -162,6 +174,7 @@ impl SourceStore for FileSource<'_> {
                 verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
             }
         }
+        self.check_link(&what, verdicts);
         self.check_shared_file(log.as_ref(), &what, verdicts);
     }
 

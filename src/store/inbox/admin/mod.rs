@@ -4,6 +4,7 @@ pub(super) mod alerts;
 pub(crate) mod batches;
 pub(super) mod destinations;
 pub(crate) mod drift;
+pub(crate) mod followed_path;
 pub(crate) mod inspection;
 pub(crate) mod jobs;
 pub(crate) mod left_out;

@@ -1,9 +1,8 @@
 //! Writes the table `source`, which lists this agent's outboxes. `queries/overview.rs` reads it.
 
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::{Connection, params};
 
 use crate::store::db::Lossy;
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::{Fact, Turn, formats, last_adoption_ms};
 
 /// The kinds of outbox. They differ in who may claim a row, not only in the database.
@@ -27,17 +26,6 @@ pub(crate) const OWN: &str = "outbox";
 
 /// [`SourceKind::Shared`] as a condition on the table `source`.
 pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
-
-/// The application's file, if this is a followed source. Handles old formats, because read-only commands do not migrate.
-pub(crate) fn followed_file(inbox: &Connection, source: &str) -> rusqlite::Result<Option<String>> {
-    if INBOX.version(inbox)? < 17 {
-        return Ok(None);
-    }
-    let file = inbox
-        .prepare_cached("SELECT follows FROM source WHERE name = ?1")?
-        .query_row([source], |row| row.lossy(0));
-    Ok(file.optional()?.flatten())
-}
 
 /// The names under which this file has been added, also through a link. `file` is a real path.
 pub(crate) fn former_names(inbox: &Connection, file: &str) -> rusqlite::Result<Vec<String>> {
