@@ -4,6 +4,8 @@
 
 use std::sync::PoisonError;
 
+use serde_json::Value;
+
 use super::identity;
 use super::key::RowKey;
 use super::locks::UPLOAD;
@@ -94,11 +96,11 @@ fn personal_conditions<'a>(
     let mut own_texts = Vec::new();
 
     let mut visit = |member: Member| {
-        let text = fold(&member.payload.unwrap_or_default());
+        let text = texts_of(&member.payload.unwrap_or_default());
         if own_keys.iter().any(|key| key == number_of(&member.key)) {
             own_texts.push(text);
         } else {
-            conditions.retain(|one| !text.contains(&fold(one.value)));
+            conditions.retain(|one| !quotes(&text, one.value));
         }
     };
 
@@ -106,8 +108,50 @@ fn personal_conditions<'a>(
     operator.batch_source(OWN).batch_members(query, &mut visit)?;
     batches::members(&*operator.read()?, query, &mut visit)?;
 
-    conditions.retain(|one| one.is_wanted && own_texts.iter().any(|text| text.contains(&fold(one.value))));
+    conditions.retain(|one| one.is_wanted && own_texts.iter().any(|text| quotes(text, one.value)));
     Ok((!own_texts.is_empty()).then_some(conditions))
+}
+
+/// The strings of a payload, one in each line. In JSON, an escape such as `\n` would be a part of the next word.
+fn texts_of(payload: &str) -> String {
+    fn strings(json: &Value) -> String {
+        match json {
+            Value::String(text) => format!("{}\n", fold(text)),
+            Value::Number(number) => format!("{number}\n"),
+            Value::Array(items) => items.iter().map(strings).collect(),
+            Value::Object(fields) => fields.values().map(strings).collect(),
+            Value::Null | Value::Bool(_) => String::new(),
+        }
+    }
+
+    serde_json::from_str(payload).map_or_else(|_| fold(payload), |json| strings(&json))
+}
+
+/// Whether the text has the value as a word of its own. Korean attaches titles and particles to a name, as in `홍길동님`.
+fn quotes(text: &str, value: &str) -> bool {
+    let value = fold(value);
+    let is_one_syllable = value.chars().count() == 1;
+
+    text.match_indices(&value).any(|(at, _)| {
+        let before = &text[..at];
+        let after = &text[at + value.len()..];
+        let has_suffix =
+            if is_one_syllable { after.starts_with(['님', '씨']) } else { after.starts_with(is_hangul) };
+
+        !continues_word(before, &value) && (has_suffix || !continues_word(&value, after))
+    })
+}
+
+/// Chinese and Japanese have no spaces, so each of their characters can begin a word.
+fn continues_word(left: &str, right: &str) -> bool {
+    let (Some(last), Some(first)) = (left.chars().next_back(), right.chars().next()) else { return false };
+    let is_alphabetic = |letter: char| letter.is_alphanumeric() && letter < '\u{2e80}';
+
+    is_hangul(last) && is_hangul(first) || is_alphabetic(last) && is_alphabetic(first)
+}
+
+fn is_hangul(letter: char) -> bool {
+    ('가'..='힣').contains(&letter)
 }
 
 fn erase(operator: &Operator, name: &str, personal: &[Condition<'_>]) -> Result<(), Refusal> {
@@ -126,4 +170,29 @@ fn erase(operator: &Operator, name: &str, personal: &[Condition<'_>]) -> Result<
 
     operator.batch_source(OWN).define_batch(&batch)?;
     operator.write(move |turn| turn.define_batch(&batch.name, &batch.to_json()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_is_quoted_only_as_a_word() {
+        for (text, value, expected) in [
+            ("Hello Reyes", "yes", false),
+            ("Hello Yesenia", "yes", false),
+            ("Hello Ana Reyes.", "ana reyes", true),
+            ("Hello,\\nReyes's child", "Reyes", true),
+            ("Reyes님", "Reyes", true),
+            ("홍길동님, 안녕하세요", "홍길동", true),
+            ("보호자(홍길동)께", "홍길동", true),
+            ("김동의님", "동의", false),
+            ("예진님", "예", false),
+            ("훈님", "훈", true),
+            ("尊敬的王伟先生", "王伟", true),
+        ] {
+            let payload = format!(r#"{{"text": "{text}"}}"#);
+            assert_eq!(quotes(&texts_of(&payload), value), expected, "{value} in {text}");
+        }
+    }
 }

@@ -4,6 +4,7 @@ mod appointments;
 mod books;
 mod cells;
 mod durability;
+mod erased_conditions;
 mod formats;
 mod former;
 mod growth;
