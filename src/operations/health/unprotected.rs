@@ -8,7 +8,7 @@ use crate::base::text::format::span;
 use crate::config::{AlertSettings, Settings};
 use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::verdicts::{Grade, Verdicts};
-use crate::service::offsite::{Record, Step};
+use crate::service::offsite::{Record, SAMPLE_PASSWORD, Step};
 
 /// A missing safety net.
 struct Gap {
@@ -57,6 +57,10 @@ fn backup(problems: &[Problem]) -> Option<Gap> {
 fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
     let what = "off-site copy";
     let record = Record::read(state_dir);
+    if record.as_ref().is_some_and(|record| record.has_sample_password) {
+        verdicts.add(Grade::Warning, what, SAMPLE_PASSWORD);
+    }
+
     let text = match record
         .as_ref()
         .map(|record| (record, record.age_ms(Step::Copy).zip(record.age_ms(Step::Proof))))

@@ -19,6 +19,8 @@ pub(crate) const KEPT_DAYS: i64 = 14;
 pub(crate) const TWO_SERVERS: &str = "If both are in use, both may send the same messages";
 pub(crate) const NOT_RESTORED: &str =
     "The off-site repository has another server's data under this server's name";
+pub(crate) const SAMPLE_PASSWORD: &str = "the repository's password is the one from the manual, so whoever gets a copy can read it. \
+     Put a password of your own and a new repository into restic.env, and delete the old repository";
 const HOUR_MS: i64 = 3_600_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -56,6 +58,8 @@ pub(crate) struct Record {
     /// This file was unreadable, so the server may have had a repository in any place.
     has_lost_location: bool,
     pub(crate) is_on_local_disk: bool,
+    /// `check` cannot read `restic.env`, which belongs to root.
+    pub(crate) has_sample_password: bool,
     /// The newest snapshot of this server's branch, as of its last run or restore.
     newest: Option<String>,
     pub(crate) branch: Option<String>,

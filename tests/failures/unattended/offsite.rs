@@ -529,3 +529,16 @@ fn a_server_that_is_no_repository_is_named_before_restic_gives_up() {
     let said = world.exits(69, &["backup", "--offsite"]);
     assert!(said.contains(&address.to_string()) && !said.contains("message_type"), "{said}");
 }
+
+#[test]
+#[ignore = "needs restic"]
+fn a_comment_is_read_and_the_manuals_password_gets_a_warning() {
+    let world = World::new();
+    let repository = Repository::new();
+    repository.give_to(&world);
+    let variables = std::fs::read_to_string(world.path("restic.env")).unwrap();
+    write_secret(&world, "restic.env", &(variables + "RESTIC_PASSWORD='A-LONG-PASSWORD' # see the manual\n"));
+
+    assert!(world.exits(0, &["backup", "--offsite"]).contains("from the manual"));
+    assert!(world.exits(0, &["check"]).contains("password is the one from the manual"));
+}

@@ -13,6 +13,9 @@ pub(super) const FILE: &str = "restic.env";
 const REPOSITORY: &str = "RESTIC_REPOSITORY";
 const REPOSITORY_FILE: &str = "RESTIC_REPOSITORY_FILE";
 const PASSWORDS: [&str; 3] = ["RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND"];
+/// The manual and the sample inventory have this password, with or without a number after it.
+const SAMPLE_PASSWORD: &str = "A-LONG-PASSWORD";
+const BLANKS: [char; 2] = [' ', '\t'];
 
 pub(super) struct Environment {
     /// A URL, which may contain a password, or an absolute path.
@@ -67,6 +70,15 @@ impl Environment {
     /// The repository, if it is a folder.
     pub(super) fn folder(&self) -> Option<&Path> {
         folder_of(&self.repository).map(Path::new)
+    }
+
+    pub(super) fn has_sample_password(&self) -> bool {
+        let in_file = || lines::read_file(self.variables.get("RESTIC_PASSWORD_FILE")?.as_ref()).ok();
+        let password =
+            in_file().or_else(|| self.variables.get("RESTIC_PASSWORD").cloned()).unwrap_or_default();
+
+        let stem = password.trim().trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
+        stem.eq_ignore_ascii_case(SAMPLE_PASSWORD)
     }
 
     /// What the owner must keep elsewhere, in words.
@@ -152,19 +164,6 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
 
 /// Accepts only what a shell reads in the same way, so that restic can be run by hand with the same password. The error is a line's number.
 fn parse(text: &str) -> Result<Vec<(String, String)>, usize> {
-    let assignment = |line: &str| {
-        let (name, value) = line.strip_prefix("export ").unwrap_or(line).split_once('=')?;
-        let within = |quote: char| value.strip_prefix(quote)?.strip_suffix(quote);
-        let (value, special) = match (within('\''), within('"')) {
-            (Some(value), _) => (value, "'"),
-            (_, Some(value)) => (value, "\"$`\\"),
-            _ => (value, "'\"$`\\ \t;&|<>()~"),
-        };
-        let is_name =
-            !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
-        (is_name && !value.contains(|letter| special.contains(letter) || letter == '\0'))
-            .then(|| (name.to_owned(), value.to_owned()))
-    };
     let lines = text
         .lines()
         .map(str::trim_ascii)
@@ -172,6 +171,26 @@ fn parse(text: &str) -> Result<Vec<(String, String)>, usize> {
         .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
     let all: Result<Vec<_>, _> = lines.map(|(line, number)| assignment(line).ok_or(number)).collect();
     Ok(all?.into_iter().filter(|(_, value)| !value.is_empty()).collect())
+}
+
+fn assignment(line: &str) -> Option<(String, String)> {
+    let (name, rest) = line.strip_prefix("export ").unwrap_or(line).split_once('=')?;
+    let is_name =
+        !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+
+    let quoted = |quote: char| rest.strip_prefix(quote)?.split_once(quote);
+    let ((value, after), special) = match (quoted('\''), quoted('"')) {
+        (Some(parts), _) => (parts, ""),
+        (_, Some(parts)) => (parts, "$`\\"),
+        _ => (rest.split_at(rest.find(BLANKS).unwrap_or(rest.len())), "'\"$`\\;&|<>()~"),
+    };
+    let is_literal = !value.contains(|letter| special.contains(letter) || letter == '\0');
+    let is_comment = after.starts_with(BLANKS) && after.trim_start_matches(BLANKS).starts_with('#');
+
+    if !is_name || !is_literal || !(after.is_empty() || is_comment) {
+        return None;
+    }
+    Some((name.to_owned(), value.to_owned()))
 }
 
 #[cfg(test)]
@@ -185,11 +204,24 @@ mod tests {
             ("export A='b $c\"'\r", "b $c\""),
             (" A=\"b c\"", "b c"),
             ("A=b\u{a0}", "b\u{a0}"),
+            ("A=b # it's a note", "b"),
+            ("A='b # c'\t# 'd'", "b # c"),
         ] {
             assert_eq!(parse(&format!("# note\n\n{line}\nB=")), Ok(vec![("A".into(), value.into())]));
         }
-        for line in ["A", "A = b", "A=b c", "A=b # note", "A=$b", "A=\"$b\"", "A='b", "A=b;c", "=b", "A=~/b"]
-        {
+        for line in [
+            "A",
+            "A = b",
+            "A=b c",
+            "A='b'#c",
+            "A=b c # d",
+            "A=$b",
+            "A=\"$b\"",
+            "A='b",
+            "A=b;c",
+            "=b",
+            "A=~/b",
+        ] {
             assert_eq!(parse(&format!("\n{line}")), Err(2), "{line}");
         }
     }

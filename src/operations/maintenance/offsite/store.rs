@@ -16,7 +16,7 @@ use crate::operations::maintenance::init::cannot;
 use crate::operations::maintenance::original::Original;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
-use crate::service::offsite::{NOT_RESTORED, Record, RunningTime, Step, TWO_SERVERS};
+use crate::service::offsite::{NOT_RESTORED, Record, RunningTime, SAMPLE_PASSWORD, Step, TWO_SERVERS};
 use crate::store::inbox;
 
 struct Run<'a> {
@@ -99,6 +99,11 @@ impl Run<'_> {
         // Also if the repository is out of reach, because each boot's time counts up to its last reading.
         let running_ms = self.record.time.read();
         let restic = Restic(Environment::load(&self.settings.file)?);
+        self.record.has_sample_password = restic.0.has_sample_password();
+        if self.record.has_sample_password {
+            (self.say)(format!("Warning: {SAMPLE_PASSWORD}."));
+        }
+
         let objection = user::as_owner_of(self.state_dir, || state::objection(self.state_dir))?;
         // Also without anything to store, so that a wrong setup shows at once.
         let snapshots = self.open(&restic)?;
