@@ -242,6 +242,7 @@ fn check_can_render(context: &Context, args: &Args) -> Result<(), Refusal> {
 pub(super) fn print_preview(key: &str, preview: &Preview) {
     outln!("{key}: {} through {}", preview.class, preview.destination);
     preview.texts.iter().for_each(|text| outln!("{text}"));
+    preview.notes.iter().for_each(|note| outln!("Warning: {note}."));
 }
 
 fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
@@ -324,16 +325,24 @@ fn put(
             outln!("{}", serde_json::to_string(&done.with_status(&put)).unwrap_or_default());
         }
         // In a file, a vendor-specific payload is already its own preview.
-        if let Some(preview) =
-            previews.next().flatten().filter(|preview| preview.is_neutral || line.is_none())
-        {
-            print_preview(&message.dedup_key, &preview);
+        let preview = previews
+            .next()
+            .flatten()
+            .filter(|preview| preview.is_neutral || line.is_none() || !preview.notes.is_empty());
+        if let Some(preview) = &preview {
+            print_preview(&message.dedup_key, preview);
         }
+        let is_printed =
+            |remark: &String| preview.as_ref().is_some_and(|preview| preview.notes.contains(remark));
+
         match tally.correct_preview(context, message, put) {
             Put::New { message_id, remarks } => {
                 tally.new += 1;
                 let name = if is_dry_run { &message.dedup_key } else { &message_id };
-                remarks.iter().for_each(|remark| errln!("{name}: {remark}"));
+                remarks
+                    .iter()
+                    .filter(|remark| !is_printed(remark))
+                    .for_each(|remark| errln!("{name}: {remark}"));
                 tally.ids.extend(tally.keeps_ids.then_some(message_id));
             }
             Put::Same { message_id } => {

@@ -154,7 +154,7 @@ impl NewMessage {
         message.destination = given; // routes may change until it is taken over
         message.recipient = fit.recipient.filter(|_| may_respell).unwrap_or(message.recipient);
         let odd = fit.sizes.iter().filter(|size| size.outside_ksx1001 > 0).map(ToString::to_string);
-        let remarks = odd.chain(render::missing_marks(settings, &outgoing)).collect();
+        let remarks = odd.chain(render::warnings(settings, &outgoing)).collect();
         Ok(Accepted { message, outgoing, remarks })
     }
 }

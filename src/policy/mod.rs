@@ -6,6 +6,7 @@ pub mod consent;
 pub mod environment;
 pub(crate) mod fitness;
 pub(crate) mod idempotency;
+mod kakao_hours;
 pub(crate) mod lateness;
 pub(crate) mod opt_out_validity;
 pub mod retry;
@@ -130,13 +131,28 @@ impl Policy {
         if !is_advertising {
             return Verdict::Go(message.expires_at_ms);
         }
-        match self.advertising.judge(wanted_ms(message, now.ms), stage, now.ms) {
+        self.judge_hours(message, stage, now.ms)
+    }
+
+    fn judge_hours(&self, message: &Message, stage: Stage, now_ms: i64) -> Verdict {
+        let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
+        let due_ms = wanted_ms(message, now_ms);
+        let is_brand = kakao_hours::apply_to(&self.settings, message);
+        let hours = if is_brand {
+            kakao_hours::judge(&self.advertising, due_ms, stage, now_ms)
+        } else {
+            self.advertising.judge(due_ms, stage, now_ms)
+        };
+
+        match hours {
             Hours::Open(until_ms) => Verdict::Go(Some(until_ms.min(deadline_ms))),
-            Hours::Opens(at_ms) if at_ms < deadline_ms => Verdict::Wait {
-                until_ms: at_ms,
-                reason: ReasonCode::Window
-                    .with(format_args!("advertising is sent only from {}", self.advertising.describe())),
-            },
+            Hours::Opens(at_ms) if at_ms < deadline_ms => {
+                let mut detail = format!("advertising is sent only from {}", self.advertising.describe());
+                if is_brand {
+                    detail += &format!(", and a Kakao brand message only from {}", kakao_hours::DESCRIPTION);
+                }
+                Verdict::Wait { until_ms: at_ms, reason: ReasonCode::Window.with(detail) }
+            }
             Hours::Opens(_) => Verdict::Expire(
                 ReasonCode::Window.with("its deadline comes before advertising may be sent again"),
             ),

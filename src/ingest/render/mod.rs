@@ -1,5 +1,7 @@
 //! Turns a producer's input into what its destination sends. Needs no secret and no I/O, so any thread or command can call it.
 
+pub(crate) mod kakao;
+
 use std::borrow::Cow;
 
 use serde_json::Value;
@@ -173,8 +175,15 @@ pub(crate) fn final_texts(settings: &Settings, message: &Message) -> Vec<FinalTe
     }
 }
 
+/// What is wrong with a rendered message, but does not stop it.
+pub(crate) fn warnings(settings: &Settings, message: &Message) -> Vec<String> {
+    let mut warnings = missing_marks(settings, message);
+    warnings.extend(kakao::audience_warning(settings, message));
+    warnings
+}
+
 /// Warnings about a rendered advertisement to a Korean number whose payload is passed on without the marks.
-pub(crate) fn missing_marks(settings: &Settings, message: &Message) -> Vec<String> {
+fn missing_marks(settings: &Settings, message: &Message) -> Vec<String> {
     if message.class != Class::Advertising || is_neutral(settings, message) {
         return Vec::new();
     }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::button::Button;
+use super::button::{ADD_CHANNEL, Button};
 use super::fields::Fields;
 use super::variables::{self, Variables};
 use super::{ContentError, check_size};
@@ -15,7 +15,7 @@ const TEMPLATE_CHARS_MAX: usize = 64;
 const BUTTONS_MAX: usize = 5;
 const BUTTON_CHARS_MAX: usize = 14;
 const BUTTON_TYPES: [&str; 8] = ["WL", "AL", "BK", "MD", "BC", "BT", "BF", ADD_CHANNEL];
-const ADD_CHANNEL: &str = "AC";
+const FORM_BUTTON_NAMES: [&str; 3] = ["톡에서 예약하기", "톡에서 설문하기", "톡에서 응모하기"];
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub(crate) struct Brand {
@@ -49,12 +49,17 @@ impl Audience {
         r#""friends", "consenting", "consenting_friends" or "consenting_non_friends""#;
 
     pub(crate) fn parse(name: &str) -> Option<Self> {
-        match name {
-            "friends" => Some(Self::Friends),
-            "consenting" => Some(Self::Consenting),
-            "consenting_friends" => Some(Self::ConsentingFriends),
-            "consenting_non_friends" => Some(Self::ConsentingNonFriends),
-            _ => None,
+        [Self::Friends, Self::Consenting, Self::ConsentingFriends, Self::ConsentingNonFriends]
+            .into_iter()
+            .find(|audience| audience.name() == name)
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Friends => "friends",
+            Self::Consenting => "consenting",
+            Self::ConsentingFriends => "consenting_friends",
+            Self::ConsentingNonFriends => "consenting_non_friends",
         }
     }
 }
@@ -109,6 +114,9 @@ impl Brand {
         for button in &self.buttons {
             check_size("a button's name", button.name.chars().count(), "characters", BUTTON_CHARS_MAX)?;
             button.validate()?;
+            if button.kind == "BF" {
+                button.require_name(&FORM_BUTTON_NAMES)?;
+            }
         }
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use http::uri::Authority;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -10,7 +11,10 @@ use super::{ContentError, check_size};
 
 const NAME_CHARS_MAX: usize = 28;
 const QUICK_REPLY_CHARS_MAX: usize = 14;
+const URL_CHARS_MAX: usize = 1_000;
 const WEB_LINK: &str = "WL";
+pub(super) const ADD_CHANNEL: &str = "AC";
+const ADD_CHANNEL_NAME: &str = "채널 추가";
 const QUICK_REPLY_TYPES: [&str; 6] = ["WL", "AL", "BK", "BC", "BT", "BF"];
 const LINK_FIELDS: &[&str] = &["url", "scheme_android", "scheme_ios", "url_pc"];
 const FORM_ID: &str = "biz_form_id";
@@ -26,7 +30,7 @@ const TYPES: [Type; 14] = [
     ("MD", &[], (0, 0)),
     ("BC", &["chat_extra"], (0, 0)),
     ("BT", &["chat_extra", "chat_event"], (0, 0)),
-    ("AC", &[], (0, 0)),
+    (ADD_CHANNEL, &[], (0, 0)),
     ("BF", &[FORM_ID], (1, 1)),
     ("P1", &["plugin_id", "relay_id"], (0, 0)),
     ("P2", &["plugin_id", "relay_id"], (0, 0)),
@@ -87,7 +91,22 @@ impl Button {
 
     pub(super) fn validate(&self) -> Result<(), ContentError> {
         self.link.validate()?;
+        if self.kind == ADD_CHANNEL {
+            self.require_name(&[ADD_CHANNEL_NAME])?;
+        }
         check_size("a button's name", self.name.chars().count(), "characters", NAME_CHARS_MAX)
+    }
+
+    /// Kakao fixes the names of some types.
+    pub(super) fn require_name(&self, names: &[&str]) -> Result<(), ContentError> {
+        if names.contains(&self.name.as_str()) {
+            return Ok(());
+        }
+        let names = names.join(" or ");
+        Err(ContentError::invalid(format_args!(
+            "a button of the type {} must have the name {names}",
+            self.kind
+        )))
     }
 
     pub(super) fn validate_as_quick_reply(&self) -> Result<(), ContentError> {
@@ -150,21 +169,20 @@ impl Link {
     }
 
     pub(super) fn validate(&self) -> Result<(), ContentError> {
-        let is_url = |text: &str| {
-            (text.starts_with("https://") || text.starts_with("http://"))
-                && !text.contains(char::is_whitespace)
-        };
-        match self.0.iter().find(|(name, text)| {
-            name.starts_with("url") && !is_url(text) || **name == FORM_ID && text.parse::<u64>().is_err()
-        }) {
-            Some((&FORM_ID, _)) => {
-                Err(ContentError::invalid("a button's biz_form_id must be a whole number"))
+        for (name, text) in &self.0 {
+            if *name == FORM_ID && text.parse::<u64>().is_err() {
+                return Err(ContentError::invalid("a button's biz_form_id must be a whole number"));
             }
-            Some((name, _)) => Err(ContentError::invalid(format_args!(
-                "a button's {name} must begin with https:// or http:// and have no spaces"
-            ))),
-            None => Ok(()),
+            if name.starts_with("url") && !is_web_address(text) {
+                return Err(ContentError::invalid(format_args!(
+                    "a button's {name} must begin with https:// or http://, name a host, and have no spaces"
+                )));
+            }
+            if LINK_FIELDS.contains(name) {
+                check_size(&format!("a button's {name}"), text.chars().count(), "characters", URL_CHARS_MAX)?;
+            }
         }
+        Ok(())
     }
 
     pub(crate) fn to_json(&self, field_name: fn(&'static str) -> &'static str) -> Value {
@@ -175,5 +193,54 @@ impl Link {
                 .map_or_else(|| text.as_str().into(), Value::from)
         };
         self.0.iter().map(|(name, text)| (field_name(name), value(*name, text))).collect()
+    }
+}
+
+/// The host can be in Hangul. Browsers encode whatever follows it.
+fn is_web_address(text: &str) -> bool {
+    let Some(rest) = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://")) else {
+        return false;
+    };
+    if text.contains(|letter: char| letter.is_whitespace() || letter.is_control()) {
+        return false;
+    }
+
+    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    let ascii = authority.replace(|letter: char| !letter.is_ascii() && letter.is_alphanumeric(), "x");
+    let Ok(parsed) = ascii.parse::<Authority>() else { return false };
+
+    let host = parsed.host();
+    let has_labels = !host.strip_suffix('.').unwrap_or(host).split('.').any(str::is_empty);
+    let has_valid_end = ascii.ends_with(host) || parsed.port_u16().is_some();
+    has_labels && has_valid_end
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_needs_a_host() {
+        for url in [
+            "https://shop.example",
+            "http://가게.한국/주문?no=7#끝",
+            "https://u:p@shop.example:8443/{a}",
+            "http://[::1]/",
+        ] {
+            assert!(is_web_address(url), "{url}");
+        }
+        for url in [
+            "https://",
+            "https:///order",
+            "https://?no=7",
+            "https://.example",
+            "https://shop..example",
+            "https://https://shop.example",
+            "https://shop.example:port",
+            "https://shop.example/a b",
+            "shop.example",
+        ] {
+            assert!(!is_web_address(url), "{url}");
+        }
     }
 }

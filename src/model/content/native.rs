@@ -31,6 +31,11 @@ impl Native {
         }
     }
 
+    pub(crate) fn has_brand_channel(&self) -> bool {
+        self.has_bizppurio_shape()
+            && self.channels().any(|channel| MessageType::of_channel(channel) == MessageType::Brand)
+    }
+
     /// Whether any channel is a brand message, an RCS message with the advertising header, or a marked text.
     pub(crate) fn is_advertising(&self) -> bool {
         let is_advertising_channel = |channel: &str| match MessageType::of_channel(channel) {

@@ -7,7 +7,7 @@ use super::variables::{self, Variables};
 use super::{Alimtalk, Brand, ContentError, Limits, MessageType, Number, Sms, SmsType};
 use crate::base::text::normalize;
 use crate::model::message::Message;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::model::recipient::Region;
 
 /// A neutral payload. It has `text`, one of `alimtalk` and `brand`, or both.
@@ -85,7 +85,18 @@ impl Neutral {
 
     /// The text as an SMS or LMS. `None` for a Kakao message without a fallback.
     pub(crate) fn sms(&self, to: &Number, limits: &Limits) -> Result<Option<Sms>, ContentError> {
-        self.text.as_deref().map(|text| Sms::new(text, self.subject.as_deref(), to, limits)).transpose()
+        let Some(text) = &self.text else { return Ok(None) };
+        match Sms::new(text, self.subject.as_deref(), to, limits) {
+            Err(error) if error.code == ReasonCode::InvalidCharacter && self.kakao_type().is_some() => {
+                let detail = format!(
+                    "only the fallback cannot be sent: {}. Remove that character, or leave out the outer text, \
+                     which sends the Kakao message without a fallback",
+                    reason::detail(&error.reason)
+                );
+                Err(ContentError::new(error.code, detail))
+            }
+            sms => sms.map(Some),
+        }
     }
 
     /// The type that [`Neutral::sms`] chooses. A text that it refuses counts as an LMS only if it is too long.

@@ -112,6 +112,7 @@ impl Request for Check {
         super::doubtful_settings::check_destinations(&mut verdicts, settings);
         super::doubtful_settings::check_values(&mut verdicts, settings);
         super::doubtful_settings::check_routes(&mut verdicts, settings);
+        super::doubtful_settings::check_templates(&mut verdicts, settings);
         super::leftovers::check(&mut verdicts, settings, &*operator.read()?)?;
         super::unprotected::check(&mut verdicts, settings, &problems);
         Ok(verdicts)

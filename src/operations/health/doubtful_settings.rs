@@ -5,6 +5,7 @@ use toml::{Table, Value};
 use crate::base::text::invisible;
 use crate::base::text::pattern::is_match;
 use crate::config::{Reference, Secret, Settings};
+use crate::ingest::render::kakao;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::settings::reader::FREE_TEXT;
 
@@ -125,6 +126,14 @@ pub(super) fn check_routes(verdicts: &mut Verdicts, settings: &Settings) {
                 source.name
             );
             verdicts.add(Grade::Warning, &format!("route {}", route.kind), text);
+        }
+    }
+}
+
+pub(super) fn check_templates(verdicts: &mut Verdicts, settings: &Settings) {
+    for template in &settings.templates {
+        if let Some(warning) = kakao::partial_audience(&template.content) {
+            verdicts.add(Grade::Warning, &format!("template {}", template.name), warning.text);
         }
     }
 }

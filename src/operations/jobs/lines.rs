@@ -85,8 +85,8 @@ impl Request for PreviewJob {
         let mut report = report(operator, &review, is_new_job, |_| true)?;
         for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
             let JobLine { message, rendered, .. } = prepare(message, settings);
-            let Some(outgoing) = rendered.map(|rendered| rendered.apply(message)) else { continue };
-            let preview = Preview::of(&outgoing, settings);
+            let Some(outgoing) = rendered.map(|rendered| rendered.apply(message.clone())) else { continue };
+            let preview = Preview::of(&message, &outgoing, settings);
             let payload = preview.texts.is_empty().then_some(outgoing.payload);
             report.previews.push(LinePreview { key: outgoing.dedup_key, preview, payload });
         }

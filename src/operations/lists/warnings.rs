@@ -11,6 +11,7 @@ use super::{members, schedule};
 use crate::base::clock::{self, Now};
 use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};
+use crate::ingest::{render, route};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::policy::{Policy, Stage, Verdict};
@@ -44,6 +45,7 @@ impl Plan<'_> {
             all.extend(self.limit_warnings(excess));
             all.extend([self.unread_time(), self.past_deadline(), self.wrong_day(), self.relative_day()]);
             all.push(self.policy());
+            all.extend(self.kakao_notes().into_iter().map(Some));
             if self.members.is_empty() && !self.may_lack_rows {
                 all.push(restored(inbox)?);
             }
@@ -314,6 +316,14 @@ impl Plan<'_> {
         })
     }
 
+    /// All rows have the same template and destination.
+    fn kakao_notes(&self) -> Vec<Remark> {
+        let Some(row) = self.to_send().chain(self.to_change()).next() else { return Vec::new() };
+        let mut message = self.message(row.row);
+        route::assign(&mut message, &self.settings.routes);
+        render::kakao::notes(self.settings, &message)
+    }
+
     fn policy(&self) -> Option<Remark> {
         let row = self.to_send().chain(self.to_change()).max_by_key(|row| row.class == Class::Advertising)?;
         let not_before_ms = if self.composer.row_times.is_some() {
@@ -321,7 +331,8 @@ impl Plan<'_> {
         } else {
             self.send_time_ms()
         };
-        let message = Message { class: row.class, not_before_ms, ..self.message(row.row) };
+        let mut input = Message { class: row.class, not_before_ms, ..self.message(row.row) };
+        let message = render::predict(self.settings, &mut input).apply(input);
         match Policy::new(self.settings).judge(&message, Stage::Claim, Now::sure(message.not_before_ms)) {
             Verdict::Wait { until_ms, .. } => {
                 let time = schedule::describe(until_ms, &self.settings.agent.timezone);

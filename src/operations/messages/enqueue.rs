@@ -46,11 +46,17 @@ pub(crate) struct Preview {
     pub class: String,
     pub is_neutral: bool,
     pub texts: Vec<FinalText>,
+    /// Who else gets the fallback.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 impl Preview {
-    pub(crate) fn of(outgoing: &Message, settings: &Settings) -> Self {
+    /// `outgoing` is the routed and rendered `input`.
+    pub(crate) fn of(input: &Message, outgoing: &Message, settings: &Settings) -> Self {
+        let routed = Message { destination: outgoing.destination.clone(), ..input.clone() };
         Self {
+            notes: render::kakao::notes(settings, &routed).into_iter().map(|note| note.text).collect(),
             destination: outgoing.destination.to_string(),
             class: outgoing.class.as_str().to_owned(),
             is_neutral: render::is_neutral(settings, outgoing),
@@ -156,7 +162,9 @@ impl Enqueue {
             },
         };
         let previews = (checked.iter().filter(|_| dry_run))
-            .map(|checked| Some(Preview::of(&checked.as_ref().ok()?.outgoing, settings)))
+            .map(|checked| {
+                checked.as_ref().ok().map(|one| Preview::of(&one.message, &one.outgoing, settings))
+            })
             .collect();
         let messages: Vec<Put> = checked.into_iter().map(told).collect();
         let known = super::known::statuses(operator, &outbox, &self.messages, &messages);

@@ -270,7 +270,7 @@ impl Details {
             payload: reveal.then(|| message.payload.clone()),
             input: (reveal && input.payload != message.payload).then(|| input.payload.clone()),
             message_type: rendered.map(|rendered| rendered.message_type.as_str().to_owned()),
-            warnings: render::missing_marks(&operator.settings, message),
+            warnings: render::warnings(&operator.settings, message),
             texts: if reveal && rendered.is_some() {
                 render::final_texts(&operator.settings, message)
             } else {

@@ -108,3 +108,100 @@ fn the_missing_marks_of_a_native_advertisement_are_named() {
         assert!(["lacks", "(광고)", "opt-out number"].iter().all(|word| said.contains(word)), "{said}");
     }
 }
+
+fn dry_run(shop: &Shop, destination: &str, payload: &serde_json::Value) -> String {
+    shop.enqueue(&["--dest", destination, "--payload", &payload.to_string(), "--dry-run"]).text()
+}
+
+#[test]
+fn a_dry_run_says_who_gets_the_fallback() {
+    let shop = Shop::new(SETTINGS);
+    let brand = |audience: &str| json!({"brand": {"text": "쿠폰", "audience": audience}, "text": "쿠폰"});
+    let alimtalk = json!({"alimtalk": {"template": "t", "text": "영수증"}, "text": "영수증"});
+
+    let warnings = ["blocked the Kakao channel", "leave out the outer text", "only the fallback"];
+    for (destination, payload, expected) in [
+        ("biz", brand("consenting"), [1, 0, 0]),
+        ("biz", brand("friends"), [1, 1, 0]),
+        ("biz", brand("consenting_non_friends"), [1, 1, 0]),
+        ("biz", json!({"brand": {"text": "쿠폰"}}), [0, 0, 0]),
+        ("biz", alimtalk.clone(), [0, 0, 0]),
+        ("sol", brand("friends"), [0, 0, 1]),
+        ("sol", alimtalk, [0, 0, 1]),
+    ] {
+        let said = dry_run(&shop, destination, &payload);
+        assert_eq!(warnings.map(|warning| said.matches(warning).count()), expected, "{payload}: {said}");
+    }
+}
+
+#[test]
+fn a_list_and_check_warn_of_a_partial_audience() {
+    let shop = Shop::new(&SETTINGS.replace("'consenting'", "'friends'"));
+    let world = &shop.world;
+    world.write("list.csv", "name,Phone\n김,010-2000-0001\n");
+    let file = world.path("list.csv").display().to_string();
+
+    let preview =
+        shop.run(&["send", &file, "--batch", "b", "--template", "coupon", "--dest", "biz", "--dry-run"]);
+    for said in [preview, world.command(&["check"]).text()] {
+        assert!(said.contains("only a part of the recipients"), "{said}");
+    }
+}
+
+#[test]
+fn kakaos_hours_apply_only_where_the_vendor_gets_the_brand_part() {
+    let shop = Shop::new(&format!("{SETTINGS}\n[class.ADVERTISING]\nwindow = ['06:00', '23:50']"));
+    let world = &shop.world;
+    world.set_time_of_day(22);
+    let agent = world.start();
+
+    let payload = json!({"brand": {"text": "카카오"}, "text": "김 쿠폰"});
+    let native = json!({"type": "ut", "content": {"ut": {"senderkey": "K", "brandmessagetype": "FREE", "sendtarget": "friend", "message": "a"}}});
+    let waiting = [shop.insert("neutral", &payload, &[]), shop.insert("native", &native, &[])];
+    shop.sent(&shop.insert("abroad", &payload, &[("recipient", "'+14155550123'"), ("priority", "9")]));
+    let at_other =
+        world.insert_with("other", &[("destination", "'sol'"), ("payload", &format!("'{payload}'"))]);
+    wait("the other vendor has it", || world.status(&at_other) == "SENT");
+    for id in &waiting {
+        assert_eq!(world.status(id), "PENDING");
+        assert!(shop.run(&["show", id]).contains("Korean time"));
+    }
+    agent.stop();
+
+    world.skip(std::time::Duration::from_secs(11 * 3_600));
+    let _agent = world.start();
+    waiting.iter().for_each(|id| drop(shop.sent(id)));
+}
+
+#[test]
+fn buttons_that_kakao_would_refuse_are_named() {
+    let shop = Shop::new(SETTINGS);
+    let long = format!("https://shop.example/{}", "a".repeat(980));
+    for (button, expected) in [
+        (json!({"type": "AC", "name": "친구 추가"}), "must have the name 채널 추가"),
+        (json!({"type": "AC", "name": "채널 추가"}), "1 new"),
+        (json!({"type": "BF", "name": "예약", "biz_form_id": 7}), "톡에서 예약하기"),
+        (json!({"type": "BF", "name": "톡에서 설문하기", "biz_form_id": 7}), "1 new"),
+        (json!({"name": "열기", "url": "https://"}), "name a host"),
+        (json!({"name": "열기", "url": long}), "1001 characters"),
+        (json!({"name": "열기", "url": long[..1_000]}), "1 new"),
+    ] {
+        let payload = json!({"brand": {"text": "a", "audience": "consenting", "buttons": [button]}});
+        let said = dry_run(&shop, "biz", &payload);
+        assert!(said.contains(expected), "{said}");
+    }
+}
+
+#[test]
+fn a_character_that_only_the_fallback_lacks_is_named_with_its_remedy() {
+    let shop = Shop::new(SETTINGS);
+    let mut payload = json!({"text": "#{name}님", "alimtalk": {"template": "t", "text": "#{name}님"}, "variables": {"name": "고객🌸"}});
+    let said = dry_run(&shop, "biz", &payload);
+    assert!(
+        ["only the fallback", "U+1F338", "leave out the outer text"].iter().all(|part| said.contains(part)),
+        "{said}"
+    );
+
+    payload["text"].take();
+    assert!(dry_run(&shop, "biz", &payload).contains("1 new"));
+}
