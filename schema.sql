@@ -288,6 +288,8 @@ CREATE INDEX inbox_change ON inbox (source, change) WHERE change IS NOT NULL;
 -- Finds recipients by their last four digits, whatever the number format. Grouping by id range keeps new entries on adjacent
 -- index pages.
 CREATE INDEX inbox_to ON inbox (id / 2000, substr(recipient, -4)) WHERE recipient <> '';
+-- Finds some of a key's conflicts and copies without reading the others, of which a job can insert thousands.
+CREATE INDEX inbox_derived ON inbox (source, role, status, dedup_key) WHERE role IS NOT NULL;
 CREATE INDEX inbox_phone ON inbox (phone) WHERE phone IS NOT NULL;
 -- Only for the view `ended_message`. With `status = ...` as its condition, SQLite would prefer it to better indexes in other queries.
 CREATE INDEX inbox_ended ON inbox (status, updated_at_ms) WHERE status <> 'PENDING' AND status <> 'SENDING' AND status <> 'HELD' AND status <> 'PARKED';
@@ -704,7 +706,7 @@ CREATE TABLE job (
 
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '23');
+INSERT INTO meta (key, value) VALUES ('schema', '24');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

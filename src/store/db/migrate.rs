@@ -40,6 +40,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0021_unused_input.sql"),
         include_str!("migrations/inbox/0022_jobs.sql"),
         include_str!("migrations/inbox/0023_marks.sql"),
+        include_str!("migrations/inbox/0024_derived_messages.sql"),
     ]),
 };
 

@@ -1,6 +1,8 @@
 //! The messages of one event: its original, the versions that reused its key with other content, and the copies that `resend` made of
 //! either. Each names its parent: see [`super::relation`].
 
+use std::collections::HashSet;
+
 use rusqlite::Connection;
 
 use super::relation::{IS_CHILD, Relation, Role, copy_id};
@@ -13,6 +15,11 @@ use crate::store::inbox::{Fact, Record, formats, is_retained, known_key, records
 /// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in stored reports, and at the vendor.
 const LOST_COPIES_IN_REPORTS: usize = 16;
 const LOST_COPIES_AT_VENDOR: usize = 3;
+
+const SELECT_RELEASED: &str = "
+    SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2 UNION ALL
+    SELECT id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'
+       AND inbox.role IN ('CONFLICT', 'SHARED_CONFLICT', 'COPY') AND status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR')";
 
 impl Record {
     pub(crate) fn role(&self) -> Option<Role> {
@@ -66,10 +73,48 @@ pub(super) fn members_where(
     )?
     .query_map([source, key], |row| row.get(0))?
     .collect::<rusqlite::Result<_>>()?;
-    let mut found = records(inbox, &ids)?;
+    family(inbox, key, &ids, is_wanted)
+}
+
+/// Like [`members`], without the derived messages that are on hold or have ended unsent. Its cost does not grow with those.
+pub(crate) fn released_members(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
+    let ids: Vec<i64> = formats::prepare(inbox, SELECT_RELEASED)?
+        .query_map([source, key], |row| row.get(0))?
+        .collect::<rusqlite::Result<_>>()?;
+    family(inbox, key, &ids, |_| true)
+}
+
+/// Whether any message may derive from this key. It reads no more than one row.
+pub(crate) fn may_have_derived(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<bool> {
+    inbox
+        .prepare_cached(
+            "SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'",
+        )?
+        .exists([source, key])
+}
+
+/// Like [`may_have_derived`], for copies that have not finished.
+pub(super) fn may_have_open_copies(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<bool> {
+    inbox
+        .prepare_cached(
+            "SELECT 1 FROM inbox INDEXED BY inbox_derived
+              WHERE source = ?1 AND role = 'COPY' AND status IN ('PENDING', 'SENDING', 'HELD', 'PARKED')
+                AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'",
+        )?
+        .exists([source, key])
+}
+
+/// Those of the messages `ids` that have this key or derive from it. An application's own key can look like a derived one.
+fn family(
+    inbox: &Connection,
+    key: &str,
+    ids: &[i64],
+    is_wanted: impl Fn(Role) -> bool,
+) -> rusqlite::Result<Vec<Record>> {
+    let mut found = records(inbox, ids)?;
     // A parent's key is shorter than its children's.
     found.sort_by_key(|record| record.message.dedup_key.len());
-    let mut keys = vec![key.to_owned()];
+    let mut keys = HashSet::from([key.to_owned()]);
     found.retain(|record| {
         let is_derived = matches!(&record.relation, Some(Relation { role, parent }) if is_wanted(*role) && keys.contains(parent));
         keys.extend(is_derived.then(|| record.message.dedup_key.clone()));
@@ -206,5 +251,33 @@ impl Lineage {
         let is_recorded = is_retained(inbox, copy_id(&message.message_id).as_str())?
             || Fact::Copied.is_true_of(inbox, message.message_id.as_str())?;
         Ok(is_recorded || doubt.is_some() && self.reported_copies(inbox)? > 0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rusqlite::StatementStatus;
+
+    use super::*;
+    use crate::store::db;
+
+    #[test]
+    fn the_released_members_are_found_without_reading_the_held_ones() {
+        let steps_beside = |held: u32| {
+            let inbox = Connection::open_in_memory().expect("opened");
+            inbox.execute_batch(db::schema("inbox")).expect("created");
+            let fill = "WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i <= ?1)
+                INSERT INTO inbox (message_id, source, dedup_key, role, parent, status, kind, class, destination, recipient, payload,
+                                   priority, urgency, not_before_ms, due_ms, created_at_ms, taken_at_ms, updated_at_ms)
+                SELECT i, 's', iif(i, 'K#' || i, 'K'), iif(i, 'CONFLICT', NULL), iif(i, 'K', NULL), iif(i > 1, 'HELD', 'SENT'),
+                       'K', 'TRANSACTIONAL', 'd', '1', '{}', 5, 10, 0, 0, 0, 0, 0 FROM n";
+            inbox.execute(fill, [held]).expect("filled");
+
+            assert_eq!(released_members(&inbox, "s", "K").expect("read").len(), 2);
+            inbox.prepare_cached(SELECT_RELEASED).expect("cached").get_status(StatementStatus::VmStep)
+        };
+
+        assert!(steps_beside(10) > 0);
+        assert_eq!(steps_beside(10), steps_beside(1_000));
     }
 }

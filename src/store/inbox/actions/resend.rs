@@ -154,6 +154,10 @@ impl Turn<'_> {
     /// Cancels the copies that a released key conflict supersedes. They would deliver the old text after the correction.
     pub(super) fn cancel_superseded_copies(&self, released: &Record, by: &By) -> rusqlite::Result<()> {
         let lineage = Lineage::of(self, released)?;
+        if !event_group::may_have_open_copies(self, &released.source, lineage.event_key())? {
+            return Ok(());
+        }
+
         let reason = ReasonCode::Cancel.with(format_args!("superseded by {}", released.message.message_id));
         for copy in event_group::members(self, &released.source, lineage.event_key())? {
             if copy.is_copy()

@@ -20,7 +20,7 @@ pub(crate) fn is_repeat(
     message: &Message,
     has_result: bool,
 ) -> Result<Option<bool>> {
-    let members = event_group::members(inbox, source, &message.dedup_key)?;
+    let members = event_group::released_members(inbox, source, &message.dedup_key)?;
     let Some((first, later)) = members.split_first() else { return Ok(None) };
     if !has_result && may_be_a_lost_correction(inbox, first, message)? {
         return Ok(Some(false));
