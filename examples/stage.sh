@@ -18,6 +18,15 @@ export ONCEWARD_CONFIG=$folder/onceward.toml VENDOR_SECRET=practice
 echo 1 > steady-ms
 export ONCEWARD_CLOCK_STEADY_FILE=$folder/steady-ms
 
+# Kakao delivers no advertising at night, Korean time. A debug build can move its clock to the next morning.
+skip_the_night() {
+  local hour=$((($(date -u +%-H) + 9) % 24))
+  if ((hour < 8 || hour >= 20)); then
+    echo $(((33 - hour) % 24 * 3600 * 1000)) > offset-ms
+    export ONCEWARD_CLOCK_FILE=$folder/offset-ms
+  fi
+}
+
 step() { printf '\n== %s\n' "$1"; }
 
 wait_until() {
@@ -28,15 +37,12 @@ wait_until() {
   done
 }
 
-# start SANDBOX-OPTION...: the mock vendor on a free port, and the agent in a time zone where it is noon.
+# start SANDBOX-OPTION...: the mock vendor on a free port, and the agent.
 start() {
   "$program" sandbox --listen 127.0.0.1:0 "$@" > vendor.log &
   wait_until grep --quiet --no-messages http: vendor.log
   vendor=$(grep --only-matching --max-count=1 'http://[0-9.]*:[0-9]*' vendor.log)
-
-  local zone
-  zone=$(printf 'Etc/GMT%+d' $(($(date -u +%-H) - 12)))
-  sed -i "s|http://127.0.0.1:7790|$vendor|; s|Asia/Seoul|$zone|" onceward.toml
+  sed -i "s|http://127.0.0.1:7790|$vendor|" onceward.toml
 
   onceward init > /dev/null
   "$program" run 2> agent.log &

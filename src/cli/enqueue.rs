@@ -142,7 +142,9 @@ pub(super) fn summary(new: usize, known: usize, conflicts: usize, rejected: usiz
     let conflicts = match conflicts {
         0 => String::new(),
         count => {
-            format!(", {count} HELD for reusing a key with different content (`onceward queue --state HELD`)")
+            format!(
+                ", {count} HELD for reusing a key with different content (`onceward queue --state HELD`, then `release --replace ID`)"
+            )
         }
     };
     format!("{new} new, {known} already known{conflicts}, {rejected} rejected")
@@ -370,7 +372,7 @@ fn put(
                 let key = &message.dedup_key;
                 let text = format!(
                     "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
-                     '{key}'`"
+                     '{key}'`. If it is a correction, `onceward release --replace '{key}'` sends it instead"
                 );
                 errln!("{}", Refusal { line, ..Refusal::new(Kind::No, text) });
             }

@@ -15,6 +15,7 @@ use super::unused::Unused;
 use crate::base::clock;
 use crate::base::text::limits;
 use crate::model::lifecycle::Status;
+use crate::model::reason::{self, ReasonCode};
 use crate::operations::lists::{
     Line, ListBatches, ListOptions, ListReport, PreviewList, RelatedReminder, RowAction, RowChange,
     RowRemark, SendList, ShowBatch, explain,
@@ -430,7 +431,9 @@ pub(super) fn batch(context: &Context, args: BatchArgs) -> Result<(), Refusal> {
         (0, 0) => outln!("{name}: {sent} of {total} sent."),
         (delivered, _) => outln!("{name}: {delivered} delivered, {sent} of {total} sent."),
     }
-    let can_resend = progress.undelivered > 0 || progress.states.contains_key("FAILED");
+    let has_failures = progress.undelivered > 0 || progress.states.contains_key("FAILED");
+    let has_invalid_numbers =
+        progress.reasons.keys().any(|text| reason::code(Some(text)) == Some(ReasonCode::InvalidRecipient));
     let period = |(first_ms, last_ms)| match (
         when(Some(first_ms).filter(|ms| *ms > 0), zone),
         print::time(last_ms, zone),
@@ -456,7 +459,12 @@ pub(super) fn batch(context: &Context, args: BatchArgs) -> Result<(), Refusal> {
         remark: one.remark,
     });
     print_rows("Rows without a message", &Vec::from_iter(left_out));
-    if can_resend {
+    if has_failures && has_invalid_numbers {
+        print::command(
+            "Some numbers are invalid. To see them",
+            &format!("onceward queue --batch {} --csv", progress.batch.name),
+        );
+    } else if has_failures {
         print::command(
             "Once the cause is fixed",
             &format!("onceward resend --batch {}", progress.batch.name),

@@ -3,6 +3,7 @@
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 mod agent_stream;
+mod change;
 mod check;
 mod data;
 mod demo;
@@ -105,15 +106,15 @@ enum Command {
     /// Print status and delivery changes
     Events(events::Args),
     /// Put queued messages on hold
-    Hold(messages::ChangeArgs),
+    Hold(change::ChangeArgs),
     /// Release messages that are HELD or PARKED
-    Release(messages::ReleaseArgs),
+    Release(change::ReleaseArgs),
     /// Cancel messages that have not been sent
-    Cancel(messages::CancelArgs),
+    Cancel(change::CancelArgs),
     /// Change the send time of a waiting message
     Reschedule(reschedule::Args),
     /// Record the outcome of ERROR messages, after checking with the vendor
-    Settle(messages::SettleArgs),
+    Settle(change::SettleArgs),
     /// Send a copy of messages that provably never reached the customer
     Resend(resend::Args),
     /// Take failures and calls off the list of what needs attention
@@ -218,11 +219,11 @@ impl Command {
             Self::Queue(args) => messages::queue(&context()?, args),
             Self::Show(args) => messages::show(&context()?, &args),
             Self::Events(args) => events::run(&context()?, &args),
-            Self::Hold(args) => messages::hold(&context()?, args),
-            Self::Release(args) => messages::release(&context()?, args),
-            Self::Cancel(args) => messages::cancel(&context()?, args),
+            Self::Hold(args) => change::hold(&context()?, args),
+            Self::Release(args) => change::release(&context()?, args),
+            Self::Cancel(args) => change::cancel(&context()?, args),
             Self::Reschedule(args) => reschedule::run(&context()?, args),
-            Self::Settle(args) => messages::settle(path, args),
+            Self::Settle(args) => change::settle(path, args),
             Self::Resend(args) => resend::run(&context()?, args),
             Self::Handled(args) => handled::run(&context()?, args),
             Self::Status(args) => flow::status(&context()?, &args),

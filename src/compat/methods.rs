@@ -16,6 +16,7 @@ use crate::model::recipient::Region;
 use crate::model::reports::{Delivery, Report, status_after_report};
 use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
 use crate::operations::messages::batch::{Changed, Changes};
+use crate::operations::messages::versions::{VersionRule, Versions};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::environment::Environment;
@@ -141,7 +142,7 @@ impl Operator {
 impl Changes<'_> {
     /// Applies the change to all matching messages.
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
-        self.all_where(&filter.clone().into(), |_| true, done)
+        self.all_where(&Versions::new(VersionRule::Independent), &filter.clone().into(), |_| true, done)
     }
 }
 

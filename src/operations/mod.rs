@@ -53,6 +53,7 @@ pub(crate) use self::messages::handled::MarkHandled;
 pub(crate) use self::messages::held::{ChangeNewJob, ChangeOverLimit, Limit, ReleaseRestored};
 pub use self::messages::queue::Queue;
 pub(crate) use self::messages::queue::QueueSelection;
+pub(crate) use self::messages::replace::Replace;
 pub(crate) use self::messages::reschedule::Reschedule;
 pub(crate) use self::messages::resend::Resend;
 pub use self::messages::settle::{Fate, Settle};
@@ -143,7 +144,7 @@ requests! {
     Reassign ImportKeys SwitchAllServers FollowSource
     AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
-    MarkHandled NoteUnused
+    MarkHandled NoteUnused Replace
     EnqueueJob PreviewJob SendJob RemoveJob ChangeNewJob
 }
 

@@ -148,8 +148,9 @@ impl Policy {
             Hours::Open(until_ms) => Verdict::Go(Some(until_ms.min(deadline_ms))),
             Hours::Opens(at_ms) if at_ms < deadline_ms => {
                 let mut detail = format!("advertising is sent only from {}", self.advertising.describe());
-                if is_brand {
-                    detail += &format!(", and a Kakao brand message only from {}", kakao_hours::DESCRIPTION);
+                let is_window_open = matches!(self.advertising.judge(due_ms, stage, now_ms), Hours::Open(_));
+                if is_brand && is_window_open {
+                    detail = format!("a Kakao brand message is sent only from {}", kakao_hours::DESCRIPTION);
                 }
                 Verdict::Wait { until_ms: at_ms, reason: ReasonCode::Window.with(detail) }
             }

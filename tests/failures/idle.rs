@@ -43,7 +43,10 @@ fn a_source_that_no_program_keeps_open_is_only_polled() {
     side_by_side([("WAL", "outbox"), ("DELETE", "outbox"), ("WAL", "onceward_log")], |(mode, table)| {
         let world = World::with(&format!("[relay]\npoll = '{}ms'", POLL.as_millis()));
         std::fs::create_dir(world.path("app")).unwrap();
-        let schema = world.exits(0, &["schema", "--follow"]);
+        let schema = match table {
+            "outbox" => "CREATE TABLE orders (id)".to_owned(),
+            _ => world.exits(0, &["schema", "--follow"]),
+        };
         run_as_application(&world, &format!("PRAGMA journal_mode = {mode}; {schema}"));
 
         let file = world.path("app/shop.db").display().to_string();

@@ -6,6 +6,7 @@ mod postgres;
 mod support;
 
 mod content;
+mod corrections;
 mod events;
 mod inputs;
 mod jobs;

@@ -8,6 +8,7 @@ mod support;
 mod conformance;
 mod connecting;
 mod copies;
+mod corrections;
 mod failover;
 mod failures;
 mod false_success;

@@ -71,6 +71,8 @@ fn its_jobs_go_on() {
     assert_eq!(report["errors"], serde_json::json!([]), "the invalid line was reported before");
     assert_eq!(unused_keys(&world), "job-invalid refused");
 
+    world.exits(0, &["release", "--replace", "job-pending"]);
+    assert_eq!(world.status(&id_of(&world, "job-pending")), "CANCELLED");
     world.exits(0, &["cancel", "--job", "fresh"]);
     assert_eq!(world.status(&id_of(&world, "job-held")), "CANCELLED");
 }

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 
 use super::vendor_check::can_be_verified;
+use super::versions::{VersionRule, Versions};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::ingest::render;
@@ -13,6 +14,7 @@ use crate::model::message::Message;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Selection};
 use crate::policy::Policy;
+use crate::store::inbox::actions::versions::OtherVersions;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 
@@ -50,6 +52,15 @@ pub struct Changed {
     /// Number of released messages that reuse the key of another message. Only the page shows it.
     #[serde(skip)]
     pub conflicts: u32,
+    /// Number of other versions that a replacement has cancelled, or would in a dry run.
+    #[serde(default)]
+    pub replaced: u32,
+    /// Whether a released message has another version that waits, or may have been sent. `text` names those.
+    #[serde(default)]
+    pub has_other_versions: bool,
+    /// How many of `left` stay on hold because another version of their key goes, or may have arrived.
+    #[serde(default)]
+    pub passed_over: u32,
     /// Whether rows of a list were released. `text` says that they are not rendered again.
     #[serde(skip)]
     pub has_list_rows: bool,
@@ -87,6 +98,16 @@ pub struct Changes<'a> {
 impl Changes<'_> {
     /// Applies the action to messages by id or key.
     pub fn named(&self, names: &[String], source: Option<&str>, done: &mut Changed) -> Result<(), Refusal> {
+        self.named_under(&Versions::new(VersionRule::Independent), names, source, done)
+    }
+
+    pub(super) fn named_under(
+        &self,
+        versions: &Versions,
+        names: &[String],
+        source: Option<&str>,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
         let mut seen = HashSet::new();
         for names in names.chunks(BATCH) {
             let reader = self.operator.read()?;
@@ -95,30 +116,62 @@ impl Changes<'_> {
                 match self.operator.find_taken(&reader, name, source) {
                     Err(refusal) => done.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
                     Ok(record) if !seen.insert(record.id) => {}
-                    Ok(record) => moves.extend(self.plan_one(&record, name, done)),
+                    Ok(record) => moves.extend(self.plan_one(&record, name, versions, done)?),
                 }
             }
             drop(reader);
-            self.write(moves, done)?;
+            self.write(moves, versions.rule, done)?;
         }
         Ok(())
     }
 
     pub(crate) fn all_where(
         &self,
+        versions: &Versions,
         filter: &Selection,
         is_meant: impl Fn(&Record) -> bool,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
         for_each_match(self.operator, filter, |records| {
-            let plan = |record: Record| self.plan_one(&record, record.message.message_id.as_str(), done);
-            let moves = records.into_iter().filter(&is_meant).filter_map(plan).collect();
-            self.write(moves, done)
+            let mut moves = Vec::new();
+            for record in records.iter().filter(|record| is_meant(record)) {
+                moves.extend(self.plan_one(record, record.message.message_id.as_str(), versions, done)?);
+            }
+            self.write(moves, versions.rule, done)
         })
     }
 
-    fn plan_one(&self, record: &Record, name: &str, done: &mut Changed) -> Option<Planned> {
-        let plan = (self.plan)(record).map_err(|why| done.refuse(name, false, why)).ok()?;
+    fn plan_one(
+        &self,
+        record: &Record,
+        name: &str,
+        versions: &Versions,
+        done: &mut Changed,
+    ) -> Result<Option<Planned>, Refusal> {
+        let plan = match (self.plan)(record) {
+            Ok(plan) => plan,
+            Err(why) => {
+                done.refuse(name, false, why);
+                return Ok(None);
+            }
+        };
+
+        let mut replaces = 0;
+        if plan.to == Status::Pending && self.by.did == Did::Release.as_str() {
+            let reader = self.operator.read()?;
+            if !versions.allow(&reader, record, &self.operator.settings)? {
+                done.left += 1;
+                done.passed_over += 1;
+                return Ok(None);
+            }
+            match versions.rule {
+                VersionRule::Replace => {
+                    replaces = OtherVersions::of(&reader, record)?.waiting().count() as u32
+                }
+                _ => versions.note_others(&reader, record)?,
+            }
+        }
+
         if plan.to == Status::Pending && record.has_incomplete_history() {
             done.may_repeat += 1;
             done.unverified += u32::from(
@@ -140,19 +193,24 @@ impl Changes<'_> {
             Status::Pending => !record.dormant_holds().is_empty(),
             _ => self.by.did == Did::Release.as_str(),
         };
-        Some(Planned { change: plan, holds: record.holds().to_string(), is_partial })
+        Ok(Some(Planned { change: plan, holds: record.holds().to_string(), is_partial, replaces }))
     }
 
-    fn write(&self, moves: Vec<Planned>, done: &mut Changed) -> Result<(), Refusal> {
+    fn write(&self, moves: Vec<Planned>, rule: VersionRule, done: &mut Changed) -> Result<(), Refusal> {
         let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
             moves.iter().map(|_| Written::Done).collect()
         } else {
             let (moves, by, policy) = (moves.clone(), self.by.clone(), Policy::new(&self.operator.settings));
-            self.operator
-                .write(move |turn| moves.iter().map(|one| one.write(turn, &by, &policy)).collect())?
+            self.operator.write(move |turn| {
+                let versions = Versions::new(rule);
+                moves.iter().map(|one| one.write(turn, &by, &policy, &versions)).collect()
+            })?
         };
         for (one, outcome) in moves.iter().zip(outcomes) {
             let id = one.change.message_id.as_str();
+            if matches!(outcome, Written::Done) {
+                done.replaced += one.replaces;
+            }
             match outcome {
                 Written::Done if one.is_partial => done.still_held += 1,
                 Written::Done => done.changed += 1,
@@ -197,6 +255,8 @@ struct Planned {
     holds: String,
     /// A release that leaves another hold.
     is_partial: bool,
+    /// The number of other versions that it cancels.
+    replaces: u32,
 }
 
 enum Written {
@@ -206,7 +266,13 @@ enum Written {
 }
 
 impl Planned {
-    fn write(&self, turn: &Turn<'_>, by: &By, policy: &Policy) -> rusqlite::Result<Written> {
+    fn write(
+        &self,
+        turn: &Turn<'_>,
+        by: &By,
+        policy: &Policy,
+        versions: &Versions,
+    ) -> rusqlite::Result<Written> {
         let change = &self.change;
         let Some(record) = inbox::records(turn, &[change.id])?
             .pop()
@@ -214,7 +280,21 @@ impl Planned {
         else {
             return Ok(Written::Outdated);
         };
+
+        // Another version may have been claimed or released since the plan.
+        let is_replacement = matches!(versions.rule, VersionRule::Replace);
+        if is_replacement && OtherVersions::of(turn, &record)?.obstacle().is_some() {
+            return Ok(Written::Outdated);
+        }
+        if change.to == Status::Pending && !versions.allow(turn, &record, policy.settings())? {
+            return Ok(Written::Outdated);
+        }
+
         if turn.change(change, by)? {
+            if is_replacement {
+                turn.retire_versions(&OtherVersions::of(turn, &record)?, &change.message_id, by)?;
+            }
+
             // Otherwise a message that is released "to be sent now" would wait for the morning, or expire.
             let is_overdue = |message: Message| {
                 policy.is_late(&message, turn.now_ms) || policy.expiry(&message, clock::now()).is_some()

@@ -217,7 +217,7 @@ impl<'a> Canceller<'a> {
         }
         for id in self.conflicts {
             done.text += &format!(
-                " {id} has the same key and other content, and stays on hold because it may be a correction: release or cancel it by that ID."
+                " {id} has the same key and other content, and stays on hold because it may be a correction: use `onceward release --replace` or `cancel` with that ID."
             );
         }
     }

@@ -7,9 +7,11 @@ use super::cancel::Canceller;
 use super::denial::{Denial, Reasons, objected, unfitting};
 use super::edit_check::EditCheck;
 use super::queue::nothing_selected;
+use super::replace;
 use super::sendable::{check_expiry, check_sendable};
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::vendor_check::VendorCheck;
+use super::versions::{VersionRule, Versions};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
@@ -102,6 +104,11 @@ pub(crate) enum Lift {
 }
 
 impl Lift {
+    /// Whether the message is on hold, and this would return it to the queue.
+    pub(super) fn frees(self, record: &Record) -> bool {
+        matches!(record.status, Status::Held | Status::Parked) && self.remaining(record.holds()).is_empty()
+    }
+
     fn remaining(self, holds: Holds<'_>) -> Holds<'_> {
         match self {
             Self::Only(code) => holds.without(code),
@@ -121,10 +128,11 @@ pub(super) struct Run<'a> {
     vendors: VendorCheck<'a>,
     edits: EditCheck,
     reasons: Reasons,
+    versions: Versions,
     canceller: Canceller<'a>,
     /// What [`Run::matching`] was asked for.
     selection: Option<Selection>,
-    changed: Changed,
+    pub(super) changed: Changed,
 }
 
 impl<'a> Run<'a> {
@@ -132,6 +140,10 @@ impl<'a> Run<'a> {
         let by = By::new(who, change.action.did(), change.note.clone());
         let canceller = Canceller::new(operator, by.clone(), change.dry_run);
         let (vendors, edits) = (VendorCheck::new(operator), EditCheck::default());
+        let rule = match lift {
+            Lift::All => VersionRule::Independent,
+            Lift::InBulk | Lift::Only(_) => VersionRule::Newest(lift),
+        };
         Self {
             change,
             operator,
@@ -140,16 +152,23 @@ impl<'a> Run<'a> {
             vendors,
             edits,
             reasons: Reasons::default(),
+            versions: Versions::new(rule),
             canceller,
             selection: None,
             changed: Changed::default(),
         }
     }
 
+    pub(super) fn replacing(change: &'a Change, operator: &'a Operator, who: &str) -> Self {
+        Self { versions: Versions::new(VersionRule::Replace), ..Self::new(change, operator, who, Lift::All) }
+    }
+
     pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
         match self.change.action {
             Action::Cancel => self.canceller.named(names, source, &mut self.changed),
-            _ => self.with_changes(|changes, changed| changes.named(names, source, changed)),
+            _ => self.with_changes(|changes, versions, changed| {
+                changes.named_under(versions, names, source, changed)
+            }),
         }
     }
 
@@ -207,8 +226,9 @@ impl<'a> Run<'a> {
                 }
                 Ok(())
             }
-            action => self.with_changes(|changes, changed| {
+            action => self.with_changes(|changes, versions, changed| {
                 changes.all_where(
+                    versions,
                     &narrower,
                     |record| action != Action::Hold || !record.holds().has(ReasonCode::Hold),
                     changed,
@@ -219,18 +239,31 @@ impl<'a> Run<'a> {
 
     fn with_changes(
         &mut self,
-        work: impl FnOnce(&Changes<'_>, &mut Changed) -> Result<(), Refusal>,
+        work: impl FnOnce(&Changes<'_>, &Versions, &mut Changed) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let Self { change, operator, by, lift, vendors, edits, reasons, changed, .. } = self;
+        let Self { change, operator, by, lift, vendors, edits, reasons, versions, changed, .. } = self;
         let policy = Policy::new(&operator.settings);
         let plan = &|record: &Record| {
             let planned = match change.action {
                 Action::Hold => change.plan_hold(record),
                 _ => change.plan_release(record, *lift, operator, &policy, vendors, edits),
             };
-            planned.map_err(|remark| reasons.note(remark))
+            let checked = planned.and_then(|planned| match versions.rule {
+                VersionRule::Replace => replace::check(record, operator, vendors).map(|()| planned),
+                VersionRule::Independent | VersionRule::Newest(_) => Ok(planned),
+            });
+            checked.map_err(|remark| reasons.note(remark))
         };
-        work(&Changes { operator, by: by.clone(), dry_run: change.dry_run, plan }, changed)
+        work(&Changes { operator, by: by.clone(), dry_run: change.dry_run, plan }, versions, changed)
+    }
+
+    /// Fails with the reason, if the only message was refused.
+    pub(super) fn explain(&self) -> Result<(), Denial> {
+        let action = self.change.action;
+        let fits = |record: &Record| action.states().contains(&record.status);
+        self.reasons.explain(&self.changed, self.operator, |record| {
+            (!fits(record)).then(|| unfitting(action, record))
+        })
     }
 
     pub(super) fn finish(mut self) -> Changed {
@@ -242,6 +275,7 @@ impl<'a> Run<'a> {
             }
             _ => self.change.summarize(&mut self.changed),
         }
+        self.versions.summarize(&mut self.changed, self.change.dry_run);
         self.changed
     }
 }
@@ -263,10 +297,7 @@ impl Change {
 
     /// For the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
-        let run = self.apply(operator, who, Lift::All)?;
-        let fits = |record: &Record| self.action.states().contains(&record.status);
-        run.reasons
-            .explain(&run.changed, operator, |record| (!fits(record)).then(|| unfitting(self.action, record)))
+        self.apply(operator, who, Lift::All)?.explain()
     }
 
     fn apply<'a>(&'a self, operator: &'a Operator, who: &str, lift: Lift) -> Result<Run<'a>, Refusal> {

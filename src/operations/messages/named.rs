@@ -80,7 +80,7 @@ impl Operator {
                 let (first, status) = (&record.message.message_id, record.status);
                 let text = format!(
                     "two messages have this key: {first}, which is {status}, and {other} with different content, which \
-                     is HELD. Specify a message ID"
+                     is HELD. Specify a message ID. `onceward release --replace {other}` sends that one instead"
                 );
                 Err(Refusal::new(Kind::Conflict, text))
             }

@@ -13,11 +13,10 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
-use crate::policy::consent;
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
-use crate::store::inbox::actions::resend::{Eligibility, eligibility};
+use crate::store::inbox::actions::resend::{Eligibility, eligibility, is_advisable};
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::{self, By, Did, Record};
 
@@ -84,7 +83,7 @@ impl Resend {
 /// Whether to offer `resend`, judging by what is stored. Asks no vendor.
 pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connection) -> bool {
     // A file that has not been migrated has no proof to read.
-    eligibility(inbox, record).is_ok_and(|found| found.allows_copy()) && copy_can_go(record, operator).is_ok()
+    matches!(is_advisable(inbox, record), Ok(true)) && copy_can_go(record, operator).is_ok()
 }
 
 /// Like [`is_possible`], for a resend of all messages that match a filter.
@@ -106,9 +105,7 @@ fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, R
             "발송 기한이 지나 다시 보낼 수 없습니다. 필요하면 고객에게 따로 알려 주세요"
         ));
     }
-    // Release 0.2.0 recorded such a refusal as FAILED even if the fallback had left. The destination may be gone by now.
-    let falls_back = record.vendor_code.as_deref().is_some_and(crate::adapters::falls_back_after);
-    if record.status == Status::Failed && falls_back && consent::channels(&record.outgoing()).len() > 1 {
+    if record.may_have_fallen_back() {
         return Err(remark!(
             "FAILURE_UNPROVEN",
             "the customer may have it: after this refusal, the vendor can send the fallback text",

@@ -119,10 +119,7 @@ impl Request for Show {
                 let message = &record.outgoing();
                 let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
                 let (happened, mut next) = telling.sentences()?;
-                if let Some(other) = inbox::other_content(&reader, &record)? {
-                    next +=
-                        &format!(" Another message has the same key and is HELD: `onceward show {other}`.");
-                }
+                next += &telling.explain_corrections()?;
                 let findings = telling.lookup_findings()?;
                 next += &telling.explain_findings(&findings);
                 let problems = attention::of_message(&reader, message.message_id.as_str(), clock::wall_ms())?;

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::{Action, way_to_send};
 use super::queue::Summary;
+use super::replace;
 use super::sendable::can_go;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
@@ -15,6 +16,8 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::resend::has_invalid_number;
 use crate::store::inbox::doubt::{Cause, Grounds, objection};
 use crate::store::inbox::{self, Record};
 
@@ -26,7 +29,7 @@ pub struct Choice {
     pub text: String,
     /// The command, like `onceward release ow-1`.
     pub command: String,
-    /// The last part of the API's path, like `release`.
+    /// The last part of the API's path, like `release`. The command's flags, such as `--replace`, are fields of that request's body.
     pub action: String,
 }
 
@@ -34,6 +37,10 @@ impl Choice {
     /// Builds the command `onceward ACTION ID FLAGS`.
     pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
         Self { text: text.into(), command: format!("onceward {action} {id}{flags}"), action: action.into() }
+    }
+
+    pub(crate) fn replaces(&self) -> bool {
+        self.command.contains(" --replace")
     }
 
     /// The actions that hold, cancel or reschedule a queued message.
@@ -115,6 +122,28 @@ impl Telling<'_> {
         })
     }
 
+    /// Points to the corrections of this message, and to what else helps if its number is invalid.
+    pub(super) fn explain_corrections(&self) -> rusqlite::Result<String> {
+        let Self { reader, record, .. } = *self;
+        let mut text = String::new();
+        if matches!(record.status, Status::Failed | Status::Sent) && has_invalid_number(reader, record)? {
+            text += " The vendor says that the number is invalid.";
+        }
+
+        let members = event_group::members(reader, &record.source, &record.message.dedup_key)?;
+        let Some(newest) = members.iter().rfind(|other| other.id != record.id && other.is_held_conflict())
+        else {
+            return Ok(text);
+        };
+        let id = &newest.message.message_id;
+        text += &format!(" Another message has the same key and is HELD: `onceward show {id}`.");
+        if replace::is_possible(reader, newest) {
+            text +=
+                &format!(" If that is the correction, send it instead: `onceward release --replace {id}`.");
+        }
+        Ok(text)
+    }
+
     /// The findings of lookups, while the message needs attention.
     pub(super) fn lookup_findings(&self) -> rusqlite::Result<inbox::LookupFindings> {
         match self.record.status.needs_a_person() {
@@ -164,6 +193,7 @@ impl Telling<'_> {
             Status::Held | Status::Parked => {
                 let mut all = vec![choice("To cancel it:", "cancel", "")];
                 if let Some(action) = way_to_send(self.record, self.operator) {
+                    let now = if action == Action::ReleaseNow { " --now" } else { "" };
                     let send = if self.record.doubt.is_some() {
                         "To send it (a duplicate, if it was already sent):"
                     } else if self.record.is_held_conflict() {
@@ -171,10 +201,12 @@ impl Telling<'_> {
                     } else {
                         "To send it:"
                     };
-                    all.insert(
-                        0,
-                        choice(send, "release", if action == Action::ReleaseNow { " --now" } else { "" }),
-                    );
+                    all.insert(0, choice(send, "release", now));
+
+                    if replace::is_possible(self.reader, self.record) {
+                        let instead = "To send it instead of the other versions:";
+                        all.insert(0, choice(instead, "release", &format!(" --replace{now}")));
+                    }
                 }
                 all
             }

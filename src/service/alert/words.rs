@@ -30,6 +30,12 @@ pub(super) fn meaning(status: Status, code: Option<ReasonCode>) -> String {
     };
     match code {
         None | Some(ReasonCode::Other) => consequence.to_owned(),
+        Some(code @ ReasonCode::OtherContent) => {
+            format!(
+                "{consequence} {} If it is a correction, `onceward release --replace ID` sends it instead.",
+                code.meaning()
+            )
+        }
         Some(code) => format!("{consequence} {}", code.meaning()),
     }
 }

@@ -8,11 +8,11 @@ use crate::model::reason::ReasonCode;
 use crate::model::unused::KEPT_MAX;
 use crate::policy::opt_out_validity::Defect;
 use crate::service::unused;
-use crate::store::inbox::actions::resend::eligibility;
+use crate::store::inbox::actions::resend::{has_invalid_number, is_advisable};
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::{self, COUNT_MAX};
 use crate::store::inbox::recovery::missing::MissingPeriod;
-use crate::store::inbox::{self, SourceState};
+use crate::store::inbox::{self, Record, SourceState};
 
 impl Survey<'_> {
     pub(super) fn sources(&mut self, sources: &[SourceState]) {
@@ -122,26 +122,40 @@ impl Survey<'_> {
                 COUNT_MAX => format!("At least {count} messages {many}"),
                 _ => format::count(count, &format!("message {one}"), &format!("messages {many}")),
             };
-            let action = match kind {
-                Rejected if self.can_resend_some(kind)? => {
-                    "Fix the cause, then use `onceward resend`; or tell the customers and use `onceward handled`. See `onceward queue --state FAILED`"
-                }
-                Undelivered if self.can_resend_some(kind)? => {
-                    "If the cause was temporary, use `onceward resend`; or tell the customers and use `onceward handled`. See `onceward queue --undelivered`"
-                }
-                _ => action,
-            };
+            let action = self.special_advice(kind)?.unwrap_or(action);
             self.add(kind, Warning, "", headline).since(Some(since_ms)).advise(action).count = Some(count);
         }
         Ok(())
     }
 
     /// Judges by a sample, because every `status` asks.
-    fn can_resend_some(&self, kind: ProblemKind) -> rusqlite::Result<bool> {
+    fn special_advice(&self, kind: ProblemKind) -> rusqlite::Result<Option<&'static str>> {
+        if !matches!(kind, Held | Rejected | Undelivered) {
+            return Ok(None);
+        }
         let sample =
             inbox::records(self.inbox, &attention::still_current(self.inbox, kind, self.now_ms, 20)?)?;
+
         // A file that has not been migrated has no proof to read.
-        Ok(sample.iter().any(|record| eligibility(self.inbox, record).is_ok_and(|found| found.allows_copy())))
+        let can_resend = || sample.iter().any(|record| matches!(is_advisable(self.inbox, record), Ok(true)));
+        let has_invalid_numbers =
+            || sample.iter().any(|record| matches!(has_invalid_number(self.inbox, record), Ok(true)));
+        Ok(Some(match kind {
+            Held if sample.iter().any(Record::is_held_conflict) => {
+                "Use `onceward release --replace` for a correction, and otherwise `release` or `cancel`. See `onceward queue --trouble`"
+            }
+            Held => return Ok(None),
+            _ if !can_resend() => return Ok(None),
+            _ if has_invalid_numbers() => {
+                "Some numbers are invalid, so decide for each message: `onceward show` has its choices. See `onceward queue --state FAILED` and `onceward queue --undelivered`"
+            }
+            Rejected => {
+                "Fix the cause, then use `onceward resend`; or tell the customers and use `onceward handled`. See `onceward queue --state FAILED`"
+            }
+            _ => {
+                "If the cause was temporary, use `onceward resend`; or tell the customers and use `onceward handled`. See `onceward queue --undelivered`"
+            }
+        }))
     }
 
     pub(super) fn missing_period(&mut self) -> rusqlite::Result<()> {

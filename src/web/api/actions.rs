@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::route::Handler;
 use super::{Call, Route};
 use crate::operations::messages::batch::Changed;
-use crate::operations::{Action, Change, Fate, Kind, Refusal, Resend, Settle};
+use crate::operations::{Action, Change, Fate, Kind, Refusal, Replace, Resend, Settle};
 use crate::web::ask::json;
 
 /// The options of an action.
@@ -20,6 +20,8 @@ pub(super) struct Fields {
     source: Option<String>,
     /// Only for `release`: ignore the scheduled time.
     now: bool,
+    /// Only for `release`: cancel the other versions of the key, and send this one instead.
+    replace: bool,
     /// Only for `settle`, which requires it.
     fate: Option<Fate>,
 }
@@ -59,19 +61,15 @@ pub(super) fn route(endpoint: &'static str, operation_id: &'static str, handler:
 }
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
-    let Fields { note, source, now, .. } = call.fields()?;
+    let Fields { note, source, now, replace, .. } = call.fields()?;
+    let replaces = replace && action == Action::Release;
     let action = match action {
         Action::Release if now => Action::ReleaseNow,
         action => action,
     };
-    changed(call.ask(&Change {
-        action,
-        messages: vec![call.subject()],
-        all: None,
-        source,
-        dry_run: false,
-        note,
-    })?)
+
+    let change = Change { action, messages: vec![call.subject()], all: None, source, dry_run: false, note };
+    changed(if replaces { call.ask(&Replace::new(change))? } else { call.ask(&change)? })
 }
 
 fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {

@@ -12,7 +12,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
 use crate::operations::{
-    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Request, Resend, Resume, Settle, Show,
+    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Request, Resend, Resume, Settle, Show,
 };
 use crate::store::inbox::Load;
 
@@ -33,6 +33,7 @@ impl Visit<'_> {
                 Change { action, messages, dry_run: true, ..Change::default() }
                     .apply_to_one(self.operator, who)
             }
+            "/replace" => self.replacement(id, true)?.apply_to_one(self.operator, who),
             "/resend" if !is_offered("resend") => {
                 Resend { messages, dry_run: true, ..Resend::default() }.apply_to_one(self.operator, who)
             }
@@ -41,7 +42,8 @@ impl Visit<'_> {
         if let Err(denial) = plan {
             return self.denied(denial);
         }
-        let not_before_ms = if path == "/now" { 0 } else { story.details.not_before_ms };
+        let is_overdue = path == "/replace" && self.way_to_send(id)? == Some(Action::ReleaseNow);
+        let not_before_ms = if path == "/now" || is_overdue { 0 } else { story.details.not_before_ms };
         let free =
             one.if_released(not_before_ms, &*self.operator.read()?, &Obstacles::now(self.operator)?)?;
         let reason = one.reason.as_ref().map(|reason| full_stop(&words.reason(Some(reason))));
@@ -49,8 +51,9 @@ impl Visit<'_> {
         let (then, back) =
             (full_stop(&words.waits(&free, &self.overview)), self.message_url(&one.message_id));
         let (to, fate) = (one.recipient.as_str(), self.field("fate"));
-        let conflict = if matches!(path, "/release" | "/now") { self.conflict(one, false)? } else { None };
-        Ok(self.render("one.html", context! { may_repeat => one.in_doubt && matches!(path, "/release" | "/now"), others => self.other_reminders(one)?, conflict, path, fate, to, what, reason, then, back }))
+        let sends = matches!(path, "/release" | "/now" | "/replace");
+        let conflict = if sends { self.conflict(&story, false)? } else { None };
+        Ok(self.render("one.html", context! { may_repeat => one.in_doubt && sends, others => self.other_reminders(one)?, conflict, id, path, fate, to, what, reason, then, back }))
     }
 
     /// A customer who cancels by phone may have a second reminder in another list.
@@ -120,6 +123,18 @@ impl Visit<'_> {
         let Some(id) = self.field("id") else { return self.change_all(action) };
         let change = Change { action, messages: vec![id.to_owned()], ..Change::default() };
         self.go_to(change.apply_to_one(self.operator, &self.login.who), &self.message_url(id))
+    }
+
+    pub(super) fn replace(&self) -> Result<Answer, Refusal> {
+        let id = self.field("id").unwrap_or_default();
+        let outcome = self.replacement(id, false)?.apply_to_one(self.operator, &self.login.who);
+        self.go_to(outcome, &self.message_url(id))
+    }
+
+    /// An overdue correction goes at once, as its question has said.
+    fn replacement(&self, id: &str, dry_run: bool) -> Result<Replace, Refusal> {
+        let action = self.way_to_send(id)?.unwrap_or(Action::Release);
+        Ok(Replace::new(Change { action, messages: vec![id.to_owned()], dry_run, ..Change::default() }))
     }
 
     pub(super) fn settle(&self) -> Result<Answer, Refusal> {

@@ -1,4 +1,4 @@
-//! A message that reuses a key with different content. Sending it does not replace the original, so the page shows both.
+//! A message that reuses a key with different content. The page shows both, and offers to send this one instead.
 
 use minijinja::{Value, context};
 
@@ -9,6 +9,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::queue::Summary;
 use crate::operations::messages::show::Story;
+use crate::operations::messages::story::Choice;
 use crate::operations::{Kind, Refusal, Request, Show};
 
 /// The key has no fingerprint if the original never reached this agent.
@@ -17,16 +18,18 @@ pub(super) fn is_conflict(message: &Summary) -> bool {
 }
 
 impl Visit<'_> {
-    /// The original and a warning, if `message` is a conflict that can still be sent. `reveal` is audited.
-    pub(super) fn conflict(&self, message: &Summary, reveal: bool) -> Result<Option<Value>, Refusal> {
+    /// The original and a warning, if this is a conflict that can still be sent. `reveal` is audited.
+    pub(super) fn conflict(&self, story: &Story, reveal: bool) -> Result<Option<Value>, Refusal> {
+        let message = &story.message;
         if !is_conflict(message) || !matches!(message.status, Status::Held | Status::Parked | Status::Pending)
         {
             return Ok(None);
         }
         let original = self.original(message, reveal)?;
         let warning = self.conflict_warning(original.as_ref().map(|story| &story.message));
+        let can_replace = story.you_can.iter().any(Choice::replaces);
         Ok(Some(
-            context! { warning, original => original.map(|story| self.describe_original(&story)).transpose()? },
+            context! { warning, can_replace, original => original.map(|story| self.describe_original(&story)).transpose()? },
         ))
     }
 
@@ -53,18 +56,22 @@ impl Visit<'_> {
 
     fn conflict_warning(&self, original: Option<&Summary>) -> &'static str {
         let certain = original.filter(|original| !original.in_doubt);
+        let is_undelivered =
+            certain.is_some_and(|original| original.delivery.as_deref() == Some("UNDELIVERED"));
         match certain.map(|original| original.status) {
+            Some(Status::Sent) if is_undelivered => {
+                self.words.say("The original was not delivered.", "원본은 도착하지 않았습니다.")
+            }
             Some(Status::Sent | Status::Sending) => self.words.say(
                 "The original has been sent. If you send this one too, both will have gone out.",
                 "원본은 이미 발송되었습니다. 이 메시지도 보내면 둘 다 발송됩니다.",
             ),
-            Some(Status::Pending) => self.words.say(
-                "If you send this one, both will go out. To replace the original, cancel it first.",
-                "이 메시지를 보내면 둘 다 발송됩니다. 원본 대신 보내려면 원본을 먼저 취소해 주세요.",
-            ),
+            Some(Status::Pending) => self
+                .words
+                .say("If you send this one too, both will go out.", "이 메시지도 보내면 둘 다 발송됩니다."),
             Some(Status::Held | Status::Parked) => self.words.say(
-                "The original can still be sent, and then both will go out. To replace it, cancel it first.",
-                "보류 중인 원본까지 보내면 둘 다 발송됩니다. 원본 대신 보내려면 원본을 먼저 취소해 주세요.",
+                "The original can still be sent, and then both will go out.",
+                "보류 중인 원본까지 보내면 둘 다 발송됩니다.",
             ),
             Some(Status::Failed | Status::Skipped | Status::Expired | Status::Cancelled) => {
                 self.words.say("The original was not sent.", "원본은 발송되지 않았습니다.")

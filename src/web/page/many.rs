@@ -25,8 +25,17 @@ impl Visit<'_> {
         let (all, who) = (Some(self.held_filter(action)?), &self.login.who);
         let counted =
             Change { action, all, dry_run: true, ..Change::default() }.answer(self.operator, who)?;
-        let Changed { changed: count, left, may_repeat, conflicts, as_of, still_held, oldest_days, .. } =
-            counted;
+        let Changed {
+            changed: count,
+            left,
+            may_repeat,
+            conflicts,
+            as_of,
+            still_held,
+            oldest_days,
+            passed_over,
+            ..
+        } = counted;
         let first = Queue { filter: self.held_filter(action)?, after: None, limit: STEP }
             .answer(self.operator, who)?;
         let kinds: BTreeSet<&str> = first.messages.iter().map(|one| self.words.kind(one)).collect();
@@ -35,7 +44,7 @@ impl Visit<'_> {
         let then = self.words.all_stopped(&self.overview).map(full_stop);
         let cancels = action == Action::Cancel;
         let (fields, back) = ([("as_of", as_of.unwrap_or(0)), ("of", count.into())], self.list_url());
-        let values = context! { count, cancels, left, still_held, oldest_days, kinds, then, back, fields => fields.to_vec() };
+        let values = context! { count, cancels, left => left - passed_over, passed_over, still_held, oldest_days, kinds, then, back, fields => fields.to_vec() };
         Ok(self
             .render("many.html", context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values }))
     }

@@ -81,6 +81,7 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/start", |visit| visit.ask_to_start(), |visit| visit.start()),
     ("/hold", |visit| visit.ask(), |visit| visit.change(Action::Hold)),
     ("/release", |visit| visit.ask(), |visit| visit.change(Action::Release)),
+    ("/replace", |visit| visit.ask(), |visit| visit.replace()),
     ("/resend", |visit| visit.ask_to_resend(), |visit| visit.resend()),
     ("/handled", |visit| visit.ask_if_handled(), |visit| visit.mark_handled()),
     ("/now", |visit| visit.ask(), |visit| visit.change(Action::ReleaseNow)),

@@ -48,7 +48,7 @@ impl Visit<'_> {
                 can_release => can("release"), can_cancel => can("cancel"), can_hold => can("hold"),
                 can_reschedule => can("reschedule"),
                 can_resend => can("resend"), copy => resend::copy_id(&story), copy_of => resend::original_id(&story),
-                conflict => self.conflict(one, reveal)?, call => self.call(one)?,
+                conflict => self.conflict(&story, reveal)?, call => self.call(one)?,
                 can_handle => !problems.is_empty(), to_call => problems.contains(&ProblemKind::ToCall), is_overdue,
                 is_too_late => story.details.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= words.now_ms),
                 kind => words.kind_name(&one.kind), has_generated_key => has_generated_key(one),

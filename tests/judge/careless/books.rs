@@ -114,6 +114,10 @@ pub fn accepted(world: &World, fallback: &Sandbox, text: &str) -> u32 {
     count(world, fallback).get(text).map_or(0, |count| count.accepted)
 }
 
+pub fn delivered(world: &World, fallback: &Sandbox, text: &str) -> u32 {
+    count(world, fallback).get(text).map_or(0, |count| count.delivered)
+}
+
 impl Books {
     pub fn note(&mut self, violations: Vec<String>) {
         self.noted.extend(violations);

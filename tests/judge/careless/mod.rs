@@ -4,6 +4,7 @@
 //! that no customer got a text twice or after it was stopped, and every event that a surviving file knew must be accounted for.
 
 mod books;
+mod corrections;
 mod followed;
 mod job;
 mod recovery;
@@ -34,6 +35,7 @@ const SCENES: &[Scene] = &[
     ("long outage", Branch::stay_offline),
     ("hold", Branch::hold_for_a_wrong_price),
     ("correction", Branch::correct),
+    ("replace corrections", Branch::replace_corrections),
     ("resend", Branch::resend),
     ("resend, then cancel", Branch::resend_and_cancel),
     ("handled, then resend", Branch::handle_and_resend),

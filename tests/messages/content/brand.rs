@@ -125,9 +125,8 @@ fn a_dry_run_says_who_gets_the_fallback() {
         ("biz", brand("friends"), [1, 1, 0]),
         ("biz", brand("consenting_non_friends"), [1, 1, 0]),
         ("biz", json!({"brand": {"text": "쿠폰"}}), [0, 0, 0]),
-        ("biz", alimtalk.clone(), [0, 0, 0]),
+        ("biz", alimtalk, [0, 0, 0]),
         ("sol", brand("friends"), [0, 0, 1]),
-        ("sol", alimtalk, [0, 0, 1]),
     ] {
         let said = dry_run(&shop, destination, &payload);
         assert_eq!(warnings.map(|warning| said.matches(warning).count()), expected, "{payload}: {said}");

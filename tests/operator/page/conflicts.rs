@@ -43,3 +43,26 @@ fn a_conflict_shows_its_original_and_says_that_both_go_out() {
     );
     assert_eq!(browser.get("/list").matches(r#"<td class="kind">K</td>"#).count(), 2, "kinds, not keys");
 }
+
+#[test]
+fn a_correction_can_be_sent_instead() {
+    let page = Page::with(|world| assert_eq!(world.command(&["pause"]).code, 0));
+    let original = page.world.insert("ORDER:7");
+    let correction = page.conflict_with("ORDER:7");
+    let browser = page.log_in(&[]);
+    for path in ["/message", "/release", "/replace"] {
+        assert!(browser.get(&format!("{path}?id={correction}")).contains("Send this one instead"), "{path}");
+    }
+
+    browser.post("/replace", &format!("id={correction}"));
+    assert_eq!([&original, &correction].map(|id| page.world.status(id)), ["CANCELLED", "PENDING"]);
+
+    page.world.exits(0, &["resume"]);
+    wait("the correction is sent", || page.world.status(&correction) == "SENT");
+    page.world.insert_with("ORDER:7", &[("payload", "'3'")]);
+    let held = "SELECT message_id FROM inbox WHERE status = 'HELD'";
+    wait("the third is held", || !page.world.rows("inbox", held).is_empty());
+    let third = page.world.rows("inbox", held);
+    assert!(!browser.get(&format!("/message?id={third}")).contains("Send this one instead"));
+    assert!(browser.post("/replace?lang=ko", &format!("id={third}")).body.contains("대신 보낼 수 없습니다"));
+}

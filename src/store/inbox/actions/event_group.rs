@@ -199,6 +199,10 @@ impl Lineage {
         self.records[0].parent().unwrap_or(self.version_key())
     }
 
+    pub(crate) fn contains(&self, record: &Record) -> bool {
+        self.records.iter().any(|own| own.id == record.id)
+    }
+
     pub(crate) fn delivered(&self) -> Option<&Record> {
         self.records.iter().find(|record| record.delivery.as_deref() == Some("DELIVERED"))
     }

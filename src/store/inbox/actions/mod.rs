@@ -7,3 +7,4 @@ pub(super) mod manual;
 pub(crate) mod relation;
 pub(crate) mod requests;
 pub(crate) mod resend;
+pub(crate) mod versions;

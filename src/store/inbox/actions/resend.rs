@@ -7,12 +7,14 @@ use super::event_group::{self, Lineage};
 use super::relation::{self, Relation, Role, copy_id};
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::model::recipient::for_sending;
+use crate::policy::consent;
 use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption, records,
+    reports,
 };
 
 pub(crate) enum Eligibility {
@@ -36,6 +38,34 @@ pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Resu
     } else {
         Eligibility::Copy
     })
+}
+
+/// Whether to suggest a resend. It would be of no use to an invalid number, and would send the old text beside a correction.
+pub(crate) fn is_advisable(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
+    if !eligibility(inbox, record)?.allows_copy() || has_invalid_number(inbox, record)? {
+        return Ok(false);
+    }
+    let corrections = event_group::later_versions(inbox, record)?;
+    Ok(corrections
+        .iter()
+        .all(|later| matches!(later.status, Status::Cancelled | Status::Expired | Status::Skipped)))
+}
+
+/// Whether the vendor has said so, in its response or in a report.
+pub(crate) fn has_invalid_number(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
+    let in_reports = reports(inbox, &record.message.message_id)?.into_iter().map(|report| report.reason_code);
+    let mut codes = in_reports.chain([reason::code(record.reason.as_deref())]);
+    Ok(codes.any(|code| code == Some(ReasonCode::InvalidRecipient)))
+}
+
+impl Record {
+    /// Release 0.2.0 recorded some refusals as FAILED even if the fallback had left. The destination may be gone by now.
+    pub(crate) fn may_have_fallen_back(&self) -> bool {
+        let falls_back = self.vendor_code.as_deref().is_some_and(crate::adapters::falls_back_after);
+        self.status == Status::Failed
+            && falls_back
+            && (self.wiped || consent::channels(&self.outgoing()).len() > 1)
+    }
 }
 
 /// Copies keep their order among themselves. Under the original's key, they would wait for its later messages, which can be weeks away.

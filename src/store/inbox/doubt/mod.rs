@@ -10,7 +10,9 @@ pub(crate) mod trace;
 use rusqlite::Connection;
 
 pub(super) use self::objection::has_request_sql;
-pub(crate) use self::objection::{Grounds, Objection, awaits_its_outbox, objection, was_never_requested};
+pub(crate) use self::objection::{
+    Grounds, Objection, awaits_its_outbox, has_provably_failed, objection, was_never_requested,
+};
 use super::{By, Record, Turn, needs_adopt};
 use crate::model::message::MessageId;
 use crate::store::db::migrate::INBOX;

@@ -1,0 +1,171 @@
+//! What a release does about the other versions of a message's key.
+
+use std::cell::RefCell;
+use std::collections::{HashMap, HashSet};
+
+use rusqlite::{Connection, Result};
+
+use super::batch::Changed;
+use super::change::Lift;
+use crate::config::Settings;
+use crate::model::first;
+use crate::model::lifecycle::Status;
+use crate::operations::text::words;
+use crate::policy::route;
+use crate::store::inbox::Record;
+use crate::store::inbox::actions::event_group::{self, Lineage};
+use crate::store::inbox::actions::versions::{self, OtherVersions, Standing};
+
+/// How many messages get a warning, and how many versions each warning names.
+const NAMED_MAX: usize = 3;
+
+#[derive(Clone, Copy)]
+pub(crate) enum VersionRule {
+    /// Each message is released by itself.
+    Independent,
+    /// Under `keep_first`, at most one version goes for each recipient. It is the newest of those that this lifts all holds of.
+    Newest(Lift),
+    /// The other versions are cancelled.
+    Replace,
+}
+
+/// Applies a [`VersionRule`]. It reads each event only once, so that a release of many versions takes linear time.
+pub(crate) struct Versions {
+    pub(super) rule: VersionRule,
+    /// By source and key: the messages that may go.
+    chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
+    warnings: RefCell<Vec<String>>,
+}
+
+impl Versions {
+    pub(crate) fn new(rule: VersionRule) -> Self {
+        Self { rule, chosen: RefCell::default(), warnings: RefCell::default() }
+    }
+
+    /// False if a bulk release must leave this message on hold, for the sake of another version.
+    pub(super) fn allow(&self, inbox: &Connection, record: &Record, settings: &Settings) -> Result<bool> {
+        let VersionRule::Newest(lift) = self.rule else { return Ok(true) };
+        let is_contested = record.status != Status::Pending
+            && route::keeps_first(settings, &record.message.kind)
+            && versions::may_have_others(inbox, record)?;
+        if !is_contested {
+            return Ok(true);
+        }
+
+        let event = (record.source.clone(), Lineage::of(inbox, record)?.event_key().to_owned());
+        let mut chosen = self.chosen.borrow_mut();
+        if !chosen.contains_key(&event) {
+            let members = event_group::members(inbox, &event.0, &event.1)?;
+            chosen.insert(event.clone(), choose(inbox, &members, lift)?);
+        }
+        Ok(chosen[&event].contains(&record.id))
+    }
+
+    /// Call this for each message that is released beside its other versions.
+    pub(super) fn note_others(&self, inbox: &Connection, record: &Record) -> Result<()> {
+        let mut warnings = self.warnings.borrow_mut();
+        if warnings.len() <= NAMED_MAX {
+            warnings.extend(warning(inbox, record)?);
+        }
+        Ok(())
+    }
+
+    /// Appends what became of the other versions to the summary.
+    pub(super) fn summarize(self, changed: &mut Changed, dry_run: bool) {
+        if changed.replaced > 0 {
+            let versions = words::count(changed.replaced, "other version", "other versions");
+            let verb = if dry_run { "would cancel" } else { "has cancelled" };
+            changed.text += &format!(" The replacement {verb} {versions}.");
+        }
+        if changed.passed_over > 0 {
+            let versions = words::count(changed.passed_over, "version stays", "versions stay");
+            changed.text += &format!(
+                " {versions} on hold, because the route keeps one message for a key and recipient, and another is newer, waits or may have arrived."
+            );
+        }
+
+        let mut warnings = self.warnings.into_inner();
+        changed.has_other_versions = !warnings.is_empty();
+        if warnings.len() > NAMED_MAX {
+            warnings[NAMED_MAX] = "Further messages have other versions too.".into();
+        }
+        if changed.has_other_versions {
+            changed.text += &format!(" Warning: {}", warnings.join(" "));
+        }
+        if changed.has_other_versions && dry_run {
+            changed.text +=
+                " To send a correction instead of an unsent version, use `onceward release --replace`.";
+        }
+    }
+}
+
+/// One message for each recipient of an event, if no other waits or may have arrived.
+fn choose(inbox: &Connection, members: &[Record], lift: Lift) -> Result<HashSet<i64>> {
+    let mut by_recipient = HashMap::<String, Vec<&Record>>::new();
+    for member in members {
+        if !member.wiped {
+            let recipient = first::identity("", &member.message.recipient, &member.message.payload);
+            by_recipient.entry(recipient).or_default().push(member);
+        } else if Standing::of(inbox, member)? != Standing::Failed && !member.status.is_waiting() {
+            return Ok(HashSet::new()); // it may have been for any of them
+        }
+    }
+
+    let mut chosen = HashSet::new();
+    for versions in by_recipient.values() {
+        let Some(newest) = versions.iter().filter(|one| lift.frees(one)).max_by_key(|one| one.id) else {
+            continue;
+        };
+        if !has_rival(inbox, newest, versions)? {
+            chosen.insert(newest.id);
+        }
+    }
+    Ok(chosen)
+}
+
+fn has_rival(inbox: &Connection, newest: &Record, versions: &[&Record]) -> Result<bool> {
+    let lineage = Lineage::of(inbox, newest)?;
+    for other in versions {
+        // After a restore, the release itself asks the vendor for a later version that stays on hold.
+        let is_checked = other.id > newest.id && other.is_held_conflict() && newest.has_incomplete_history();
+        if is_checked || lineage.contains(other) {
+            continue;
+        }
+        if !matches!(Standing::of(inbox, other)?, Standing::OnHold | Standing::Failed) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// For a plain release: which other versions wait or were sent. `None` if none does.
+fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
+    if !versions::may_have_others(inbox, record)? {
+        return Ok(None);
+    }
+    let others = OtherVersions::of(inbox, record)?;
+
+    let mut clauses = Vec::new();
+    for (standing, words) in [
+        (Standing::Sent, "was sent"),
+        (Standing::MayHaveArrived, "may have been sent"),
+        (Standing::Queued, "waits to be sent"),
+        (Standing::OnHold, "is on hold"),
+    ] {
+        let versions = others.all.iter().filter(|(_, its)| *its == standing);
+        clauses.extend(versions.map(|(version, _)| format!("{} {words}", version.message.message_id)));
+    }
+    if others.lacks_original {
+        clauses.insert(0, "the original is not in this inbox, and may have been sent".into());
+    }
+    if clauses.is_empty() {
+        return Ok(None);
+    }
+    if clauses.len() > NAMED_MAX {
+        let more = clauses.split_off(NAMED_MAX).len();
+        clauses.push(format!("{more} more"));
+    }
+
+    let id = &record.message.message_id;
+    Ok(Some(format!("{id} does not replace the other versions of its key: {}.", clauses.join("; "))))
+}

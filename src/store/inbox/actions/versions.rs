@@ -1,0 +1,152 @@
+//! The versions of one event, and how a correction replaces the others.
+//!
+//! An application that corrects a message inserts its key again, and the inbox holds that as a key conflict. A plain release sends it
+//! beside the original. A replacement sends it instead, so it needs proof that no other version has reached the customer, and it stops
+//! the others in the turn that releases it. No claim can come in between, because only the dispatcher writes.
+
+use rusqlite::{Connection, Result};
+
+use super::event_group::{self, Lineage};
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::problem::ProblemKind;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::doubt::{has_provably_failed, was_never_requested};
+use crate::store::inbox::{By, Did, Fact, Record, Turn, needs_adopt, predates_adoption};
+
+/// Whether the customer has a version, or will get it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Standing {
+    /// It goes unless somebody stops it.
+    Queued,
+    /// It goes only after a release.
+    OnHold,
+    /// It has ended, and has provably not arrived.
+    Failed,
+    Sent,
+    MayHaveArrived,
+}
+
+impl Standing {
+    pub(crate) fn of(inbox: &Connection, record: &Record) -> Result<Self> {
+        let is_undelivered = record.delivery.as_deref() == Some("UNDELIVERED");
+        let (standing, is_certain) = match record.status {
+            Status::Sent if !is_undelivered => return Ok(Self::Sent),
+            Status::Sending | Status::Error => return Ok(Self::MayHaveArrived),
+            Status::Sent | Status::Failed => {
+                (Self::Failed, has_provably_failed(inbox, record)? && !may_have_a_lost_copy(inbox, record)?)
+            }
+            Status::Pending => (Self::Queued, was_never_requested(inbox, record.id)?),
+            Status::Held | Status::Parked => (Self::OnHold, was_never_requested(inbox, record.id)?),
+            Status::Cancelled | Status::Expired | Status::Skipped => {
+                (Self::Failed, was_never_requested(inbox, record.id)?)
+            }
+        };
+        Ok(if is_certain { standing } else { Self::MayHaveArrived })
+    }
+}
+
+/// A copy that the inbox still has is judged by itself.
+fn may_have_a_lost_copy(inbox: &Connection, record: &Record) -> Result<bool> {
+    let id = record.message.message_id.as_str();
+    if event_group::is_resent(inbox, id)? {
+        return Ok(false);
+    }
+    Ok(Fact::Copied.is_true_of(inbox, id)?
+        || predates_adoption(inbox, record.id)?
+        || needs_adopt(inbox)?.is_some())
+}
+
+/// The other messages with the key of one message, except those that it is a copy of.
+pub(crate) struct OtherVersions {
+    /// As the application gave it.
+    pub(crate) key: String,
+    /// The oldest comes first.
+    pub(crate) all: Vec<(Record, Standing)>,
+    /// The original is unknown here: another agent has it, retention has deleted it, or its row was skipped or deleted.
+    pub(crate) lacks_original: bool,
+}
+
+/// Why a message must not replace the other versions.
+pub(crate) enum Obstacle {
+    Sent(MessageId),
+    MayHaveArrived(MessageId),
+    UnknownOriginal,
+}
+
+impl OtherVersions {
+    pub(crate) fn of(inbox: &Connection, record: &Record) -> Result<Self> {
+        let lineage = Lineage::of(inbox, record)?;
+        let key = lineage.event_key().to_owned();
+        let members = event_group::members(inbox, &record.source, &key)?;
+        let has_original =
+            members.first().is_some_and(|first| first.message.dedup_key == key && !first.is_held_conflict());
+
+        let mut all = Vec::new();
+        for member in members {
+            if !lineage.contains(&member) {
+                let standing = Standing::of(inbox, &member)?;
+                all.push((member, standing));
+            }
+        }
+        Ok(Self { key, all, lacks_original: !has_original })
+    }
+
+    pub(crate) fn obstacle(&self) -> Option<Obstacle> {
+        let first_that_is = |wanted| {
+            let (record, _) = self.all.iter().find(|(_, standing)| *standing == wanted)?;
+            Some(record.message.message_id.clone())
+        };
+
+        if let Some(id) = first_that_is(Standing::Sent) {
+            return Some(Obstacle::Sent(id));
+        }
+        if let Some(id) = first_that_is(Standing::MayHaveArrived) {
+            return Some(Obstacle::MayHaveArrived(id));
+        }
+        self.lacks_original.then_some(Obstacle::UnknownOriginal)
+    }
+
+    /// Those that a replacement cancels.
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = &Record> {
+        self.all.iter().map(|(record, _)| record).filter(|record| record.status.is_waiting())
+    }
+}
+
+/// Whether a message is, or has, a key conflict or a copy. It can be true of one that is not, and costs little.
+pub(crate) fn may_have_others(inbox: &Connection, record: &Record) -> Result<bool> {
+    if record.relation.is_some() || record.is_held_conflict() {
+        return Ok(true);
+    }
+    event_group::may_have_derived(inbox, &record.source, &record.message.dedup_key)
+}
+
+impl Turn<'_> {
+    /// Cancels the waiting versions, and ends the problems of the failed ones. They must have been read in this turn, and have no
+    /// [`Obstacle`].
+    pub(crate) fn retire_versions(
+        &self,
+        others: &OtherVersions,
+        replacement: &MessageId,
+        by: &By,
+    ) -> Result<()> {
+        let reason = ReasonCode::Cancel.with(format_args!("replaced by {replacement}"));
+        let note = by.note.clone().unwrap_or_else(|| format!("replaced by {replacement}"));
+        let by = By { note: Some(note), ..by.clone() };
+
+        for (record, _) in &others.all {
+            let problem = match record.status {
+                Status::Failed => ProblemKind::Rejected,
+                Status::Sent => ProblemKind::Undelivered,
+                Status::Expired => ProblemKind::Expired,
+                status if status.is_waiting() => {
+                    self.cancel(record, Some(&reason), &by.doing(Did::Cancel))?;
+                    continue;
+                }
+                _ => continue,
+            };
+            self.handle(record.message.message_id.as_str(), problem, &by.doing(Did::Handled))?;
+        }
+        Ok(())
+    }
+}
