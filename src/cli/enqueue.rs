@@ -372,7 +372,7 @@ fn put(
                 let key = &message.dedup_key;
                 let text = format!(
                     "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
-                     '{key}'`. If it is a correction, `onceward release --replace '{key}'` sends it instead"
+                     '{key}'`. If it corrects a message that has not gone, `onceward release --replace '{key}'` sends it instead"
                 );
                 errln!("{}", Refusal { line, ..Refusal::new(Kind::No, text) });
             }
@@ -424,7 +424,7 @@ fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> Stri
             format!(" To move it, run `onceward reschedule {id} --at TIME`.")
         }
         Some(Status::Cancelled | Status::Expired | Status::Skipped | Status::Failed) => {
-            " To send it, use a new key.".into()
+            " To send it, use a new key, unless a correction has replaced it.".into()
         }
         _ => String::new(),
     };

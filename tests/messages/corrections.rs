@@ -101,6 +101,27 @@ fn a_corrected_number_takes_one_step_and_nothing_advises_a_resend() {
     has(&world, "a=UNDELIVERED b=FAILED A=SENT B=SENT");
     assert_eq!(world.rows("inbox", "SELECT problem FROM v_attention"), "");
     assert!(world.exits(0, &["resend", "--all", "--yes"]).contains("skipped"));
+    assert!(world.exits(1, &["resend", &rejected]).contains("cancelled"));
+}
+
+#[test]
+fn a_replacement_can_follow_a_plain_release_and_can_be_repeated() {
+    let world = shop();
+    world.exits(0, &["pause"]);
+    let _agent = world.start();
+    let bob = insert(&world, "ORDER a", PHONE, "Bob");
+    world.exits(0, &["reschedule", &bob, "--at", "30h"]);
+    let robert = insert(&world, "ORDER a", PHONE, "Robert");
+    world.exits(0, &["release", &robert]);
+
+    assert!(world.exits(0, &["release", "--replace", "ORDER a"]).contains("at its own time"));
+    world.exits(0, &["release", "--replace", "ORDER a"]);
+    has(&world, "Bob=CANCELLED Robert=PENDING");
+
+    world.exits(0, &["resume"]);
+    has(&world, "Bob=CANCELLED Robert=SENT");
+    assert!(world.exits(1, &["release", "--replace", "ORDER a"]).contains("already accepted"));
+    assert!(world.exits(1, &["release", &bob]).contains("a correction has replaced it"));
 }
 
 #[test]
@@ -214,14 +235,17 @@ fn the_api_replaces_too() {
     world.exits(0, &["pause"]);
     let _agent = world.start();
     insert(&world, "ORDER a", PHONE, "Bob");
-    let robert = insert(&world, "ORDER a", PHONE, "Robert");
 
-    let body = r#"{"replace": true}"#;
-    let mut socket = UnixStream::connect(world.path("socket")).unwrap();
-    let head = format!("POST /v1/messages/{robert}/release HTTP/1.1\r\nHost: localhost\r\nConnection: close");
-    write!(socket, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
-    let response = std::io::read_to_string(socket).unwrap();
+    for (name, action, body) in [("Rob", "release", r#"{"replace": true}"#), ("Robert", "replace", "{}")] {
+        let id = insert(&world, "ORDER a", PHONE, name);
+        assert!(world.exits(0, &["show", &id, "--json"]).contains("\"replace\""));
 
-    assert!(response.starts_with("HTTP/1.1 200") && response.contains(r#""replaced":1"#), "{response}");
-    has(&world, "Bob=CANCELLED Robert=PENDING");
+        let mut socket = UnixStream::connect(world.path("socket")).unwrap();
+        let head =
+            format!("POST /v1/messages/{id}/{action} HTTP/1.1\r\nHost: localhost\r\nConnection: close");
+        write!(socket, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
+        let response = std::io::read_to_string(socket).unwrap();
+        assert!(response.starts_with("HTTP/1.1 200") && response.contains(r#""replaced":1"#), "{response}");
+    }
+    has(&world, "Bob=CANCELLED Rob=CANCELLED Robert=PENDING");
 }

@@ -65,7 +65,7 @@ pub(crate) fn partial_audience(content: &Neutral) -> Option<Remark> {
     Some(remark!(
         "PARTIAL_AUDIENCE",
         "the audience {name} is only a part of the recipients, and all others get the advertisement as a text message. \
-         To reach only the audience, send it without a fallback: keep brand.text, and leave out the outer text",
+         To reach only the audience, send it without a fallback: put the text in brand.text, and leave out the outer text",
         "브랜드 메시지는 대상({name})에게만 가고, 나머지 고객은 같은 광고를 문자로 받습니다. 대상에게만 보내려면 대체 문자가 없는 문구를 사용해 주세요"
     ))
 }

@@ -165,9 +165,7 @@ impl Changes<'_> {
                 return Ok(None);
             }
             match versions.rule {
-                VersionRule::Replace => {
-                    replaces = OtherVersions::of(&reader, record)?.waiting().count() as u32
-                }
+                VersionRule::Replace => replaces = versions.note_replacement(&reader, record)?,
                 _ => versions.note_others(&reader, record)?,
             }
         }

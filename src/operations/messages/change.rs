@@ -244,8 +244,13 @@ impl<'a> Run<'a> {
         let Self { change, operator, by, lift, vendors, edits, reasons, versions, changed, .. } = self;
         let policy = Policy::new(&operator.settings);
         let plan = &|record: &Record| {
+            let is_replacement = matches!(versions.rule, VersionRule::Replace);
             let planned = match change.action {
                 Action::Hold => change.plan_hold(record),
+                // It was released before, so only the other versions are left to end.
+                Action::Release if is_replacement && record.status == Status::Pending => {
+                    Ok(with_holds(record, &Holds::default()))
+                }
                 _ => change.plan_release(record, *lift, operator, &policy, vendors, edits),
             };
             let checked = planned.and_then(|planned| match versions.rule {

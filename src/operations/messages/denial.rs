@@ -11,6 +11,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::Record;
+use crate::store::inbox::actions::versions::is_replaced;
 use crate::store::inbox::doubt::{CANCELLED_IN_DOUBT, Objection};
 
 pub(crate) enum Denial {
@@ -112,6 +113,7 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
         Status::Held => "it is already on hold",
         Status::Parked => "it is already PARKED. Use `onceward release` or `onceward cancel`",
         Status::Cancelled if action == Action::Cancel => "it is already cancelled",
+        Status::Cancelled if is_replaced(record) => "a correction has replaced it. See `onceward show`",
         Status::Skipped | Status::Expired | Status::Cancelled => {
             "it ended without being sent. To send it, insert it again with a new dedup_key"
         }

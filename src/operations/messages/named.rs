@@ -78,10 +78,13 @@ impl Operator {
         match inbox::other_content(reader, &record)? {
             Some(other) if record.message.message_id.as_str() != name => {
                 let (first, status) = (&record.message.message_id, record.status);
-                let text = format!(
+                let mut text = format!(
                     "two messages have this key: {first}, which is {status}, and {other} with different content, which \
-                     is HELD. Specify a message ID. `onceward release --replace {other}` sends that one instead"
+                     is HELD. Specify a message ID"
                 );
+                if super::replace::is_possible(reader, &self.find_event(reader, other.as_str(), None)?) {
+                    text += &format!(". `onceward release --replace {other}` sends that one instead");
+                }
                 Err(Refusal::new(Kind::Conflict, text))
             }
             _ => Ok(record),

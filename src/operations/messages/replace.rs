@@ -20,7 +20,7 @@ use crate::store::outbox::shared::Among;
 
 /// A wildcard in a key can match other keys' rows, which must not crowd out its own.
 const SHARED_ROWS_MAX: u32 = 1_000;
-const PLAIN_RELEASE: &str = "To send this one too, release it without --replace";
+const PLAIN_RELEASE: &str = "A plain release sends this one too";
 
 /// A release that cancels the other versions. With a filter, it takes the newest held correction of each key.
 #[derive(Serialize, Deserialize)]
@@ -106,7 +106,7 @@ impl Replace {
         Ok(ids)
     }
 
-    /// A key stands for its held correction, if it has exactly one.
+    /// A key stands for its only held correction. Without one, it stands for the last that was released, so that a repeat is harmless.
     fn find(&self, operator: &Operator, reader: &Connection, name: &str) -> Result<Record, Refusal> {
         let record = operator.find_event(reader, name, self.change.source.as_deref())?;
         if record.message.message_id.as_str() == name {
@@ -114,6 +114,9 @@ impl Replace {
         }
 
         let mut corrections = event_group::members(reader, &record.source, &record.message.dedup_key)?;
+        let is_released = |one: &&Record| one.is_conflict() && one.status != Status::Cancelled;
+        let last_released = corrections.iter().rfind(is_released).cloned();
+
         corrections.retain(Record::is_held_conflict);
         if corrections.len() > 1 {
             let count = corrections.len();
@@ -122,7 +125,7 @@ impl Replace {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
-        Ok(corrections.pop().unwrap_or(record))
+        Ok(corrections.pop().or(last_released).unwrap_or(record))
     }
 
     fn newest_corrections(

@@ -33,6 +33,9 @@ pub struct Choice {
     pub action: String,
 }
 
+/// An action of its own, because a client of release 0.5.0 would post a plain `release`, and send both versions.
+const REPLACE: &str = "replace";
+
 impl Choice {
     /// Builds the command `onceward ACTION ID FLAGS`.
     pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
@@ -40,7 +43,7 @@ impl Choice {
     }
 
     pub(crate) fn replaces(&self) -> bool {
-        self.command.contains(" --replace")
+        self.action == REPLACE
     }
 
     /// The actions that hold, cancel or reschedule a queued message.
@@ -205,7 +208,8 @@ impl Telling<'_> {
 
                     if replace::is_possible(self.reader, self.record) {
                         let instead = "To send it instead of the other versions:";
-                        all.insert(0, choice(instead, "release", &format!(" --replace{now}")));
+                        let release = choice(instead, "release", &format!(" --replace{now}"));
+                        all.insert(0, Choice { action: REPLACE.into(), ..release });
                     }
                 }
                 all

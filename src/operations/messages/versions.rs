@@ -1,15 +1,17 @@
 //! What a release does about the other versions of a message's key.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 
 use rusqlite::{Connection, Result};
 
 use super::batch::Changed;
 use super::change::Lift;
+use crate::base::clock;
 use crate::config::Settings;
 use crate::model::first;
 use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
 use crate::operations::text::words;
 use crate::policy::route;
 use crate::store::inbox::Record;
@@ -35,11 +37,13 @@ pub(crate) struct Versions {
     /// By source and key: the messages that may go.
     chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
     warnings: RefCell<Vec<String>>,
+    /// The replacements that go sooner than a version that they cancel.
+    early: Cell<u32>,
 }
 
 impl Versions {
     pub(crate) fn new(rule: VersionRule) -> Self {
-        Self { rule, chosen: RefCell::default(), warnings: RefCell::default() }
+        Self { rule, chosen: RefCell::default(), warnings: RefCell::default(), early: Cell::default() }
     }
 
     /// False if a bulk release must leave this message on hold, for the sake of another version.
@@ -56,7 +60,10 @@ impl Versions {
         let mut chosen = self.chosen.borrow_mut();
         if !chosen.contains_key(&event) {
             let members = event_group::members(inbox, &event.0, &event.1)?;
-            chosen.insert(event.clone(), choose(inbox, &members, lift)?);
+            // An original that is unknown here may have been sent.
+            let is_known = versions::has_original(&members, &event.1);
+            let allowed = if is_known { choose(inbox, &members, lift)? } else { HashSet::new() };
+            chosen.insert(event.clone(), allowed);
         }
         Ok(chosen[&event].contains(&record.id))
     }
@@ -70,12 +77,28 @@ impl Versions {
         Ok(())
     }
 
+    /// Call this for each replacement. Returns how many versions it cancels.
+    pub(super) fn note_replacement(&self, inbox: &Connection, record: &Record) -> Result<u32> {
+        let others = OtherVersions::of(inbox, record)?;
+        let due_ms = record.due_ms.max(clock::wall_ms());
+        let is_later = |other: &Record| {
+            let has_lost_its_time = other.holds().has(ReasonCode::RowChanged);
+            has_lost_its_time || other.message.not_before_ms > due_ms
+        };
+
+        self.early.set(self.early.get() + u32::from(others.waiting().any(is_later)));
+        Ok(others.waiting().count() as u32)
+    }
+
     /// Appends what became of the other versions to the summary.
     pub(super) fn summarize(self, changed: &mut Changed, dry_run: bool) {
         if changed.replaced > 0 {
             let versions = words::count(changed.replaced, "other version", "other versions");
             let verb = if dry_run { "would cancel" } else { "has cancelled" };
             changed.text += &format!(" The replacement {verb} {versions}.");
+        }
+        if self.early.get() > 0 {
+            changed.text += " Warning: a correction goes at its own time, although a version that it replaces may have been scheduled for later.";
         }
         if changed.passed_over > 0 {
             let versions = words::count(changed.passed_over, "version stays", "versions stay");

@@ -39,7 +39,9 @@ impl Survey<'_> {
                 (Some(ReasonCode::RowChanged), true) => (
                     SourceWarning,
                     format!("The columns of the source {name} have changed"),
-                    "Undo a rename, or repeat `onceward source add --follow`".into(),
+                    format!(
+                        "If a column was renamed, give it its name again. Otherwise accept the table as it is: `onceward source add {name} FILE --follow`"
+                    ),
                 ),
                 (_, true) if source.reason.is_some() => (
                     SourceWarning,

@@ -18,7 +18,7 @@ pub(super) struct Fields {
     pub note: Option<String>,
     /// The message's source, if several have the key.
     source: Option<String>,
-    /// Only for `release`: ignore the scheduled time.
+    /// Only for `release` and `replace`: ignore the scheduled time.
     now: bool,
     /// Only for `release`: cancel the other versions of the key, and send this one instead.
     replace: bool,
@@ -38,6 +38,9 @@ pub(super) fn routes() -> Vec<Route> {
             .body::<Fields>(),
         route("POST /v1/messages/{id}/release", "releaseMessage", |call| change(call, Action::Release))
             .summary("Release a HELD or PARKED message")
+            .body::<Fields>(),
+        route("POST /v1/messages/{id}/replace", "replaceMessage", replace)
+            .summary("Release a correction, and cancel the other versions of its key")
             .body::<Fields>(),
         route("POST /v1/messages/{id}/cancel", "cancelMessage", |call| change(call, Action::Cancel))
             .summary("Cancel an unsent message")
@@ -60,16 +63,24 @@ pub(super) fn route(endpoint: &'static str, operation_id: &'static str, handler:
         .refuses(409, "The message's status does not allow this, or several sources have the key.")
 }
 
-fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
-    let Fields { note, source, now, replace, .. } = call.fields()?;
-    let replaces = replace && action == Action::Release;
-    let action = match action {
-        Action::Release if now => Action::ReleaseNow,
-        action => action,
-    };
+impl Fields {
+    fn into_change(self, action: Action, message: String) -> Change {
+        let action = if action == Action::Release && self.now { Action::ReleaseNow } else { action };
+        Change { action, messages: vec![message], source: self.source, note: self.note, ..Change::default() }
+    }
+}
 
-    let change = Change { action, messages: vec![call.subject()], all: None, source, dry_run: false, note };
+fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
+    let fields: Fields = call.fields()?;
+    let replaces = fields.replace && action == Action::Release;
+
+    let change = fields.into_change(action, call.subject());
     changed(if replaces { call.ask(&Replace::new(change))? } else { call.ask(&change)? })
+}
+
+fn replace(call: &Call<'_>) -> Result<Answer, Refusal> {
+    let fields: Fields = call.fields()?;
+    changed(call.ask(&Replace::new(fields.into_change(Action::Release, call.subject())))?)
 }
 
 fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {

@@ -157,7 +157,7 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     }
     parse(&lines::read_file(file).map_err(unreadable)?).map_err(|line| {
         invalid(&format!(
-            ":{line}: must be NAME=value. Put a value that has blanks, quotes, $, ~ or \\ in single quotes"
+            ":{line}: must be NAME=value. Put a value that has blanks, quotes, $, ~ or \\ in single quotes, and a blank before a comment's #"
         ))
     })
 }

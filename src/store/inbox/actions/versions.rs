@@ -14,6 +14,8 @@ use crate::model::reason::ReasonCode;
 use crate::store::inbox::doubt::{has_provably_failed, was_never_requested};
 use crate::store::inbox::{By, Did, Fact, Record, Turn, needs_adopt, predates_adoption};
 
+const REPLACED_BY: &str = "replaced by";
+
 /// Whether the customer has a version, or will get it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Standing {
@@ -79,8 +81,7 @@ impl OtherVersions {
         let lineage = Lineage::of(inbox, record)?;
         let key = lineage.event_key().to_owned();
         let members = event_group::members(inbox, &record.source, &key)?;
-        let has_original =
-            members.first().is_some_and(|first| first.message.dedup_key == key && !first.is_held_conflict());
+        let has_original = has_original(&members, &key);
 
         let mut all = Vec::new();
         for member in members {
@@ -113,12 +114,22 @@ impl OtherVersions {
     }
 }
 
+/// `members` are the messages with this key, the oldest first.
+pub(crate) fn has_original(members: &[Record], key: &str) -> bool {
+    members.first().is_some_and(|first| first.message.dedup_key == key && !first.is_held_conflict())
+}
+
 /// Whether a message is, or has, a key conflict or a copy. It can be true of one that is not, and costs little.
 pub(crate) fn may_have_others(inbox: &Connection, record: &Record) -> Result<bool> {
     if record.relation.is_some() || record.is_held_conflict() {
         return Ok(true);
     }
     event_group::may_have_derived(inbox, &record.source, &record.message.dedup_key)
+}
+
+/// Whether a cancelled message's reason names a replacement. It only selects words.
+pub(crate) fn is_replaced(record: &Record) -> bool {
+    record.reason.as_deref().is_some_and(|reason| reason.starts_with(&ReasonCode::Cancel.with(REPLACED_BY)))
 }
 
 impl Turn<'_> {
@@ -130,8 +141,8 @@ impl Turn<'_> {
         replacement: &MessageId,
         by: &By,
     ) -> Result<()> {
-        let reason = ReasonCode::Cancel.with(format_args!("replaced by {replacement}"));
-        let note = by.note.clone().unwrap_or_else(|| format!("replaced by {replacement}"));
+        let reason = ReasonCode::Cancel.with(format_args!("{REPLACED_BY} {replacement}"));
+        let note = by.note.clone().unwrap_or_else(|| format!("{REPLACED_BY} {replacement}"));
         let by = By { note: Some(note), ..by.clone() };
 
         for (record, _) in &others.all {
@@ -146,6 +157,11 @@ impl Turn<'_> {
                 _ => continue,
             };
             self.handle(record.message.message_id.as_str(), problem, &by.doing(Did::Handled))?;
+
+            // A resend would go beside the replacement, and perhaps to the wrong number.
+            if problem != ProblemKind::Expired {
+                self.cancel(record, None, &by)?;
+            }
         }
         Ok(())
     }

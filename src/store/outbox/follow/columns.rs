@@ -92,14 +92,14 @@ impl ColumnHistory {
         for (successor, value) in &row.successors {
             if let Some(lost) = self.lost(&self.current).find(|lost| fits(lost, value, destinations)) {
                 return Some(ReasonCode::RowChanged.with(format_args!(
-                    "the column {lost} of {TABLE} may have been renamed to {successor:?}, whose value is ignored"
+                    "the column {lost} of {TABLE} may have been renamed to {successor:?}, whose value is ignored. A release sends the message without it"
                 )));
             }
         }
         None
     }
 
-    /// What the table has lost and gained, and what to do about it.
+    /// What the table has lost and gained.
     pub(super) fn warning(&self) -> Option<String> {
         let successors = self.successors(&self.current);
         if successors.is_empty() {
@@ -113,11 +113,7 @@ impl ColumnHistory {
         } else {
             "Messages are sent, unless a new column has a value that fits a lost one"
         };
-        Some(format!(
-            "{TABLE} has lost {lost}, and has gained {}. {effect}. If a column was renamed, give it its name again. \
-             Otherwise repeat `onceward source add --follow`, which accepts the table as it is",
-            gained.escape_debug()
-        ))
+        Some(format!("{TABLE} has lost {lost}, and has gained {}. {effect}", gained.escape_debug()))
     }
 }
 
