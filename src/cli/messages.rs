@@ -1,5 +1,7 @@
 //! `queue` and `show`.
 
+use std::io::IsTerminal;
+
 use jiff::tz::TimeZone;
 
 use super::export::{self, CsvArgs};
@@ -75,7 +77,8 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         print::table(&heads, all.messages.iter().map(|message| row(message, has_choice, zone)));
     }
     all.remarks.iter().for_each(|remark| errln!("{remark}"));
-    if all.messages.iter().any(is_held_conflict) {
+    // A terminal cuts the end off the rows, which have this advice too.
+    if std::io::stdout().is_terminal() && all.messages.iter().any(is_held_conflict) {
         errln!(
             "A message reuses a key. If it is a correction, `onceward release --replace ID` sends it instead of the other versions."
         );
@@ -150,7 +153,8 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
         message.status.as_str().to_owned(),
         message.recipient.clone(),
         ago(message.updated_at_ms),
-        reason.join(": "),
+        reason.join(": ")
+            + if is_held_conflict(message) { ". For a correction, see `release --replace`" } else { "" },
     ];
     if with_destination {
         row.insert(4, message.destination.clone());

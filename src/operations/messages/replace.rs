@@ -12,6 +12,7 @@ use super::vendor_check::VendorCheck;
 use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::event_group::{self, Lineage};
@@ -153,18 +154,9 @@ impl Replace {
                     }
 
                     let id = record.message.message_id.to_string();
-                    match event_group::later_versions(&reader, record)?
-                        .iter()
-                        .rfind(|later| later.status.is_waiting())
-                    {
+                    match needs_a_person(&reader, record)? {
                         None => ids.push(id),
-                        Some(later) => {
-                            let why = format!(
-                                "the filter leaves out a newer version, {}",
-                                later.message.message_id
-                            );
-                            changed.refuse(&id, false, why);
-                        }
+                        Some(why) => changed.refuse(&id, false, why),
                     }
                 }
                 Ok(())
@@ -174,6 +166,21 @@ impl Replace {
         ids.reverse();
         Ok(ids)
     }
+}
+
+/// Why a bulk replacement must not take this version for the correction.
+fn needs_a_person(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<String>> {
+    let later = event_group::later_versions(inbox, record)?;
+    if let Some(later) = later.iter().rfind(|later| later.status.is_waiting()) {
+        return Ok(Some(format!("the filter leaves out a newer version, {}", later.message.message_id)));
+    }
+
+    // It may be a cancellation whose column has been renamed.
+    let others = OtherVersions::of(inbox, record)?;
+    let disputed = others.waiting().find(|other| other.holds().has(ReasonCode::RowChanged));
+    Ok(disputed.map(|other| {
+        format!("its row may not be meant as a message. See `onceward show {}`", other.message.message_id)
+    }))
 }
 
 fn event_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Event> {

@@ -95,15 +95,18 @@ fn check_content(record: &Record, input: &Message, settings: &Settings) -> Resul
 }
 
 fn advice(record: &Record, unfit: &Unfit) -> String {
-    const REPLACE: &str = "it and insert a corrected message with a new key";
+    // Under a new key, a correction would go beside its original.
+    let key = if record.is_conflict() { "the same key" } else { "a new key" };
+    let replace = format!("it and insert a corrected message with {key}");
+
     let Reason { code, detail } = Reason::parse(&unfit.reason);
     match code {
         ReasonCode::InvalidRecipient => {
-            format!("the number {}. Cancel {REPLACE}", number::without_label(detail))
+            format!("the number {}. Cancel {replace}", number::without_label(detail))
         }
         _ if crate::model::content::is_neutral(&record.message.payload) => {
-            format!("{detail}. Correct the settings and run `onceward reload`, or cancel {REPLACE}")
+            format!("{detail}. Correct the settings and run `onceward reload`, or cancel {replace}")
         }
-        _ => format!("{detail}. Cancel {REPLACE}"),
+        _ => format!("{detail}. Cancel {replace}"),
     }
 }

@@ -138,8 +138,10 @@ fn a_failure_is_explained_and_a_dry_run_predicts_the_refusal_during_an_outage() 
     let id = send(&world, "a", SMS);
     let is_offered = || succeeds(&world, &["show", "a"]).contains("onceward resend");
     assert!(!is_offered());
-    report(&world, &id, UNDELIVERED);
+    report(&world, &id, 4401);
     assert!(is_offered());
+    report(&world, &send(&world, "invalid number", SMS), UNDELIVERED);
+    assert!(!succeeds(&world, &["show", "invalid number"]).contains("onceward resend"));
     let csv = succeeds(&world, &["queue", "--csv", "--state", "SENT"]);
     assert!(csv.contains("4410,") && csv.contains("number"), "{csv}");
     agent.stop();
