@@ -1,7 +1,8 @@
 # Sets up docs/administrators/safe-branch.md on Debian or Ubuntu servers. A second run changes nothing.
-#   ansible-playbook -i inventory.yml safe-branch.yml
+#   ansible-playbook --ask-vault-pass -i inventory.yml safe-branch.yml
 - name: Set up safe branches
-  hosts: branches
+  # Ansible only warns of an inventory that it cannot read, and then succeeds with no hosts.
+  hosts: "{{ groups['branches'] | mandatory('The inventory is unreadable, or has no group branches. Is its vault password right?') }}"
   become: true
   tasks:
     - name: Require the branch's name as the host name, by which a replacement finds its data
