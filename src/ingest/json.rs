@@ -155,6 +155,14 @@ mod tests {
     }
 
     #[test]
+    fn a_whole_number_may_have_any_notation() {
+        for time in ["1798642800123", "1798642800123.000000", "1.798642800123e12"] {
+            let line = GOOD.replace("}}", &format!(r#"}},"not_before_ms": {time} ,"expires_at_ms":null}}"#));
+            assert_eq!(message(&line).expect(time).not_before_ms, Some(1_798_642_800_123));
+        }
+    }
+
+    #[test]
     fn a_truncated_line_never_affects_the_others() {
         for_seeds(200, |random| {
             let truncated: String = GOOD.chars().take(random.usize(1..GOOD.chars().count())).collect();

@@ -1,6 +1,7 @@
 //! A message from `enqueue`, the API or a bridge, before it is in an outbox.
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
@@ -47,14 +48,29 @@ pub struct NewMessage {
     #[schemars(range(max = 9))]
     pub priority: Option<u8>,
     /// Earliest send time, UTC milliseconds. By default, immediately.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "whole_number")]
     pub not_before_ms: Option<i64>,
     /// Deadline, UTC milliseconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "whole_number")]
     pub expires_at_ms: Option<i64>,
     /// W3C trace context.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<String>,
+}
+
+/// Also one that is written like `1798642800000.000000`, as PostgreSQL prints the result of a calculation.
+fn whole_number<'de, D: Deserializer<'de>>(json: D) -> Result<Option<i64>, D::Error> {
+    const EXACT_MAX: f64 = (1_u64 << 53) as f64;
+
+    // serde_json's own conversion to a float can be off in the last digit.
+    let Some(text) = Option::<Box<RawValue>>::deserialize(json)? else { return Ok(None) };
+    if let Ok(number) = text.get().parse() {
+        return Ok(Some(number));
+    }
+    match text.get().parse::<f64>() {
+        Ok(number) if number.fract() == 0.0 && number.abs() < EXACT_MAX => Ok(Some(number as i64)),
+        _ => Err(D::Error::custom("not a whole number")),
+    }
 }
 
 /// A message that its destination can send.
