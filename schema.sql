@@ -701,12 +701,17 @@ CREATE TABLE job (
   gap_until_ms    INTEGER,
   cancelled_at_ms INTEGER,                    -- the last run that cancelled most of its list
   doubted         BLOB NOT NULL DEFAULT x'',  -- digests of the keys that were invalid while a period was missing
-  reported        BLOB NOT NULL DEFAULT x''   -- digests of the invalid lines of the last success
+  reported        BLOB NOT NULL DEFAULT x'',  -- digests of the invalid lines of the last success
+  started_boot_id TEXT NOT NULL DEFAULT '',   -- when the program of the latest run started
+  started_uptime_ms INTEGER NOT NULL DEFAULT 0,
+  has_printed     INTEGER NOT NULL DEFAULT 0, -- 1: some run had a line, or a row below its headings
+  warnings        TEXT NOT NULL DEFAULT '{}', -- JSON: for each code, the last success that had this warning
+  time_zone       TEXT                        -- of the database session in which `onceward job` last selected messages
 ) STRICT;
 
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '24');
+INSERT INTO meta (key, value) VALUES ('schema', '25');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

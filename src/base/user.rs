@@ -11,6 +11,8 @@ use rustix::process::{Gid, Uid, getegid, geteuid, getgroups, getuid};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 const SERVICE_USER: &str = "onceward";
+/// The user of `onceward-job@.service`.
+pub(crate) const JOB_USER: &str = "onceward_job";
 
 /// The original user, once the process has switched to another one.
 static CALLER: OnceLock<Uid> = OnceLock::new();
@@ -130,6 +132,11 @@ pub(crate) fn name(uid: u32) -> Option<String> {
 /// The service's user and group ids, if the package has created them.
 pub fn service() -> Option<(u32, u32)> {
     Some((*run_id("-u", SERVICE_USER).first()?, *run_id("-g", SERVICE_USER).first()?))
+}
+
+/// The id of [`JOB_USER`], if the package has created it.
+pub(crate) fn job_user() -> Option<u32> {
+    run_id("-u", JOB_USER).first().copied()
 }
 
 /// Whether the file modes let the service's user reach `state_dir` and create `socket`, if it owned `state_dir`.

@@ -152,8 +152,8 @@ pub(super) fn summary(new: usize, known: usize, conflicts: usize, rejected: usiz
 
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if args.job.job.is_some() {
-        return Job { args: &args.job, program: &args.input, dry_run: args.dry_run, json: args.json }
-            .enqueue(settings);
+        let run = args.job.run_program(&args.input, args.dry_run)?;
+        return Job { settings, dry_run: args.dry_run, json: args.json }.enqueue(run);
     }
 
     let input = job::only_file(&args.input)?.map(Input::open);
@@ -242,7 +242,7 @@ fn check_can_render(context: &Context, args: &Args) -> Result<(), Refusal> {
 }
 
 pub(super) fn print_preview(key: &str, preview: &Preview) {
-    outln!("{key}: {} through {}", preview.class, preview.destination);
+    outln!("{key}: {} through {}, to {}", preview.class, preview.destination, preview.recipient);
     preview.texts.iter().for_each(|text| outln!("{text}"));
     preview.notes.iter().for_each(|note| outln!("Warning: {note}."));
 }

@@ -64,6 +64,7 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
             &["JOB", "STATE", "LAST SUCCESS", "LAST NEW MESSAGE", "LAST GAP"],
             overview.jobs.iter().map(job_row),
         );
+        overview.jobs.iter().for_each(print_warnings);
     }
     if !overview.unused_input.is_empty() {
         outln!();
@@ -88,6 +89,12 @@ fn job_row(job: &JobStatus) -> Vec<String> {
         since(job.last_new_message_ms),
         gap.unwrap_or_default(),
     ]
+}
+
+fn print_warnings(job: &JobStatus) {
+    for warning in &job.warnings {
+        outln!("Warning from {}, {} ago: {}.", job.name, ago(warning.at_ms), warning.text);
+    }
 }
 
 fn unused_row(input: &UnusedInput) -> Vec<String> {

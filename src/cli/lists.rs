@@ -66,8 +66,8 @@ pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
                 "--job needs --yes, because nobody confirms its runs. To preview one, use --dry-run",
             ));
         }
-        return Job { args: &args.job, program: &args.input, dry_run: args.dry_run, json: args.json }
-            .send(path, &args.options);
+        let run = args.job.run_program(&args.input, args.dry_run)?;
+        return Job { settings: path, dry_run: args.dry_run, json: args.json }.send(run, &args.options);
     }
 
     let file = read(job::only_file(&args.input)?.expect("the argument is required"));

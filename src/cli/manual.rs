@@ -10,8 +10,9 @@ use clap_mangen::roff::{Roff, bold, roman};
 use super::table;
 use crate::operations::Refusal;
 
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 6] = [
     ("/etc/onceward/onceward.toml", "settings, without secrets"),
+    ("/etc/onceward/jobs/", "a SQL file for each job"),
     (
         "/var/lib/onceward/outbox/outbox.db",
         "programs insert their messages here; writable by the group onceward",

@@ -57,7 +57,7 @@ use crate::operations::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 /// The commands by the job that they serve, in order of use. The others appear only in the long help.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Set up", &["demo", "init", "check", "run", "reload", "source", "migrate"]),
-    ("Send messages", &["enqueue", "send", "batch"]),
+    ("Send messages", &["enqueue", "send", "job", "batch"]),
     ("See what happened", &["status", "queue", "show", "events", "report", "sql", "metrics"]),
     ("Act on messages", &["hold", "release", "cancel", "reschedule", "settle", "resend", "handled"]),
     ("Stop and start sending", &["pause", "resume", "drain"]),
@@ -97,6 +97,8 @@ enum Command {
     Enqueue(enqueue::Args),
     /// Send a message to each row of a spreadsheet
     Send(lists::SendArgs),
+    /// Queue the messages or reminders that a SQL file selects from a database
+    Job(job::command::Args),
     /// Show the progress of lists that were queued with `send`
     Batch(lists::BatchArgs),
     /// List messages
@@ -215,6 +217,7 @@ impl Command {
             Self::Demo(args) => demo::run(&args),
             Self::Enqueue(args) => enqueue::run(path, args),
             Self::Send(args) => lists::send(path, &args),
+            Self::Job(args) => job::command::run(path, &args),
             Self::Batch(args) => lists::batch(&context()?, args),
             Self::Queue(args) => messages::queue(&context()?, args),
             Self::Show(args) => messages::show(&context()?, &args),

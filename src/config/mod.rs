@@ -41,6 +41,8 @@ pub use crate::settings::values::{Rate, parse_duration};
 
 /// The default settings file.
 pub const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
+/// The folder beside the settings that has the files of `onceward job`.
+pub(crate) const JOBS_FOLDER: &str = "jobs";
 
 /// All settings.
 #[derive(Clone, PartialEq, Debug)]

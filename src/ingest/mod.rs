@@ -1,6 +1,7 @@
 //! Parses, validates and routes all input: outbox rows, `enqueue`, the API, the bridges and lists. Input that cannot be read as its author
 //! meant it is refused with a reason.
 
+pub(crate) mod damage;
 pub(crate) mod json;
 pub(crate) mod list;
 pub(crate) mod new_message;

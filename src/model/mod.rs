@@ -5,6 +5,7 @@ pub(crate) mod content;
 pub(crate) mod examples;
 pub mod fingerprint;
 pub(crate) mod first;
+pub(crate) mod job_warning;
 pub mod lifecycle;
 pub(crate) mod mark;
 pub mod message;

@@ -58,6 +58,8 @@ named_enum! {
         JobGap = "JOB_GAP",
         /// A job has cancelled most of its list within the last day.
         JobCancelledMost = "JOB_CANCELLED_MOST",
+        /// The last run of a job has succeeded, but its output seems damaged.
+        JobOutputDamaged = "JOB_OUTPUT_DAMAGED",
         /// Input was refused or partly ignored, within the last seven days.
         InputUnused = "INPUT_UNUSED",
         /// Some opt-outs cannot match any message.

@@ -37,7 +37,7 @@ use self::health::first_contact::{BeginContact, FollowContact};
 pub use self::health::ledger::Ledger;
 pub use self::health::metrics::Metrics;
 pub use self::health::status::GetStatus;
-use self::jobs::{EnqueueJob, PreviewJob, RemoveJob, SendJob};
+use self::jobs::{EnqueueJob, PreviewJob, PreviewListJob, RemoveJob, SendJob};
 use self::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 pub(crate) use self::maintenance::erase::Erase;
 pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
@@ -145,7 +145,7 @@ requests! {
     AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused Replace
-    EnqueueJob PreviewJob SendJob RemoveJob ChangeNewJob
+    EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob
 }
 
 impl Operator {

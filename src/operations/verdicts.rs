@@ -95,7 +95,7 @@ impl Verdicts {
             UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => {
                 (Grade::Warning, "messages".into(), whole)
             }
-            JobFailed | JobOverdue | JobGap | JobCancelledMost => {
+            JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged => {
                 (Grade::Warning, format!("job {subject}"), whole)
             }
             InputUnused => (Grade::Warning, "input".into(), whole),

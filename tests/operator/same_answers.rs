@@ -120,10 +120,12 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 22] = [
+const COMMANDS_ALONE: [&str; 24] = [
     "note_unused",
     "enqueue_job",
     "preview_job",
+    "preview_list_job",
+    "replace",
     "send_job",
     "remove_job",
     "change_new_job",

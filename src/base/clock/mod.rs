@@ -106,6 +106,21 @@ pub fn now() -> Now {
 /// Records a comparison with another machine's clock. Agreement counts as ten minutes without a jump; a mismatch restarts that wait.
 pub fn compared(is_same: bool) {
     set_steady_for(if is_same { STEADY } else { Duration::ZERO });
+    if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
+        watch.agrees_with_another = is_same;
+    }
+}
+
+/// Whether the kernel or another machine vouches for the wall clock. Steadiness does not count, because a wrong clock is steady too.
+pub(crate) fn is_confirmed() -> bool {
+    if !now().trusted {
+        return false;
+    }
+
+    let mut watch = WATCH.lock().unwrap_or_else(PoisonError::into_inner);
+    let Some(watch) = &mut *watch else { return false };
+    let asks_kernel = TestFile::Steady.value() == 0;
+    watch.agrees_with_another || asks_kernel && watch.is_synchronised(mono(), kernel_clock::is_synchronised)
 }
 
 /// The clock is known not to have jumped for this long, perhaps since before this process started.
@@ -130,11 +145,13 @@ struct Watch {
     steady_since: Instant,
     /// Caches the kernel's synchronisation status.
     sync_status: Option<(Instant, bool)>,
+    /// Another machine has had the same time since the last jump.
+    agrees_with_another: bool,
 }
 
 impl Watch {
     fn new(mono: Instant, wall_ms: i64) -> Self {
-        Self { last: (mono, wall_ms), steady_since: mono, sync_status: None }
+        Self { last: (mono, wall_ms), steady_since: mono, sync_status: None, agrees_with_another: false }
     }
 
     fn trusts(&mut self, mono: Instant, wall_ms: i64, is_synchronised: impl Fn() -> bool) -> bool {
@@ -142,6 +159,7 @@ impl Watch {
         if (wall_ms - expected_ms).abs() > JUMP_MS {
             self.steady_since = mono;
             self.sync_status = None;
+            self.agrees_with_another = false;
         }
         self.last = (mono, wall_ms);
         if wall_ms < built_ms() {
@@ -152,15 +170,18 @@ impl Watch {
         if test_steady_ms > 0 {
             return ms(steady_for) >= test_steady_ms;
         }
-        steady_for >= STEADY
-            || match self.sync_status {
-                Some((at, answer)) if mono.saturating_duration_since(at) < Duration::from_secs(1) => answer,
-                _ => {
-                    let answer = is_synchronised();
-                    self.sync_status = Some((mono, answer));
-                    answer
-                }
+        steady_for >= STEADY || self.is_synchronised(mono, is_synchronised)
+    }
+
+    fn is_synchronised(&mut self, mono: Instant, ask_kernel: impl Fn() -> bool) -> bool {
+        match self.sync_status {
+            Some((at, answer)) if mono.saturating_duration_since(at) < Duration::from_secs(1) => answer,
+            _ => {
+                let answer = ask_kernel();
+                self.sync_status = Some((mono, answer));
+                answer
             }
+        }
     }
 }
 

@@ -1,9 +1,18 @@
-//! `enqueue --job` and `send --job`. A journal keeps what a run prints, so only a dry run and `--json` show texts or names.
+//! Watched jobs. `enqueue --job` and `send --job` take a program, and `job` makes one from a SQL file.
+//!
+//! A journal keeps what a run prints, so only a dry run and `--json` show texts or names.
 
+mod client;
+mod client_error;
+pub(super) mod command;
+mod file;
 mod program;
+mod unit;
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use super::print::{self, errln, outln};
@@ -11,7 +20,10 @@ use super::reach::Context;
 use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
-use crate::operations::jobs::{EnqueueJob, JobRun, LinesReport, PreviewJob, SendJob, Succeeded};
+use crate::model::job_warning;
+use crate::operations::jobs::{
+    EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Succeeded,
+};
 use crate::operations::lists::{ListOptions, ListReport, PreviewList};
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
@@ -52,21 +64,62 @@ pub(super) fn only_file(input: &[OsString]) -> Result<Option<&Path>, Refusal> {
     }
 }
 
-/// What both commands have.
+impl JobArgs {
+    /// Runs the program after `--`. Call this before loading the settings, when root switches to the agent's user.
+    pub(super) fn run_program(&self, words: &[OsString], dry_run: bool) -> Result<JobRun, Refusal> {
+        // A file that somebody meant as the input must not be executed.
+        let after_dashes = std::env::args_os().skip_while(|word| word != "--").skip(1).count();
+        if words.is_empty() || words.len() != after_dashes {
+            return Err(Refusal::new(Kind::Usage, "--job needs a program after --, and takes no file"));
+        }
+        let Some(overdue) = self.overdue.or(dry_run.then_some(TIMEOUT_MAX)) else {
+            return Err(Refusal::new(
+                Kind::Usage,
+                "--job needs --overdue, such as 15m for a job that runs every 5 minutes",
+            ));
+        };
+
+        let mut command = Command::new(&words[0]);
+        command.args(&words[1..]);
+        Ok(run_command(self.job.as_deref().unwrap_or_default(), overdue, command))
+    }
+}
+
+/// A run that starts now, and has printed nothing yet.
+fn begin_run(name: &str, overdue: Duration) -> JobRun {
+    JobRun {
+        name: name.to_owned(),
+        overdue_ms: clock::ms(overdue),
+        started_ms: clock::uptime_ms(clock::mono()),
+        started_wall_ms: Some(clock::wall_ms()),
+        has_error_output: false,
+        output: Ok(FileBytes(Vec::new())),
+    }
+}
+
+fn run_command(name: &str, overdue: Duration, command: Command) -> JobRun {
+    let run = begin_run(name, overdue);
+    match program::run(command, overdue.min(TIMEOUT_MAX)) {
+        Ok(output) => {
+            JobRun { has_error_output: output.has_errors, output: Ok(FileBytes(output.bytes)), ..run }
+        }
+        Err(failure) => JobRun { output: Err(failure.to_string()), ..run },
+    }
+}
+
+/// Hands a run to the agent, and prints the result.
 pub(super) struct Job<'a> {
-    pub(super) args: &'a JobArgs,
-    pub(super) program: &'a [OsString],
+    pub(super) settings: &'a Path,
     pub(super) dry_run: bool,
     pub(super) json: bool,
 }
 
 impl Job<'_> {
-    pub(super) fn enqueue(&self, settings: &Path) -> Result<(), Refusal> {
-        let run = self.run_program()?;
-        let context = Context::load(settings)?;
+    pub(super) fn enqueue(&self, run: JobRun) -> Result<(), Refusal> {
+        let context = Context::load(self.settings)?;
         let name = run.name.clone();
 
-        let report = if self.dry_run {
+        let Succeeded { report, warnings, .. } = if self.dry_run {
             context.ask(&PreviewJob { name: name.clone(), output: output_of(run)? })?
         } else {
             submit(&context, &EnqueueJob(run))?
@@ -76,51 +129,35 @@ impl Job<'_> {
         } else {
             print_lines(&report);
         }
+
+        print_warnings(&warnings);
         self.explain_holds(&name, &report);
         Ok(())
     }
 
-    pub(super) fn send(&self, settings: &Path, options: &ListOptions) -> Result<(), Refusal> {
-        let run = self.run_program()?;
-        let context = Context::load(settings)?;
+    pub(super) fn send(&self, run: JobRun, options: &ListOptions) -> Result<(), Refusal> {
+        let context = Context::load(self.settings)?;
         let options = ListOptions { skip_invalid: true, is_job: true, ..options.clone() };
 
-        let report = if self.dry_run {
-            Some(context.ask(&PreviewList { file: output_of(run)?, options })?)
+        let Succeeded { report, mut warnings, .. } = if self.dry_run {
+            let name = run.name.clone();
+            context.ask(&PreviewListJob { name, list: PreviewList { file: output_of(run)?, options } })?
         } else {
             submit(&context, &SendJob { run, options })?
         };
-        match report {
+        match &report {
             _ if self.json => print::json(&report)?,
-            Some(report) if self.dry_run => lists::print_preview(&report, &context.settings.agent.timezone),
-            Some(report) => print_list(&report),
+            Some(report) if self.dry_run => lists::print_preview(report, &context.settings.agent.timezone),
+            Some(report) => print_list(report),
             None => outln!("A later run has finished first, so this one has changed nothing."),
         }
-        Ok(())
-    }
 
-    /// Call this before loading the settings, when root switches to the agent's user.
-    fn run_program(&self) -> Result<JobRun, Refusal> {
-        // A file that somebody meant as the input must not be executed.
-        let after_dashes = std::env::args_os().skip_while(|word| word != "--").skip(1).count();
-        if self.program.is_empty() || self.program.len() != after_dashes {
-            return Err(Refusal::new(Kind::Usage, "--job needs a program after --, and takes no file"));
+        // The list's own are printed already.
+        for printed in report.iter().flat_map(|report| &report.warnings) {
+            warnings.remove(&printed.code);
         }
-        let Some(overdue) = self.args.overdue.or(self.dry_run.then_some(TIMEOUT_MAX)) else {
-            return Err(Refusal::new(
-                Kind::Usage,
-                "--job needs --overdue, such as 15m for a job that runs every 5 minutes",
-            ));
-        };
-
-        let started_ms = clock::uptime_ms(clock::mono());
-        let output = program::run(self.program, overdue.min(TIMEOUT_MAX));
-        Ok(JobRun {
-            name: self.args.job.clone().unwrap_or_default(),
-            overdue_ms: clock::ms(overdue),
-            started_ms,
-            output: output.map(FileBytes).map_err(|failure| failure.to_string()),
-        })
+        print_warnings(&warnings);
+        Ok(())
     }
 
     fn explain_holds(&self, name: &str, report: &LinesReport) {
@@ -153,9 +190,12 @@ fn output_of(run: JobRun) -> Result<FileBytes, Refusal> {
     run.output.map_err(|why| Refusal::new(Kind::No, why))
 }
 
-fn submit<T>(context: &Context, request: &impl Request<Answer = Succeeded<T>>) -> Result<T, Refusal> {
-    let Succeeded { report, gap_ms } = context.ask(request)?;
-    if let Some(gap_ms) = gap_ms {
+fn submit<T>(
+    context: &Context,
+    request: &impl Request<Answer = Succeeded<T>>,
+) -> Result<Succeeded<T>, Refusal> {
+    let succeeded = context.ask(request)?;
+    if let Some(gap_ms) = succeeded.gap_ms {
         errln!(
             "This run ends a gap of {}. If the query covers a shorter period, it has missed events.",
             words::span(gap_ms)
@@ -164,7 +204,16 @@ fn submit<T>(context: &Context, request: &impl Request<Answer = Succeeded<T>>) -
     if !context.has_agent() {
         errln!("The agent is not running. Queued messages wait until it starts.");
     }
-    Ok(report)
+    Ok(succeeded)
+}
+
+/// Without those that the output shows by itself.
+fn print_warnings(codes: &BTreeSet<String>) {
+    for code in codes {
+        if ![job_warning::ERROR_OUTPUT, job_warning::INVALID_INPUT].contains(&code.as_str()) {
+            errln!("Warning: {}.", job_warning::explain(code));
+        }
+    }
 }
 
 fn print_lines(report: &LinesReport) {
@@ -173,6 +222,8 @@ fn print_lines(report: &LinesReport) {
         line.payload.iter().for_each(|payload| outln!("{payload}"));
     }
     report.errors.iter().for_each(|error| errln!("{error}"));
+    report.damaged_lines.iter().for_each(|number| errln!("line {number}: the text looks damaged"));
+
     let [new, known, conflicts, invalid] =
         [report.new, report.known, report.conflicts, report.invalid].map(|count| count as usize);
     outln!("{}", enqueue::summary(new, known, conflicts, invalid));

@@ -1,6 +1,5 @@
 //! Runs a job's program, as the caller and within limits. It starts no thread, because root has yet to switch to the agent's user.
 
-use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};
 use std::os::fd::OwnedFd;
@@ -11,13 +10,13 @@ use std::time::{Duration, Instant};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use super::client_error::ClientError;
 use crate::base::clock;
-use crate::base::text::pattern::is_match;
 use crate::base::text::{format, limits};
 use crate::cli::print::errln;
 
 const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 10_000_000 };
-/// Only the end of the error output is kept.
+/// Only the end of the error output is passed on.
 const ERROR_BYTES_MAX: usize = 64 << 10;
 
 /// Its text is stored, so it has nothing from the program.
@@ -37,12 +36,18 @@ pub(super) enum Failure {
     Signal,
     #[error("the program reported an SQL error, although it exited with 0")]
     SqlError,
+    #[error("the program reported a connection error, although it exited with 0")]
+    ConnectionError,
+}
+
+pub(super) struct Output {
+    pub(super) bytes: Vec<u8>,
+    pub(super) has_errors: bool,
 }
 
 /// Returns the standard output, and passes the error output on.
-pub(super) fn run(words: &[OsString], timeout: Duration) -> Result<Vec<u8>, Failure> {
-    let mut command = Command::new(&words[0]);
-    command.args(&words[1..]).stdout(Stdio::piped()).stderr(Stdio::piped());
+pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Failure> {
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
     // At a terminal, the program must get Ctrl-C, and may ask for a password.
     let has_own_group = !io::stdin().is_terminal() && !io::stderr().is_terminal();
     if has_own_group {
@@ -54,7 +59,7 @@ pub(super) fn run(words: &[OsString], timeout: Duration) -> Result<Vec<u8>, Fail
     })?;
 
     let mut output = Pipe::new(child.stdout.take());
-    let mut errors = Pipe::new(child.stderr.take());
+    let mut errors = Errors { pipe: Pipe::new(child.stderr.take()), found: None };
     let status = wait(&mut child, &mut output, &mut errors, timeout);
     if status.is_err() {
         if has_own_group {
@@ -63,42 +68,61 @@ pub(super) fn run(words: &[OsString], timeout: Duration) -> Result<Vec<u8>, Fail
         let _ = child.kill().and_then(|()| child.wait());
     }
 
-    let errors = String::from_utf8_lossy(&errors.bytes);
-    errors.lines().for_each(|line| errln!("{line}"));
-    match status?.code() {
-        Some(0) if errors.lines().any(is_sql_error) => Err(Failure::SqlError),
-        Some(0) => Ok(output.bytes),
-        Some(code) => Err(Failure::Exit(code)),
-        None => Err(Failure::Signal),
+    errors.search();
+    let text = String::from_utf8_lossy(&errors.pipe.bytes);
+    text.lines().for_each(|line| errln!("{line}"));
+
+    match (status?.code(), errors.found) {
+        (Some(0), None) => Ok(Output { bytes: output.bytes, has_errors: !text.trim().is_empty() }),
+        (Some(0), Some(ClientError::Sql)) => Err(Failure::SqlError),
+        (Some(0), Some(ClientError::Connection)) => Err(Failure::ConnectionError),
+        (Some(code), _) => Err(Failure::Exit(code)),
+        (None, _) => Err(Failure::Signal),
     }
 }
 
-/// By default, `mariadb -e 'source FILE'` and `psql -f FILE` exit with 0 after a failed query.
-fn is_sql_error(line: &str) -> bool {
-    is_match!(r"^ERROR \d+ \(\w{5}\)|^(psql:.*: )?(ERROR|오류):  ", line)
+struct Errors {
+    pipe: Pipe,
+    /// The first, which may no longer be among the pipe's bytes.
+    found: Option<ClientError>,
+}
+
+impl Errors {
+    fn search(&mut self) {
+        if self.found.is_none() {
+            self.found = String::from_utf8_lossy(&self.pipe.bytes).lines().find_map(ClientError::in_line);
+        }
+    }
+
+    fn shorten(&mut self) {
+        if self.pipe.bytes.len() > 2 * ERROR_BYTES_MAX {
+            self.search();
+            self.pipe.bytes.drain(..self.pipe.bytes.len() - ERROR_BYTES_MAX);
+        }
+    }
 }
 
 /// Waits for the end of the output too, which another process may still be writing.
 fn wait(
     child: &mut Child,
     output: &mut Pipe,
-    errors: &mut Pipe,
+    errors: &mut Errors,
     timeout: Duration,
 ) -> Result<ExitStatus, Failure> {
     let deadline = Instant::now() + timeout;
     while Instant::now() < deadline {
         let status = if output.file.is_none() { child.try_wait()? } else { None };
-        let is_active = output.read_some()? | errors.read_some()?;
+        let is_active = output.read_some()? | errors.pipe.read_some()?;
 
         if output.bytes.len() as u64 > limits::UPLOAD.0 {
             return Err(Failure::TooMuchOutput);
         }
-        errors.bytes.drain(..errors.bytes.len().saturating_sub(ERROR_BYTES_MAX));
+        errors.shorten();
         if let Some(status) = status.filter(|_| !is_active) {
             return Ok(status);
         }
 
-        let open = [&output.file, &errors.file].into_iter().flatten();
+        let open = [&output.file, &errors.pipe.file].into_iter().flatten();
         let _ = poll(&mut Vec::from_iter(open.map(|file| PollFd::new(file, PollFlags::IN))), Some(&POLL));
     }
     Err(Failure::Timeout(timeout))

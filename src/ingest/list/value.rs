@@ -1,9 +1,8 @@
 //! Whether the text of a cell is fit to show to a customer.
 
-use encoding_rs::WINDOWS_1252;
-
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
+use crate::ingest::damage::is_garbled;
 use crate::ingest::table::{Cell, Flaw, Row};
 
 /// What exports write for a missing value. The case matters: `Nan` and `Null` are names.
@@ -132,18 +131,4 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
         ));
     }
     Ok(())
-}
-
-/// Damage from an earlier conversion: an escaped control character, question marks in place of a name's letters, or UTF-8 that was read as Western text.
-fn is_garbled(text: &str) -> bool {
-    if text.contains("_x00") && is_match!("_x00[01][0-9A-F]_", text) {
-        return true;
-    }
-    if text.contains('?') && is_match!(r"^(\?[? ]*\?|[가-힣]{0,2}\?+[가-힣]{1,2})$", text) {
-        return true;
-    }
-    text.contains(|c: char| ('\u{c2}'..='\u{ef}').contains(&c)) && {
-        let (bytes, _, is_lossy) = WINDOWS_1252.encode(text);
-        !is_lossy && str::from_utf8(&bytes).is_ok()
-    }
 }

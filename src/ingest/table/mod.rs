@@ -2,6 +2,7 @@
 //! file extensions are often wrong.
 
 mod delimited;
+pub(crate) mod exact;
 mod sheet;
 pub(crate) mod shown;
 mod workbook;

@@ -15,11 +15,11 @@ const TOLERANCE_MS: u64 = 30_000;
 
 impl Client {
     pub(super) fn compare_clocks(&self, url: &str, answer: &Answer) {
-        let now = clock::now();
         // An error page may come from a proxy on this machine.
-        if now.trusted || !(200..300).contains(&answer.status) {
+        if !(200..300).contains(&answer.status) || clock::is_confirmed() {
             return;
         }
+        let now = clock::now();
         let agrees = answer
             .header("date")
             .and_then(http_date_ms)

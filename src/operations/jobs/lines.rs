@@ -15,7 +15,7 @@ use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::admin::jobs::{self, Job};
-use crate::store::inbox::queue::job_lines::JobLine;
+use crate::store::inbox::queue::job_lines::{self, JobLine};
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{self, OWN};
 use crate::store::outbox::Source;
@@ -24,6 +24,7 @@ use crate::store::outbox::sqlite::{adopt, own_path, put};
 const MESSAGES_PER_TURN: usize = 256;
 /// Of the texts, and of the invalid lines.
 const SHOWN_MAX: usize = 1_000;
+const DAMAGED_SHOWN_MAX: usize = 20;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct EnqueueJob(pub(crate) JobRun);
@@ -48,6 +49,9 @@ pub(crate) struct LinesReport {
     pub(crate) is_in_doubt: bool,
     /// The invalid lines. A run omits those that it has reported before.
     pub(crate) errors: Vec<Refusal>,
+    /// The numbers of the first lines whose text seems damaged.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) damaged_lines: Vec<u64>,
     /// In a dry run: the messages that a run would store.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) previews: Vec<LinePreview>,
@@ -73,15 +77,19 @@ impl Request for EnqueueJob {
 
 impl Request for PreviewJob {
     const NAME: &'static str = "preview_job";
-    type Answer = LinesReport;
+    type Answer = Succeeded<LinesReport>;
 
-    fn answer(&self, operator: &Operator, _who: &str) -> Result<LinesReport, Refusal> {
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
         let review = Review::of(operator, &self.output.0)?;
         review.require_period()?;
 
         let settings = &operator.settings;
-        let is_new_job = jobs::named(&*operator.read()?, &self.name)?
-            .is_none_or(|job| job.is_new || may_have_lost_keys(&job, settings));
+        let job = jobs::named(&*operator.read()?, &self.name)?;
+        let is_new_job = match &job {
+            Some(job) => job.is_new || may_have_lost_keys(job, operator)?,
+            None => true,
+        };
+
         let mut report = report(operator, &review, is_new_job, |_| true)?;
         for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
             let JobLine { message, rendered, .. } = prepare(message, settings);
@@ -90,14 +98,14 @@ impl Request for PreviewJob {
             let payload = preview.texts.is_empty().then_some(outgoing.payload);
             report.previews.push(LinePreview { key: outgoing.dedup_key, preview, payload });
         }
-        Ok(report)
+        Ok(review.findings().preview(job.as_ref(), report))
     }
 }
 
 fn enqueue(run: &mut Run<'_>, output: &[u8]) -> Result<LinesReport, Refusal> {
     let operator = run.operator;
     let review = Review::of(operator, output)?;
-    run.job.is_new |= review.has_expiring_key || may_have_lost_keys(&run.job, &operator.settings);
+    run.job.is_new |= review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
     review.require_period()?;
 
     let report = report(operator, &review, run.job.is_new, |line| !run.reported.contains(&line.digest))?;
@@ -117,6 +125,8 @@ fn enqueue(run: &mut Run<'_>, output: &[u8]) -> Result<LinesReport, Refusal> {
 
     run.job.is_new &= review.new.is_empty();
     run.job.oldest_key_ms = review.oldest_key_ms;
+    run.findings = review.findings();
+
     let origin = run.origin();
     for InvalidLine { digest, key, error, .. } in review.invalid_lines {
         run.invalid.insert(digest, UnusedInput::new(&origin, key.as_deref(), &error.field, &error.problem));
@@ -125,9 +135,11 @@ fn enqueue(run: &mut Run<'_>, output: &[u8]) -> Result<LinesReport, Refusal> {
 }
 
 /// No run sees a key in the last tenth of its retention if the timer has stopped meanwhile, or if retention was shortened.
-fn may_have_lost_keys(job: &Job, settings: &Settings) -> bool {
-    job.oldest_key_ms
-        .is_some_and(|since_ms| clock::wall_ms() - since_ms >= clock::ms(settings.retention.keys))
+fn may_have_lost_keys(job: &Job, operator: &Operator) -> Result<bool, Refusal> {
+    let retention_ms = clock::ms(operator.settings.retention.keys);
+    let is_past_retention =
+        job.oldest_key_ms.is_some_and(|since_ms| clock::wall_ms() - since_ms >= retention_ms);
+    Ok(is_past_retention && job_lines::may_have_forgotten_keys(&*operator.read()?)?)
 }
 
 fn report(
@@ -145,6 +157,7 @@ fn report(
         is_new_job,
         is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
         errors: review.invalid_lines.iter().filter(is_shown).take(SHOWN_MAX).map(error).collect(),
+        damaged_lines: review.damaged.iter().take(DAMAGED_SHOWN_MAX).copied().collect(),
         previews: Vec::new(),
     })
 }

@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::run::{Run, digest_of};
+use super::run::{Findings, Run, digest_of};
 use super::{JobRun, Succeeded};
 use crate::base::clock;
-use crate::ingest::table::{Row, shown};
+use crate::ingest::table::{Cell, Row, Sheet};
 use crate::model::fingerprint::hex;
-use crate::operations::lists::{ListOptions, ListReport};
+use crate::model::job_warning;
+use crate::operations::lists::{ListOptions, ListReport, PreviewList, RowRemark};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::admin::jobs::{self, Digest};
+use crate::store::inbox::admin::unused;
 use crate::store::inbox::recovery::missing;
 use crate::store::outbox::OWN;
 
@@ -23,6 +25,14 @@ const LOST_JOB_MS: i64 = 30 * 86_400_000;
 pub(crate) struct SendJob {
     pub(crate) run: JobRun,
     pub(crate) options: ListOptions,
+}
+
+/// Is no run, and stores nothing.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PreviewListJob {
+    pub(crate) name: String,
+    pub(crate) list: PreviewList,
 }
 
 impl Request for SendJob {
@@ -38,8 +48,25 @@ impl Request for SendJob {
     }
 }
 
+impl Request for PreviewListJob {
+    const NAME: &'static str = "preview_list_job";
+    type Answer = Succeeded<Option<ListReport>>;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
+        let PreviewList { file, options } = &self.list;
+        let report = self.list.answer(operator, who)?;
+        let findings = findings(operator, options, &file.0, &report)?;
+
+        let job = jobs::named(&*operator.read()?, &self.name)?;
+        Ok(findings.preview(job.as_ref(), Some(report)))
+    }
+}
+
 impl SendJob {
     fn send(&self, run: &mut Run<'_>, file: &[u8], who: &str) -> Result<ListReport, Refusal> {
+        // If the agent stops during the update, an older list must still find that this one has come first.
+        run.store()?;
+
         let mut report = self.options.upload(run.operator, file, None, who)?;
         if may_repeat_lost_run(run, &report)? {
             run.operator.write(|turn| turn.note_missing_history())?;
@@ -59,11 +86,13 @@ impl SendJob {
             run.job.last_new_ms = Some(clock::wall_ms());
         }
 
+        run.findings = findings(run.operator, &self.options, file, &report)?;
+        run.findings.warnings.extend(report.warnings.iter().map(|warning| warning.code.clone()));
         self.note_invalid_rows(run, file, &report)?;
         Ok(report)
     }
 
-    /// A row has no key, and its number changes from run to run. So its cells identify it, and its entry ends when it is gone.
+    /// A row has no key, and its number changes from run to run. So its cells identify it.
     fn note_invalid_rows(&self, run: &mut Run<'_>, file: &[u8], report: &ListReport) -> Result<(), Refusal> {
         let key = |digest: &Digest| format!("{}:{}", self.options.key(), hex(digest));
 
@@ -77,20 +106,56 @@ impl SendJob {
         );
 
         if !problems.is_empty() {
-            let sheets = shown::read(file, run.operator.settings.agent.region)?;
+            let sheets = self.options.sheets(file, run.operator.settings.agent.region)?;
             let sheet = sheets.iter().find(|sheet| sheet.name == report.sheet.as_deref().unwrap_or_default());
             for row in sheet.iter().flat_map(|sheet| sheet.rows()) {
                 let Some(problem) = problems.get(&row.number) else { continue };
                 let digest = digest_of_row(&row);
                 // A missed message stays missed when its row is gone, so its key is one that no run ends.
-                let suffix = if problem.remark.code == "TOO_LATE" { ":late" } else { "" };
+                let suffix = if problem.remark.code == "TOO_LATE" { unused::MISSED } else { "" };
                 run.invalid.insert(digest, problem.as_unused(&run.origin(), &(key(&digest) + suffix)));
             }
         }
-
-        let mut gone = run.reported.iter().filter(|digest| !run.invalid.contains_key(*digest));
-        gone.try_for_each(|digest| run.operator.accept_unused(key(digest)))
+        Ok(())
     }
+}
+
+fn findings(
+    operator: &Operator,
+    options: &ListOptions,
+    file: &[u8],
+    report: &ListReport,
+) -> Result<Findings, Refusal> {
+    let is_misread =
+        options.format.is_none() && is_misread(file, &options.sheets(file, operator.settings.agent.region)?);
+    // A query may select past appointments, free slots and rows that a condition excludes.
+    let is_expected =
+        |row: &RowRemark| ["TOO_LATE", "FREE_SLOT", "EXCLUDED"].contains(&row.remark.code.as_str());
+    let leaves_out_rows = !report.unreminded.is_empty() || !report.left_out.iter().all(is_expected);
+
+    let mut findings = Findings { has_lines: report.file_rows() > 0, ..Findings::default() };
+    findings.warn_if(report.has_damaged_text, job_warning::DAMAGED_TEXT);
+    findings.warn_if(is_misread, job_warning::MISREAD_ROWS);
+    findings.warn_if(report.invalid > 0, job_warning::INVALID_INPUT);
+    findings.warn_if(leaves_out_rows, job_warning::ROWS_LEFT_OUT);
+    Ok(findings)
+}
+
+/// Whether reading the output as CSV has joined or cut the rows that the program meant. `mariadb -B` neither quotes nor escapes a CR.
+fn is_misread(file: &[u8], sheets: &[Sheet]) -> bool {
+    let [sheet] = sheets else { return false };
+    let Ok(text) = str::from_utf8(file) else { return !sheet.joined_rows.is_empty() };
+
+    let has_tabs = text.lines().next().is_some_and(|headings| headings.contains('\t'));
+    let ends_lines_with_cr = !text.contains('\n');
+    let has_bare_cr = |part: &str| !ends_lines_with_cr && part.replace("\r\n", "").contains('\r');
+    if !has_tabs {
+        let mut outside_quotes = text.split('"').step_by(2);
+        return !sheet.joined_rows.is_empty() || outside_quotes.any(has_bare_cr);
+    }
+
+    let spans_rows = |cell: Cell<'_>| cell.text.contains('\t');
+    has_bare_cr(text) || sheet.rows().flat_map(|row| row.cells).any(spans_rows)
 }
 
 /// `adopt --accounted` waits for the jobs that the backup has, and cannot know a newer one.

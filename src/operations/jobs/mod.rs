@@ -3,14 +3,17 @@
 
 mod lines;
 mod list;
+pub(crate) mod restore;
 mod review;
 mod run;
 pub(crate) mod status;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
-pub(crate) use self::list::SendJob;
+pub(crate) use self::list::{PreviewListJob, SendJob};
 use self::run::Run;
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
@@ -24,16 +27,24 @@ pub(crate) struct JobRun {
     pub(crate) overdue_ms: i64,
     /// The machine's uptime when the program started.
     pub(crate) started_ms: i64,
+    /// The wall clock at that moment, by which its query has selected a period.
+    #[serde(default)]
+    pub(crate) started_wall_ms: Option<i64>,
+    #[serde(default)]
+    pub(crate) has_error_output: bool,
     /// Or why the program has failed, without its arguments or its own words.
     pub(crate) output: Result<FileBytes, String>,
 }
 
-/// The response to a run that has succeeded.
+/// The response to a run or a dry run that has succeeded.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Succeeded<T> {
     pub(crate) report: T,
     /// The time since the success before it, if that is more than `overdue_ms`.
     pub(crate) gap_ms: Option<i64>,
+    /// Codes, which [`crate::model::job_warning`] explains.
+    #[serde(default)]
+    pub(crate) warnings: BTreeSet<String>,
 }
 
 #[derive(Serialize, Deserialize)]

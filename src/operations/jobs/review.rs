@@ -3,17 +3,18 @@
 use std::collections::HashMap;
 
 use rusqlite::Connection;
+use serde::de::IgnoredAny;
 
-use super::run::digest_of;
+use super::run::{Findings, digest_of};
 use crate::base::clock;
 use crate::base::text::limits;
-use crate::base::text::lines::{Line, Lines};
+use crate::base::text::lines::{Line, LineError, Lines};
 use crate::config::Settings;
-use crate::ingest;
 use crate::ingest::new_message::NewMessage;
 use crate::ingest::validate::FieldError;
+use crate::ingest::{self, damage};
 use crate::model::message::Message;
-use crate::model::{fingerprint, first};
+use crate::model::{fingerprint, first, job_warning};
 use crate::operations::{Kind, Operator, Refusal};
 use crate::policy::route;
 use crate::store::inbox::OWN;
@@ -35,6 +36,10 @@ pub(super) struct Review {
     /// The earliest time from which the retention of a selected key counts, or may count.
     pub(super) oldest_key_ms: Option<i64>,
     pub(super) has_expiring_key: bool,
+    /// The numbers of the lines whose text seems damaged.
+    pub(super) damaged: Vec<u64>,
+    has_doubtful_text: bool,
+    has_json: bool,
 }
 
 pub(super) struct InvalidLine {
@@ -78,7 +83,25 @@ impl Review {
         for line in Lines::new(output, limits::UPLOAD).map_err(unreadable)? {
             reviewer.line(&line.map_err(unreadable)?)?;
         }
-        Ok(reviewer.review)
+
+        let review = reviewer.review;
+        if review.has_lines() && !review.has_json {
+            let text = "the program printed text but no JSON. It must print one JSON object in each line. Nothing was queued";
+            return Err(Refusal::new(Kind::No, text));
+        }
+        Ok(review)
+    }
+
+    fn has_lines(&self) -> bool {
+        self.known + self.invalid > 0 || !self.new.is_empty() || !self.conflicts.is_empty()
+    }
+
+    pub(super) fn findings(&self) -> Findings {
+        let mut findings = Findings { has_lines: self.has_lines(), ..Findings::default() };
+        findings.warn_if(!self.damaged.is_empty(), job_warning::DAMAGED_TEXT);
+        findings.warn_if(self.has_doubtful_text, job_warning::DOUBTFUL_TEXT);
+        findings.warn_if(self.invalid > 0, job_warning::INVALID_INPUT);
+        findings
     }
 
     pub(super) fn require_period(&self) -> Result<(), Refusal> {
@@ -91,9 +114,24 @@ impl Review {
     }
 }
 
+/// Whether a line is a message that is merely invalid, and not a program's own words.
+fn is_json(line: &Line) -> bool {
+    match &line.text {
+        Ok(text) | Err(LineError::Encoding { lossy: text }) => {
+            text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
+        }
+        Err(LineError::TooLong) => true,
+    }
+}
+
 impl Reviewer<'_> {
     fn line(&mut self, line: &Line) -> rusqlite::Result<()> {
         let Some(parsed) = ingest::json::line(line) else { return Ok(()) };
+        self.review.has_json = self.review.has_json || parsed.is_ok() || is_json(line);
+        if parsed.as_ref().is_ok_and(|message| damage::is_in_payload(message.payload.get())) {
+            self.review.damaged.push(line.number);
+        }
+
         let key = match &parsed {
             Ok(message) => Some(message.dedup_key.clone()),
             Err(invalid) => invalid.key.clone(),
@@ -110,7 +148,10 @@ impl Reviewer<'_> {
             },
             (Err(_), Some(_)) => self.review.known += 1,
             (Ok(message), None) => match message.accept(self.settings, self.now_ms) {
-                Ok(accepted) => self.new_key(accepted.message),
+                Ok(accepted) => {
+                    self.review.has_doubtful_text |= !accepted.remarks.is_empty();
+                    self.new_key(accepted.message);
+                }
                 Err(error) => self.invalid(line, key, error),
             },
             (Err(invalid), None) => self.invalid(line, key, invalid.error),
@@ -124,7 +165,8 @@ impl Reviewer<'_> {
             self.review.has_expiring_key |= self.last_tenth.contains(self.inbox, known)?;
         }
 
-        let since_ms = known.as_ref().and_then(|known| known.ended_ms).unwrap_or(self.now_ms);
+        let since_ms = known.as_ref().and_then(|known| self.last_tenth.retained_since_ms(known));
+        let since_ms = since_ms.unwrap_or(self.now_ms);
         self.review.oldest_key_ms = Some(self.review.oldest_key_ms.unwrap_or(since_ms).min(since_ms));
         Ok(known)
     }

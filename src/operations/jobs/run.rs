@@ -7,17 +7,41 @@ use ring::digest::{SHA256, digest};
 
 use super::{JobRun, Succeeded};
 use crate::base::{clock, kill};
+use crate::model::job_warning;
 use crate::model::unused::UnusedInput;
+use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::service::problems::shows_gap;
 use crate::store::inbox::admin::jobs::{self, Digest, Job};
 use crate::store::inbox::{self, OWN};
 
-/// For each job, when the program of its latest run started.
-type Starts = BTreeMap<String, i64>;
+/// A clock that is further behind makes a query select a period from long ago.
+const BEHIND_MAX_MS: i64 = 86_400_000;
+/// More than a program and its wait for other runs can take.
+const RUN_MAX_MS: i64 = 3_600_000;
 
 /// One run at a time, so that each sees the record that the one before it has left.
-static STARTS: Mutex<Starts> = Mutex::new(Starts::new());
+static RUNNING: Mutex<()> = Mutex::new(());
+
+/// What a run or a dry run has found in the output, besides its messages.
+#[derive(Default)]
+pub(super) struct Findings {
+    pub(super) has_lines: bool,
+    pub(super) warnings: BTreeSet<String>,
+}
+
+impl Findings {
+    pub(super) fn warn_if(&mut self, is_found: bool, code: &str) {
+        self.warnings.extend(is_found.then(|| code.to_owned()));
+    }
+
+    /// The response to a dry run.
+    pub(super) fn preview<T>(mut self, job: Option<&Job>, report: T) -> Succeeded<T> {
+        let has_printed = self.has_lines || job.is_some_and(|job| job.has_printed);
+        self.warn_if(!has_printed, job_warning::NEVER_PRINTED);
+        Succeeded { report, gap_ms: None, warnings: self.warnings }
+    }
+}
 
 pub(super) struct Run<'a> {
     pub(super) operator: &'a Operator,
@@ -26,13 +50,14 @@ pub(super) struct Run<'a> {
     pub(super) reported: BTreeSet<Digest>,
     /// Those of this run.
     pub(super) invalid: BTreeMap<Digest, UnusedInput>,
+    pub(super) findings: Findings,
     /// A run that started later has finished already.
     pub(super) is_overtaken: bool,
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn exclude_others() -> MutexGuard<'static, Starts> {
-        STARTS.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn exclude_others() -> MutexGuard<'static, ()> {
+        RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Gives the program's output to `work`, and stores the success or the failure.
@@ -42,19 +67,18 @@ impl<'a> Run<'a> {
         command: &str,
         work: impl FnOnce(&mut Self, &[u8]) -> Result<T, Refusal>,
     ) -> Result<Succeeded<T>, Refusal> {
-        let mut starts = Self::exclude_others();
-        let is_overtaken = starts.get(&request.name) > Some(&request.started_ms);
-        if !is_overtaken {
-            starts.insert(request.name.clone(), request.started_ms.min(clock::uptime_ms(clock::mono())));
-        }
-        let mut run = Self { is_overtaken, ..Self::begin(operator, request, command)? };
+        let _only_run = Self::exclude_others();
+        let mut run = Self::begin(operator, request, command)?;
 
         let outcome = match &request.output {
-            Ok(output) => work(&mut run, &output.0),
+            Ok(output) => run.check_clock(request).and_then(|()| work(&mut run, &output.0)),
             Err(why) => Err(Refusal::new(Kind::No, format!("{why}. Nothing was queued"))),
         };
         match outcome {
-            Ok(report) => Ok(Succeeded { report, gap_ms: run.succeed()? }),
+            Ok(report) => {
+                run.findings.warn_if(request.has_error_output, job_warning::ERROR_OUTPUT);
+                run.succeed(report)
+            }
             Err(refusal) => {
                 run.job.failure = Some(refusal.cause());
                 // Without this record, the job becomes overdue.
@@ -76,8 +100,38 @@ impl<'a> Run<'a> {
         let mut job = jobs::named(&reader, &request.name)?.unwrap_or_else(|| Job::new(&request.name));
         job.command = command.to_owned();
         job.overdue_ms = request.overdue_ms;
+        let is_overtaken = !job.note_start(request.started_ms);
+
         let reported = jobs::reported(&reader, &request.name)?;
-        Ok(Self { operator, job, reported, invalid: BTreeMap::new(), is_overtaken: false })
+        Ok(Self {
+            operator,
+            job,
+            reported,
+            invalid: BTreeMap::new(),
+            findings: Findings::default(),
+            is_overtaken,
+        })
+    }
+
+    /// Under a clock that is far behind, a query for recent events selects all old ones.
+    fn check_clock(&self, request: &JobRun) -> Result<(), Refusal> {
+        let Some(success_ms) = self.job.last_success_ms() else { return Ok(()) };
+        let now_ms = clock::wall_ms();
+        let queried_ms = request.started_wall_ms.map_or(now_ms, |started_ms| started_ms.min(now_ms));
+
+        // A confirmation does not cover the time before the clock was corrected.
+        let was_corrected = now_ms - queried_ms > RUN_MAX_MS;
+        if success_ms - queried_ms <= BEHIND_MAX_MS || !was_corrected && clock::is_confirmed() {
+            return Ok(());
+        }
+
+        let text = format!(
+            "the clock is {} behind the job's last success, so its query may select old events. Nothing was queued. Set the clock. \
+             If it is right now and was wrong before, run `onceward source remove --job {}`",
+            words::span(success_ms - queried_ms),
+            self.job.name
+        );
+        Err(Refusal::new(Kind::Conflict, text))
     }
 
     /// Of unused input.
@@ -90,39 +144,50 @@ impl<'a> Run<'a> {
         self.operator.write(move |turn| turn.store_job(&job))
     }
 
-    /// Returns the length of the gap that this run has ended.
-    fn succeed(self) -> Result<Option<i64>, Refusal> {
-        let Self { operator, mut job, reported, mut invalid, is_overtaken } = self;
-        if is_overtaken && job.failure.is_some() {
-            return operator.write(move |turn| turn.store_job(&job)).map(|()| None);
+    fn succeed<T>(self, report: T) -> Result<Succeeded<T>, Refusal> {
+        let origin = self.origin();
+        let Self { operator, mut job, reported, invalid, mut findings, is_overtaken } = self;
+        job.has_printed |= findings.has_lines;
+        if is_overtaken {
+            // The later run has left the outcome that counts.
+            operator.write(move |turn| turn.store_job(&job))?;
+            return Ok(Succeeded { report, gap_ms: None, warnings: findings.warnings });
         }
-        let now_ms = clock::wall_ms();
 
-        let gap_ms =
-            Some(job.age_ms()).filter(|age_ms| job.last_success_ms().is_some() && *age_ms > job.overdue_ms);
-        if let Some(gap_ms) = gap_ms.filter(|_| !shows_gap(&job, now_ms)) {
-            job.gap_from_ms = Some(now_ms - gap_ms);
-            job.gap_until_ms = Some(now_ms);
-        }
+        let gap_ms = end_gap(&mut job);
         job.failure = None;
         job.agent = Some(inbox::agent_id(&*operator.read()?)?);
         job.restart_wait();
+        job.note_warnings(&findings.warnings);
+        findings.warn_if(!job.has_printed, job_warning::NEVER_PRINTED);
 
         let digests = Vec::from_iter(invalid.keys().copied());
-        invalid.retain(|digest, _| !reported.contains(digest));
-        let unreported = Vec::from_iter(invalid.into_values());
+        let unreported = invalid.iter().filter(|(digest, _)| !reported.contains(*digest));
+        let unreported = Vec::from_iter(unreported.map(|(_, line)| line.clone()));
+        let invalid = Vec::from_iter(invalid.into_values());
 
         let _ = kill::point("job-before-record");
         operator.write(move |turn| {
             turn.store_job(&job)?;
-            if is_overtaken {
-                return Ok(());
-            }
             turn.store_reported(&job.name, &digests)?;
-            turn.note_unused(OWN, &unreported)
+            turn.note_unused(OWN, &unreported)?;
+            turn.keep_only_unused(&origin, &invalid)
         })?;
-        Ok(gap_ms)
+        Ok(Succeeded { report, gap_ms, warnings: findings.warnings })
     }
+}
+
+/// Returns the time since the last success, if that is more than the job's `--overdue`.
+fn end_gap(job: &mut Job) -> Option<i64> {
+    job.last_success_ms()?;
+    let gap_ms = Some(job.age_ms()).filter(|age_ms| *age_ms > job.overdue_ms)?;
+
+    let now_ms = clock::wall_ms();
+    if !shows_gap(job, now_ms) {
+        job.gap_from_ms = Some(now_ms - gap_ms);
+        job.gap_until_ms = Some(now_ms);
+    }
+    Some(gap_ms)
 }
 
 pub(super) fn digest_of(text: &str) -> Digest {

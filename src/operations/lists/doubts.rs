@@ -115,7 +115,7 @@ impl Plan<'_> {
                 Doubt::Night,
                 checked.class != Class::Advertising
                     && !is_requested
-                    && schedule::is_at_night(time_ms.max(self.now_ms), zone),
+                    && schedule::is_at_night(self.due_ms(checked), zone),
             ),
         ];
         doubts

@@ -108,7 +108,7 @@ impl Plan<'_> {
         let of_row = |row: &Checked| Going {
             key: row.key,
             content: Some(row.content),
-            time_ms: row.timing.not_before_ms.max(self.now_ms),
+            time_ms: self.due_ms(row),
             row: Some(*row),
         };
         let is_queued = |known: &Known| {

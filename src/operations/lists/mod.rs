@@ -17,6 +17,7 @@ mod lines;
 mod locks;
 mod members;
 mod memory;
+mod night;
 mod options;
 mod overlaps;
 mod plan;

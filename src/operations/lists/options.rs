@@ -10,6 +10,7 @@ use super::schedule::{self, NO_DEADLINE, SENDING_DAY};
 use crate::base::text::time;
 use crate::ingest::list::filter::Condition;
 use crate::ingest::list::mailing::{Choices, Mailing};
+use crate::ingest::table::exact::Format;
 use crate::store::inbox::admin::batches::PREFIX;
 use crate::store::outbox::batches::{Definition, Written};
 
@@ -62,6 +63,10 @@ pub(crate) struct ListOptions {
     #[arg(skip)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_job: bool,
+    /// The format of that output, if the job has declared it.
+    #[arg(skip)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) format: Option<Format>,
     /// A person has seen every value of the conditions' columns, and ticked those to send. An update then removes the other rows.
     #[arg(skip)]
     #[serde(skip)]

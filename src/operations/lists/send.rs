@@ -1,6 +1,7 @@
 //! Previews a list, and queues it. Nothing is stored between the two: the confirmation is a digest of the previewed messages.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
@@ -18,9 +19,10 @@ use super::witness::Stage;
 use super::{ListError, ListOptions, ListReport, confirmation, memory, warnings};
 use crate::base::text::remark::{Remark, remark};
 use crate::base::{disk, kill};
+use crate::ingest::damage;
 use crate::ingest::list::mailing::Mailing;
 use crate::ingest::list::statuses;
-use crate::ingest::table::{Sheet, shown};
+use crate::ingest::table::{Sheet, exact, shown};
 use crate::model::message::{Class, Message};
 use crate::model::recipient::Region;
 use crate::operations::text::file::FileBytes;
@@ -86,7 +88,7 @@ impl ListOptions {
         let _writing = confirmation.map(|_| Writing::begin(self.key()));
 
         let agent = &operator.settings.agent;
-        let sheets = read_sheets(file, agent.region)?;
+        let sheets = self.sheets(file, agent.region)?;
         let mut mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
         let batch = Batch::open(operator, self)?;
         let options = &self.continuing(&batch.definition, &mailing);
@@ -155,16 +157,23 @@ impl ListOptions {
         }
         Ok(plan.report)
     }
+
+    pub(crate) fn sheets(&self, file: &[u8], region: Region) -> Result<Vec<Sheet>, ListError> {
+        let Some(format) = self.format else { return Ok(read_sheets(file, region)?) };
+        Ok(vec![exact::read(file, format).map_err(unreadable)?])
+    }
 }
 
 pub(super) fn read_sheets(file: &[u8], region: Region) -> Result<Vec<Sheet>, Remark> {
-    shown::read(file, region).map_err(|error| {
-        remark!(
-            "UNREADABLE_FILE",
-            "{error}",
-            "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
-        )
-    })
+    shown::read(file, region).map_err(unreadable)
+}
+
+fn unreadable(error: io::Error) -> Remark {
+    remark!(
+        "UNREADABLE_FILE",
+        "{error}",
+        "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
+    )
 }
 
 fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: Option<&str>) {
@@ -185,6 +194,7 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
         values: statuses.remove(&column).into_iter().flatten().map(Into::into).collect(),
     };
     report.columns = mailing.columns().map(roles).collect();
+    report.has_damaged_text = options.is_job && has_damaged_text(composer);
     let mut digest = plan.digest.clone();
     digest.update(
         serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]).to_string().as_bytes(),
@@ -197,6 +207,14 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
     }
     let revision = options.update.then(|| confirmation::revision(given_code, batch));
     report.confirmation = (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
+}
+
+fn has_damaged_text(composer: &Composer<'_>) -> bool {
+    let columns = composer.mailing.columns();
+    let variables = Vec::from_iter(columns.filter(|column| composer.roles(*column).contains(&"variable")));
+
+    let mut cells = composer.mailing.rows().flat_map(|row| row.cells);
+    cells.any(|cell| variables.contains(&cell.column) && damage::is_in_text(cell.text))
 }
 
 fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> Result<u32, ListError> {
@@ -259,8 +277,10 @@ fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Lis
                 "서버의 저장 공간이 부족해 끝까지 등록하지 못했습니다. 서버 담당자에게 알려 주세요"
             )));
         }
-        let messages: Vec<_> =
-            chunk.iter().map(|row| Message { class: row.class, ..plan.message(row.row) }).collect();
+        let messages = Vec::from_iter(chunk.iter().map(|row| {
+            let message = Message { class: row.class, ..plan.message(row.row) };
+            Message { not_before_ms: plan.postponed_ms(row).unwrap_or(message.not_before_ms), ..message }
+        }));
         let started = Instant::now();
         inserted += store.insert_into_batch(&messages)?;
         let _ = kill::point("list-after-chunk");

@@ -44,7 +44,7 @@ impl Plan<'_> {
             });
             all.extend(self.limit_warnings(excess));
             all.extend([self.unread_time(), self.past_deadline(), self.wrong_day(), self.relative_day()]);
-            all.push(self.policy());
+            all.extend([self.policy(), self.postponed_rows()]);
             all.extend(self.kakao_notes().into_iter().map(Some));
             if self.members.is_empty() && !self.may_lack_rows {
                 all.push(restored(inbox)?);
@@ -220,7 +220,7 @@ impl Plan<'_> {
         let words = self.relative_days();
         let (word, _) = words.first()?;
         let is_wrong = |row: &&Checked| {
-            let day = self.calendar.day(row.timing.not_before_ms.max(self.now_ms));
+            let day = self.calendar.day(self.due_ms(row));
             row.appointment.is_some_and(|appointment| {
                 words.iter().all(|(_, days)| (appointment.at.date() - day).get_days() != *days)
             })

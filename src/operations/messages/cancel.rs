@@ -10,7 +10,7 @@ use super::denial::unfitting;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
-use crate::operations::{Kind, Operator, Refusal};
+use crate::operations::{Kind, Operator, Refusal, jobs};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
 use crate::store::inbox::{self, By, Filter, Record, Selection, Turn};
@@ -66,7 +66,11 @@ impl<'a> Canceller<'a> {
             let mut targets = Vec::new();
             for name in names {
                 match self.operator.find_event(&*self.operator.read()?, name, source) {
-                    Err(refusal) => done.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                    Err(refusal) if refusal.kind == Kind::NotFound => {
+                        let warning = self.may_come_back("it")?.map(|text| format!(". {text}"));
+                        done.refuse(name, true, refusal.text + &warning.unwrap_or_default());
+                    }
+                    Err(refusal) => done.refuse(name, false, refusal.text),
                     Ok(record) => {
                         let is_by_key = record.is_named_by_key(name);
                         targets.push(Target { record, name: name.clone(), is_by_key, is_optional: false });
@@ -78,8 +82,18 @@ impl<'a> Canceller<'a> {
         Ok(())
     }
 
+    /// A warning about the messages that a restore has lost, and that this command therefore cannot find.
+    fn may_come_back(&self, messages: &str) -> Result<Option<String>, Refusal> {
+        let jobs = jobs::restore::yet_to_run(&*self.operator.read()?)?;
+        Ok(jobs.map(|jobs| format!("{jobs} can bring {messages} back. Cancel again after that has run")))
+    }
+
     /// Matches in flight or in ERROR cannot be cancelled, but they are not retried either.
     pub(super) fn all(&mut self, filter: &Selection, done: &mut Changed) -> Result<(), Refusal> {
+        if let Some(warning) = self.may_come_back("further messages")? {
+            done.text += &format!(" {warning}.");
+        }
+
         for_each_match(self.operator, filter, |records| {
             let target = |record: Record| Target {
                 name: record.message.message_id.to_string(),

@@ -13,6 +13,7 @@ use crate::ingest::validate::FieldError;
 use crate::model::content::FinalText;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
+use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::db::migrate::{INBOX, OUTBOX};
 use crate::store::db::{self, DbError, Use};
@@ -44,6 +45,9 @@ pub struct Enqueued {
 pub(crate) struct Preview {
     pub destination: String,
     pub class: String,
+    /// Masked.
+    #[serde(default)]
+    pub recipient: String,
     pub is_neutral: bool,
     pub texts: Vec<FinalText>,
     /// Who else gets the fallback.
@@ -59,6 +63,7 @@ impl Preview {
             notes: render::kakao::notes(settings, &routed).into_iter().map(|note| note.text).collect(),
             destination: outgoing.destination.to_string(),
             class: outgoing.class.as_str().to_owned(),
+            recipient: words::masked(&outgoing.recipient),
             is_neutral: render::is_neutral(settings, outgoing),
             texts: render::final_texts(settings, outgoing),
         }

@@ -80,6 +80,12 @@ impl Request for ChangeNewJob {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         let held = jobs::held_by(&*operator.read()?, &self.job)?;
+        if held.is_empty() && self.action == Action::Cancel && jobs::held_without_job(&*operator.read()?)? > 0
+        {
+            let text = "a restore holds messages of jobs, and cannot tell whether they are this job's first ones. Nothing was cancelled. \
+                        Find them with `onceward queue --state HELD`, and cancel them by their keys";
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
         if held.is_empty() && jobs::named(&*operator.read()?, &self.job)?.is_none() {
             return Err(operations::jobs::unknown(&self.job));
         }

@@ -32,7 +32,8 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         Crashed => Duration::ZERO,
         ErasureIncomplete | PeriodMissing => REPEAT_EVERY,
         OffsiteFailing if may_be_an_outage(problem, state_dir) => CATCH_UP,
-        OffsiteFailing | InputUnused | JobFailed | JobOverdue | JobGap | JobCancelledMost => Duration::ZERO,
+        OffsiteFailing | InputUnused | JobFailed | JobOverdue | JobGap | JobCancelledMost
+        | JobOutputDamaged => Duration::ZERO,
         // After a boot, the timer catches up by then.
         OffsiteOverdue => SLOW,
         InboxUnwritable | OutboxMoved => POLL_EVERY,

@@ -3,7 +3,8 @@
 use super::Survey;
 use crate::base::clock;
 use crate::base::text::format;
-use crate::model::problem::ProblemKind::{JobCancelledMost, JobFailed, JobGap, JobOverdue};
+use crate::model::job_warning;
+use crate::model::problem::ProblemKind::{JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue};
 use crate::model::problem::Severity::Warning;
 use crate::store::inbox::admin::inspection::stored_problems;
 use crate::store::inbox::admin::jobs::{self, Job};
@@ -25,6 +26,7 @@ impl Survey<'_> {
     pub(super) fn jobs(&mut self) -> rusqlite::Result<()> {
         for job in jobs::all(self.inbox)? {
             self.last_run(&job)?;
+            self.damaged_output(&job);
             self.recent_events(&job);
         }
         Ok(())
@@ -46,6 +48,17 @@ impl Survey<'_> {
                 .advise(format!("Check its timer. {retire}"));
         }
         Ok(())
+    }
+
+    fn damaged_output(&mut self, job: &Job) {
+        let warnings = job.warnings();
+        let in_last_success = |code: &&str| warnings.get(*code) == Some(&job.since_ms);
+        let Some(code) = job_warning::ALARMING.into_iter().find(in_last_success) else { return };
+
+        let name = &job.name;
+        self.add(JobOutputDamaged, Warning, name, format!("The output of the job {name} seems damaged"))
+            .because(&job_warning::explain(code))
+            .advise("Look at it with --dry-run, and correct the data, the query or the client's options");
     }
 
     fn is_overdue(&self, job: &Job) -> rusqlite::Result<bool> {

@@ -41,6 +41,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0022_jobs.sql"),
         include_str!("migrations/inbox/0023_marks.sql"),
         include_str!("migrations/inbox/0024_derived_messages.sql"),
+        include_str!("migrations/inbox/0025_job_runs.sql"),
     ]),
 };
 

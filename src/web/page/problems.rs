@@ -172,6 +172,11 @@ impl Words {
                 "The automatic job {name} has cancelled most of its waiting messages",
                 "자동 작업 {name}이(가) 대기 중인 메시지 대부분을 취소했습니다"
             )),
+            JobOutputDamaged => ask_admin(say!(
+                self,
+                "The automatic job {name} may be sending damaged texts",
+                "자동 작업 {name}의 메시지 내용이 깨져 있을 수 있습니다"
+            )),
             InputUnused => ask_admin(say!(
                 self,
                 "Input from another program was not used: {count}",

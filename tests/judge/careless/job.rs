@@ -37,6 +37,21 @@ impl Branch {
         }
     }
 
+    /// The query ran before the clock was corrected, and has selected an order from before the installation.
+    pub fn run_job_in_2010(&mut self) {
+        if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
+            return;
+        }
+        let line = json!({"dedup_key": "ancient", "kind": "ORDER", "recipient": recipient(0), "payload": {"text": "ancient"}});
+        self.world.write("old-clock", &(-17 * 365 * 86_400_000_i64).to_string());
+
+        let arguments = ["enqueue", "--job", "shipped", "--overdue", "1h", "--", "echo", &line.to_string()];
+        let run =
+            self.world.program(&arguments).env("ONCEWARD_CLOCK_FILE", self.world.path("old-clock")).output();
+        assert_eq!(run.unwrap().status.code(), Some(1));
+        assert_eq!(self.world.rows("inbox", "SELECT status FROM inbox WHERE dedup_key = 'ancient'"), "");
+    }
+
     /// The next run still selects that order, and must not store the number again.
     pub fn erase_customer_of_job(&self) {
         let number = recipient(self.books.scene);
@@ -46,6 +61,12 @@ impl Branch {
             self.world.ask("inbox", &format!("SELECT count(*) FROM inbox WHERE recipient = '{number}'")),
             Some(0)
         );
+
+        let without_key =
+            "SELECT count(*) FROM unused_input WHERE origin = 'job shipped' AND dedup_key IS NULL";
+        if std::env::var_os("ONCEWARD_UNDER_TEST").is_none() {
+            assert_eq!(self.world.ask("inbox", without_key), Some(0));
+        }
     }
 
     /// The books find the duplicates.

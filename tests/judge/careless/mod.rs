@@ -42,6 +42,7 @@ const SCENES: &[Scene] = &[
     ("erase", Branch::erase),
     ("erase a household of the sheet", Branch::erase_household),
     ("change the sheet's lead time and deadline", Branch::change_sheet_times),
+    ("a job under an old clock", Branch::run_job_in_2010),
     ("rename", Branch::rename),
     ("backup", Branch::back_up),
     ("restore", Branch::restore),

@@ -1,6 +1,7 @@
 //! `send --job`, and empty lists.
 
-use super::{problems, status};
+use super::output::warnings;
+use super::{HOUR, problems, status};
 use crate::support::{World, wait};
 
 const REMINDERS: &str = "send --batch visits --text #{Name} --at-column Time --before 1d --update";
@@ -85,7 +86,7 @@ fn an_invalid_row_is_reported_once_wherever_it_stands() {
 #[test]
 fn a_slow_run_does_not_bring_back_what_a_later_one_has_cancelled() {
     let world = clinic();
-    let _agent = world.start();
+    let agent = world.start();
     let job = format!("{JOB} --cancel-most -- cat");
     send(&world, 0, &job, &[HEADINGS, KIM]);
 
@@ -98,6 +99,8 @@ fn a_slow_run_does_not_bring_back_what_a_later_one_has_cancelled() {
         .unwrap();
     wait("it has read the list", || world.path("read").exists());
     send(&world, 0, &job, &[]);
+    agent.stop();
+    let _agent = world.start();
     world.write("go", "");
     assert!(slow.wait().unwrap().success());
     is(&world, "CANCELLED");
@@ -138,4 +141,62 @@ fn a_job_that_the_backup_lacks_repeats_nothing_after_the_period_is_accounted_for
     world.hurry("it is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
     send(&world, 0, &job, &[HEADINGS, &due, &due.replace("0001", "0002")]);
     wait("only the new row goes", || world.count("SENT") == 1 && world.count("HELD") == 1);
+}
+
+#[test]
+fn rows_that_a_quotation_mark_or_a_cr_joins_or_cuts_get_a_warning() {
+    let world = clinic();
+    let _agent = world.start();
+    let job = format!("{JOB} --cancel-most -- cat");
+    let lee = "Lee\"\t010-2000-0002\t2027-01-09 15:00\n";
+    let quoted_csv = "Name,Phone,Time\r\n\"Kim,\r\nJr.\",010-2000-0001,2027-01-09 14:00\r\n";
+
+    for (rows, expected) in [
+        (&[HEADINGS, "\"", KIM, lee][..], Some("MISREAD_ROWS")),
+        (&[HEADINGS, &KIM.replace("Kim", "Kim\r\\nJr.")], Some("MISREAD_ROWS")),
+        (&[HEADINGS, &KIM.replace("Kim", "Kim\\nJr.")], Some("DAMAGED_TEXT")),
+        (&[HEADINGS, KIM, lee], None),
+        (&[quoted_csv], None),
+    ] {
+        world.skip(25 * HOUR);
+        send(&world, 0, &job, rows);
+        assert_eq!(problems(&world).contains("JOB_OUTPUT_DAMAGED"), expected.is_some(), "{rows:?}");
+        assert!(warnings(&world).contains(expected.unwrap_or_default()), "{rows:?}");
+    }
+}
+
+#[test]
+fn a_list_that_has_only_ever_had_headings_says_so() {
+    let world = clinic();
+    let says_so = || send(&world, 0, "--job visits --dry-run -- cat", &[HEADINGS]).contains("never printed");
+    assert!(says_so());
+
+    send(&world, 0, &format!("{JOB} -- cat"), &[HEADINGS, KIM]);
+    assert!(!says_so());
+}
+
+#[test]
+fn an_overdue_reminder_waits_for_the_morning_unless_it_would_expire_first() {
+    let world = clinic();
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write("onceward.toml", &settings.replace("[agent]", "[agent]\nquiet_hours = ['21:00', '08:00']"));
+    world.set_now_ms("2027-01-09T00:02+09:00".parse::<jiff::Timestamp>().unwrap().as_millisecond());
+    let _agent = world.start();
+
+    let job = format!("{JOB} -- cat");
+    let rows = [HEADINGS, KIM, "Lee\t010-2000-0002\t2027-01-09 07:30\n"];
+    let statuses = || world.rows("inbox", "SELECT status FROM inbox ORDER BY recipient");
+    assert!(send(&world, 0, "--job visits --dry-run -- cat", &rows).contains("quiet hours end"));
+    send(&world, 0, &job, &rows);
+    wait("only the early one goes", || statuses() == "PENDING\nSENT");
+
+    world.skip(7 * HOUR);
+    send(&world, 0, &job, &rows);
+    let due =
+        "SELECT time(not_before_ms / 1000, 'unixepoch', '+9 hours') FROM inbox WHERE status = 'PENDING'";
+    assert_eq!(world.rows("inbox", due), "08:00:00");
+
+    world.skip(HOUR);
+    send(&world, 0, &job, &rows);
+    wait("the other goes in the morning", || statuses() == "SENT\nSENT");
 }

@@ -1,7 +1,10 @@
 //! Watched jobs, whose program is `cat`. `tests/integrations/jobs` has real databases.
 
+mod clocks;
 mod lines;
 mod lists;
+mod output;
+mod restores;
 mod watching;
 
 use std::time::Duration;

@@ -28,6 +28,7 @@ use crate::model::mark;
 use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
+use crate::policy::Policy;
 use crate::store::inbox::queue::limits::RecentTexts;
 
 const ROWS_MAX: usize = 200_000;
@@ -77,6 +78,8 @@ pub(super) struct Plan<'a> {
     pub(super) digest: Context,
     pub(super) options: &'a ListOptions,
     pub(super) now_ms: i64,
+    /// Only for a job that runs in the quiet hours: when they end.
+    pub(super) quiet_until_ms: Option<i64>,
 }
 
 impl<'a> Plan<'a> {
@@ -98,6 +101,7 @@ impl<'a> Plan<'a> {
         };
         let (in_file, additions, kept, doubts, pairing, unreadable, claims) = Default::default();
         let now_ms = clock::wall_ms();
+        let quiet_until_ms = Policy::new(&operator.settings).quiet_until(now_ms).filter(|_| options.is_job);
         let mut plan = Self {
             composer,
             members: &batch.members,
@@ -118,6 +122,7 @@ impl<'a> Plan<'a> {
             doubts,
             options,
             now_ms,
+            quiet_until_ms,
             digest: Context::new(&SHA256),
         };
         if composer.has_appointments() {

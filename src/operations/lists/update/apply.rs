@@ -155,6 +155,7 @@ impl Plan<'_> {
 
     fn change(&self, row: &Checked) -> Step {
         let Timing { not_before_ms, expires_at_ms } = row.timing;
+        let not_before_ms = self.postponed_ms(row).unwrap_or(not_before_ms);
         let mut message = Message { class: row.class, not_before_ms, expires_at_ms, ..self.message(row.row) };
         let rendered = render::predict(self.settings, &mut message);
 

@@ -73,7 +73,7 @@ impl Plan<'_> {
             || self.update().becomes_advertising
             || known.is_held_for_its_row()
             || self.pairing.to_hold.contains(&row.row)
-            || !row.timing.is_like(known.timing, self.now_ms);
+            || !self.has_times_of(known, &row);
         // A reminder in other words still tells the customer what they need to know.
         let is_misleading = is_outdated
             && (row.appointment.is_none()

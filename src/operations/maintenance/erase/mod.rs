@@ -17,7 +17,7 @@ use crate::base::{clock, kill};
 use crate::model::recipient::RecipientSearch;
 use crate::operations::lists::erased_conditions::erase_conditions;
 use crate::operations::text::words;
-use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::operations::{Kind, Operator, Refusal, Request, jobs};
 use crate::service::maintenance::Method;
 use crate::service::maintenance::OwnFiles;
 use crate::store::inbox::{self, By, Did};
@@ -82,6 +82,9 @@ impl Request for Erase {
         }
         for batch in &with_conditions {
             sweep.leave(Remainder::Conditions, batch);
+        }
+        if let Some(jobs) = jobs::restore::yet_to_run(&*operator.read()?)? {
+            sweep.leave(Remainder::Jobs, &jobs);
         }
         sweep.finish()
     }

@@ -40,6 +40,7 @@ pub(crate) enum Remainder {
     Replica,
     Offsite,
     Conditions,
+    Jobs,
 }
 
 impl Remainder {
@@ -63,6 +64,7 @@ impl Remainder {
             Self::Copies => "Backups, the .old-* files of a restore, downloaded files, notes typed by staff and the vendor's records are not erased. Opt-outs stay.".into(),
             Self::Offsite => format!("Off-site snapshots keep the data for up to {detail} days, if `backup --offsite` goes on running."),
             Self::Conditions => format!("The list {detail} remembers its --where conditions, except values that were only this customer's. If one may have been about them, give the conditions again with its next update."),
+            Self::Jobs => format!("{detail} can bring the customer's messages back. Erase again after it has run."),
             Self::Replica => "A replica, such as Litestream's, still has the data. Once the erasure is complete with Litestream stopped, delete the replica and the hidden .*-litestream folder beside each database, and start Litestream again.".into(),
         };
         Leftover { code: self, detail: detail.to_owned(), text }

@@ -1,4 +1,4 @@
-//! The files besides the databases that a branch needs: its settings, their secrets and its units' drop-ins.
+//! The files besides the databases that a branch needs: its settings, its jobs, their secrets and its units' drop-ins.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, Permissions};
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::environment;
 use crate::base::{clock, user};
-use crate::config::{DEFAULT_PATH, Reference, Settings};
+use crate::config::{DEFAULT_PATH, JOBS_FOLDER, Reference, Settings};
 use crate::operations::maintenance::init::{cannot, make_folder};
 use crate::operations::{Kind, Refusal};
 use crate::store::db;
@@ -40,6 +40,8 @@ struct SetupFile {
     mode: u32,
     /// These stand for the ids, which differ between servers.
     belongs_to_root: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    belongs_to_job_user: bool,
     has_service_group: bool,
     /// For a folder that has to be created.
     folder_mode: u32,
@@ -55,11 +57,15 @@ impl Setup {
         let (drop_ins, is_default) =
             (DropIns::read(&settings.file), settings.file == Path::new(DEFAULT_PATH));
         let mut paths = BTreeSet::from_iter(drop_ins.files.iter().cloned().chain(drop_ins.named_files()));
+        let is_current_file = |path: &PathBuf| path.is_file() && !path.to_string_lossy().contains(".old-");
         if is_default {
-            paths.extend(
-                entries(folder).filter(|path| path.is_file() && !path.to_string_lossy().contains(".old-")),
-            );
+            paths.extend(entries(folder).filter(is_current_file));
         }
+        // A query that somebody has to write again may give the old events new keys.
+        let is_job =
+            |path: &PathBuf| is_default || path.extension().is_some_and(|extension| extension == "sql");
+        paths.extend(entries(&folder.join(JOBS_FOLDER)).filter(is_current_file).filter(is_job));
+
         let mut left_out = Vec::new();
         for reference in settings.references() {
             match reference {
@@ -174,6 +180,7 @@ impl SetupFile {
             path: path.strip_prefix(settings_folder).unwrap_or(path).to_owned(),
             mode: found.mode() & 0o777,
             belongs_to_root: found.uid() == 0,
+            belongs_to_job_user: user::name(found.uid()).as_deref() == Some(user::JOB_USER),
             has_service_group: is_service_group(found.gid()),
             folder_mode: folder.mode() & 0o755,
             folder_has_service_group: is_service_group(folder.gid()),
@@ -200,6 +207,7 @@ impl SetupFile {
         let _ = fs::remove_file(&new);
         let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;
         if let Some((uid, gid)) = service {
+            let uid = self.belongs_to_job_user.then(user::job_user).flatten().unwrap_or(uid);
             fchown(&file, (!self.belongs_to_root).then_some(uid), self.has_service_group.then_some(gid))?;
         }
         file.write_all(&self.bytes)?;
@@ -292,6 +300,7 @@ mod tests {
             path: root.path().join("above/private/key"),
             mode: 0o640,
             belongs_to_root: true,
+            belongs_to_job_user: false,
             has_service_group: true,
             folder_mode: 0o750,
             folder_has_service_group: true,

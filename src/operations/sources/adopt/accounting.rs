@@ -54,16 +54,12 @@ impl Request for AccountForPeriod {
 
 /// The next run of any other job would select the lost period's events, and send them again.
 fn check_jobs_have_run(operator: &Operator) -> Result<(), Refusal> {
-    let reader = operator.read()?;
-    let agent = inbox::agent_id(&reader)?;
-    let Some(job) = jobs::all(&reader)?.into_iter().find(|job| job.agent.as_ref() != Some(&agent)) else {
-        return Ok(());
-    };
+    let names = jobs::not_run_since_restore(&*operator.read()?)?;
+    let Some(name) = names.first() else { return Ok(()) };
 
     let text = format!(
-        "the job {0} has not succeeded since the restore, and would send the missing period's messages again. \
-         Run it first. If it is retired, run `onceward source remove --job {0}`",
-        job.name
+        "the job {name} has not succeeded since the restore, and would send the missing period's messages again. \
+         Run it first. If it is retired, run `onceward source remove --job {name}`"
     );
     Err(Refusal::new(Kind::Conflict, text))
 }

@@ -102,9 +102,10 @@ impl Review {
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
             format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
         }));
-        steps.extend(self.period.iter().map(|period| {
-            format!("Repeat the opt-outs, cancellations, erasures and list uploads of the missing period, {period}, in their order. Run every --job once, also one that is newer than the backup. New rows of lists and jobs are held.")
-        }));
+        if let Some(period) = &self.period {
+            steps.push(format!("Repeat the opt-outs and the list uploads of the missing period, {period}, in their order. Run every job once, also one that is newer than the backup. New rows of lists and jobs are held."));
+            steps.push("Only then repeat that period's cancellations and erasures, because a job or an upload would bring their messages back.".into());
+        }
         if self.unverifiable > 0 {
             steps.push(format!(
                 "A lookup cannot rule out a send for {}: compare with the vendor's history, using `onceward settle --from FILE`, and settle what that proposes.",

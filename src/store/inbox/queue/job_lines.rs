@@ -11,6 +11,7 @@ use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::{conflict_key, derived_id};
+use crate::store::inbox::admin::jobs;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, meta};
 
@@ -23,7 +24,7 @@ pub(crate) struct KnownKey {
     /// `None` once the message is wiped.
     pub(crate) fingerprint: Option<String>,
     /// When its retention began. `None` while it waits, or needs a person.
-    pub(crate) ended_ms: Option<i64>,
+    ended_ms: Option<i64>,
 }
 
 pub(crate) fn look_up(inbox: &Connection, key: &str) -> Result<Option<KnownKey>> {
@@ -54,27 +55,53 @@ pub(crate) fn has_conflict(inbox: &Connection, message: &Message) -> Result<bool
 pub(crate) struct LastTenth {
     ended_before_ms: i64,
     wiped_up_to_change: Option<i64>,
+    /// The last change before each counted day, and when that day began, in their order.
+    days: Vec<(i64, i64)>,
+    now_ms: i64,
 }
 
 impl LastTenth {
     pub(crate) fn read(inbox: &Connection, retention: &RetentionSettings, now_ms: i64) -> Result<Self> {
+        let days: Vec<(i64, i64)> = inbox
+            .prepare_cached("SELECT change, began_ms FROM day ORDER BY change, began_ms")?
+            .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+            .collect::<Result<_>>()?;
+
         let safe_ms = ms(retention.keys) / 10 * 9;
-        let wiped_up_to_change = inbox
-            .prepare_cached("SELECT change FROM day ORDER BY change DESC LIMIT 1 OFFSET ?1")?
-            .query_row([(safe_ms - ms(retention.bodies)).max(0) / DAY_MS], |row| row.lossy(0))
-            .optional()?;
-        Ok(Self { ended_before_ms: now_ms - safe_ms, wiped_up_to_change })
+        let safe_days = (safe_ms - ms(retention.bodies)).max(0) / DAY_MS;
+        let wiped_up_to_change = days.iter().rev().nth(safe_days as usize).map(|(change, _)| *change);
+        Ok(Self { ended_before_ms: now_ms - safe_ms, wiped_up_to_change, days, now_ms })
+    }
+
+    /// When the retention of a key began. `None` while its message waits, or needs a person.
+    ///
+    /// A message that ended under an old clock has a time that is too early. Retention goes by the counted days, which need a trusted
+    /// clock, so the result is no earlier than they allow.
+    pub(crate) fn retained_since_ms(&self, key: &KnownKey) -> Option<i64> {
+        // The change of a wiped message is its wiping, which does not tell when it had ended.
+        let is_wiped = key.fingerprint.is_none();
+        let days_before =
+            if is_wiped { 0 } else { self.days.partition_point(|(change, _)| *change < key.change) };
+
+        let day = self.days.get(days_before.saturating_sub(1));
+        let earliest_ms = day.map_or(self.now_ms, |(_, began_ms)| *began_ms);
+        Some(key.ended_ms?.max(earliest_ms))
     }
 
     pub(crate) fn contains(&self, inbox: &Connection, key: &KnownKey) -> Result<bool> {
-        let Some(ended_ms) = key.ended_ms else { return Ok(false) };
-        if ended_ms <= self.ended_before_ms {
+        let Some(since_ms) = self.retained_since_ms(key) else { return Ok(false) };
+        if since_ms <= self.ended_before_ms {
             return Ok(true);
         }
 
         let was_wiped_long_ago = key.fingerprint.is_none() && Some(key.change) <= self.wiped_up_to_change;
         Ok(was_wiped_long_ago && meta(inbox, Meta::ErasedEarly.of(key.id))?.is_none())
     }
+}
+
+/// Whether retention has ever reached the point of deleting keys that jobs share.
+pub(crate) fn may_have_forgotten_keys(inbox: &Connection) -> Result<bool> {
+    Ok(meta(inbox, Meta::ForgottenUpTo.of(OWN))?.is_some())
 }
 
 /// Derived from the line, so that a lookup finds the message after the agent has lost its record.
@@ -99,9 +126,7 @@ impl Turn<'_> {
     ) -> Result<()> {
         let is_known = has_key(self, OWN, &line.message.dedup_key)?;
         let new_job = new_job.filter(|_| !is_known);
-        let review = new_job.map(|name| {
-            ReasonCode::NewJob.with(format_args!("the job {name} is new, and may have selected old events"))
-        });
+        let review = new_job.map(jobs::new_job_hold);
         let doubt = (is_doubted && !is_known || MissingPeriod::read(self)?.is_some()).then(|| {
             ReasonCode::Adopted.with("its job may have sent it in a period that a restore has lost")
         });

@@ -188,6 +188,7 @@ impl Visit<'_> {
             skip_invalid: field("skip_invalid").is_some(),
             expect_rows: None,
             is_job: false,
+            format: None,
             is_trial: false,
             // The preview posts the ticks as conditions.
             has_picked_values: self.field("picked") == Some("all")

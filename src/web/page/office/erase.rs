@@ -70,6 +70,9 @@ fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
         Remainder::UnknownOutcomes => {
             format!("결과 미확인 {detail}건은 답변만 기록할 수 있고 다시 보낼 수 없습니다.")
         }
+        Remainder::Jobs => {
+            "복원 뒤 아직 실행되지 않은 자동 작업이나 명단 때문에 이 고객의 메시지가 다시 생길 수 있습니다. 실행한 뒤 다시 삭제해 주세요.".into()
+        }
         Remainder::Replica => {
             "Litestream 등의 복제본에는 정보가 그대로 남아 있습니다. 서버 담당자가 복제를 중지한 상태에서 다시 삭제한 뒤, 복제본을 지우고 새로 만들어야 합니다.".into()
         }

@@ -1,0 +1,180 @@
+//! The options of each database's own client. They override its option files, and the server's time zone and character set.
+
+use std::fs::File;
+use std::io::{self, Seek, Write};
+use std::path::PathBuf;
+use std::process::Command;
+
+use jiff::Timestamp;
+use jiff::tz::{Offset, TimeZone};
+use rustix::fs::{MemfdFlags, memfd_create};
+
+use super::file::{DatabaseKind, JobFile};
+use crate::base::{clock, user};
+use crate::ingest::table::exact::Format;
+use crate::operations::{Kind, Refusal};
+
+const YEAR_MS: i64 = 366 * 86_400_000;
+
+/// The command that prints a line for each message, or a table of reminders in its [`format`].
+pub(super) fn query(file: &JobFile) -> Result<Command, Refusal> {
+    let zone = Zone::of(&file.time_zone);
+    let mut command = match file.database.kind {
+        // Each of the two clients can talk to both servers.
+        DatabaseKind::Mariadb => mysql(find(&["mariadb", "mysql"])?, file, &zone),
+        DatabaseKind::Mysql => mysql(find(&["mysql", "mariadb"])?, file, &zone),
+        DatabaseKind::Postgresql => psql(find(&["psql"])?, file, &zone),
+        DatabaseKind::Sqlite => sqlite3(find(&["sqlite3"])?, file, &zone),
+    };
+
+    // MySQL 9 has no `source` command, so the query is the standard input.
+    let input = in_memory(&file.sql);
+    command
+        .stdin(input.map_err(|error| Refusal::new(Kind::Io, format!("cannot pass on the query: {error}")))?);
+    Ok(command)
+}
+
+pub(super) fn format(kind: DatabaseKind) -> Format {
+    match kind {
+        DatabaseKind::Mariadb | DatabaseKind::Mysql => Format::EscapedTabs,
+        DatabaseKind::Postgresql | DatabaseKind::Sqlite => Format::Csv,
+    }
+}
+
+fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
+    let database = &file.database;
+    let mut command = Command::new(program);
+    command.args(["--no-defaults", "--batch", "--default-character-set=utf8mb4", "--connect-timeout=30"]);
+    // GROUP_CONCAT would cut a text after 1,024 bytes.
+    command.arg(format!(
+        "--init-command=SET time_zone = '{}', group_concat_max_len = 1048576",
+        zone.for_mysql()
+    ));
+    if file.reminders.is_none() {
+        command.args(["--raw", "--skip-column-names"]);
+    }
+
+    command.args(database.host.iter().map(|host| {
+        let option = if host.starts_with('/') { "socket" } else { "host" };
+        format!("--{option}={host}")
+    }));
+    command.args(database.port.map(|port| format!("--port={port}")));
+    let account = database.user.clone().or_else(|| user::name(user::caller().as_raw()));
+    command.args(account.map(|account| format!("--user={account}")));
+    command.arg(format!("--database={}", database.name));
+
+    // Other users can read a process's arguments, but not its environment.
+    command.envs(database.password.iter().map(|password| ("MYSQL_PWD", password.reveal())));
+    command
+}
+
+fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
+    let database = &file.database;
+    let mut command = Command::new(program);
+    command.args(["--no-psqlrc", "--no-password", "--quiet", "--set=ON_ERROR_STOP=1", "--file=-"]);
+    if file.reminders.is_none() {
+        command.args(["--no-align", "--tuples-only"]);
+    } else {
+        command.arg("--csv");
+    }
+    command.envs([("PGCLIENTENCODING", "UTF8"), ("PGDATESTYLE", "ISO, YMD"), ("PGCONNECT_TIMEOUT", "30")]);
+    command.env("PGTZ", zone.for_posix());
+
+    command.env("PGDATABASE", &database.name);
+    command.envs(database.host.iter().map(|host| ("PGHOST", host)));
+    command.envs(database.port.map(|port| ("PGPORT", port.to_string())));
+    command.envs(database.user.iter().map(|user| ("PGUSER", user)));
+    command.envs(database.password.iter().map(|password| ("PGPASSWORD", password.reveal())));
+    command
+}
+
+fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
+    let mut command = Command::new(program);
+    command.args(["-init", "/dev/null", "-readonly", "-batch", "-bail", "-cmd", ".timeout 5000"]);
+    command.args(if file.reminders.is_none() { ["-list", "-noheader"] } else { ["-csv", "-header"] });
+    command.env("TZ", zone.for_posix());
+    command.arg(&file.database.name);
+    command
+}
+
+/// The first of these programs that is on `PATH`.
+fn find(names: &[&str]) -> Result<PathBuf, Refusal> {
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let mut paths =
+        names.iter().flat_map(|name| std::env::split_paths(&folders).map(move |folder| folder.join(name)));
+
+    paths.find(|path| path.is_file()).ok_or_else(|| {
+        Refusal::not_found(format!(
+            "the client {} is not on PATH. Install it on this machine",
+            names.join(" or ")
+        ))
+    })
+}
+
+fn in_memory(text: &str) -> io::Result<File> {
+    let mut file = File::from(memfd_create("query", MemfdFlags::CLOEXEC)?);
+    file.write_all(text.as_bytes())?;
+    file.rewind()?;
+    Ok(file)
+}
+
+/// MySQL knows the names of zones only if somebody has loaded them, so a zone without daylight saving time is given as its offset.
+enum Zone {
+    Fixed(Offset),
+    Named(String),
+}
+
+impl Zone {
+    fn of(zone: &TimeZone) -> Self {
+        let a_year_ago = Timestamp::from_millisecond(clock::wall_ms() - YEAR_MS).unwrap_or_default();
+        let offset = zone.to_offset(a_year_ago);
+        let has_other_offset = zone.following(a_year_ago).take(2).any(|change| change.offset() != offset);
+
+        match zone.iana_name() {
+            Some(name) if has_other_offset => Self::Named(name.to_owned()),
+            _ => Self::Fixed(offset),
+        }
+    }
+
+    fn for_mysql(&self) -> String {
+        match self {
+            Self::Fixed(offset) => hours_and_minutes(*offset),
+            Self::Named(name) => name.clone(),
+        }
+    }
+
+    /// POSIX counts the hours to the west.
+    fn for_posix(&self) -> String {
+        match self {
+            Self::Fixed(offset) => {
+                let label = hours_and_minutes(*offset).replace(':', "");
+                format!("<{label}>{}", hours_and_minutes(-*offset))
+            }
+            Self::Named(name) => name.clone(),
+        }
+    }
+}
+
+fn hours_and_minutes(offset: Offset) -> String {
+    let sign = if offset.is_negative() { '-' } else { '+' };
+    let minutes = offset.seconds().abs() / 60;
+    format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_zone_with_daylight_saving_time_needs_its_name() {
+        for (name, mysql, posix) in [
+            ("Asia/Seoul", "+09:00", "<+0900>-09:00"),
+            ("Pacific/Marquesas", "-09:30", "<-0930>+09:30"),
+            ("UTC", "+00:00", "<+0000>+00:00"),
+            ("Europe/Berlin", "Europe/Berlin", "Europe/Berlin"),
+        ] {
+            let zone = Zone::of(&TimeZone::get(name).expect("a zone"));
+            assert_eq!([zone.for_mysql(), zone.for_posix()], [mysql, posix]);
+        }
+    }
+}

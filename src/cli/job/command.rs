@@ -1,0 +1,73 @@
+//! `job`: runs the query of a job's file with its database's own client.
+
+use std::path::Path;
+
+use super::file::{DEFAULT_OVERDUE, JobFile};
+use super::{Job, begin_run, client, name, run_command, unit};
+use crate::cli::print::errln;
+use crate::operations::Refusal;
+use crate::operations::jobs::JobRun;
+use crate::operations::lists::ListOptions;
+
+#[derive(clap::Args)]
+#[command(after_help = "\
+The job's file is jobs/NAME.sql, beside the settings. It begins with a comment that names the database:
+
+  /*
+  type = \"mysql\"
+  database = \"shop\"
+  time_zone = \"Asia/Seoul\"
+  */
+  SELECT JSON_OBJECT('dedup_key', ..., 'kind', ..., 'recipient', ..., 'payload', ...) FROM ...
+
+Examples:
+  sudo onceward job shipped --dry-run
+  sudo systemctl enable --now onceward-job@shipped.timer")]
+pub(in crate::cli) struct Args {
+    /// The job, whose file is NAME.sql
+    #[arg(value_parser = name)]
+    name: String,
+    /// Show what a run would queue. For root, the query runs as the job's service would run it
+    #[arg(long)]
+    dry_run: bool,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+    /// This process has the settings of the job's service already.
+    #[arg(long, hide = true)]
+    in_unit: bool,
+}
+
+pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
+    let Args { name, dry_run, json, in_unit } = args;
+    if *dry_run && !in_unit && unit::can_run(settings) {
+        let flags: &[&str] = if *json { &["--json"] } else { &[] };
+        return unit::run_like(name, &[&["job", name, "--dry-run", "--in-unit"], flags].concat());
+    }
+
+    let job = Job { settings, dry_run: *dry_run, json: *json };
+    let file = match JobFile::read(settings, name) {
+        Ok(file) => file,
+        Err(refusal) if *dry_run => return Err(refusal),
+        Err(refusal) => return fail(&job, name, &refusal, "its file is missing or invalid"),
+    };
+    let query = match client::query(&file) {
+        Ok(query) => query,
+        Err(refusal) if *dry_run => return Err(refusal),
+        Err(refusal) => return fail(&job, name, &refusal, "its database's client cannot be run"),
+    };
+
+    let run = run_command(name, file.overdue, query);
+    match file.reminders {
+        None => job.enqueue(run),
+        Some(options) => {
+            job.send(run, &ListOptions { format: Some(client::format(file.database.kind)), ..options })
+        }
+    }
+}
+
+/// Records a failed run, because a timer's output alerts nobody.
+fn fail(job: &Job<'_>, name: &str, refusal: &Refusal, cause: &str) -> Result<(), Refusal> {
+    errln!("{refusal}");
+    job.enqueue(JobRun { output: Err(cause.to_owned()), ..begin_run(name, DEFAULT_OVERDUE) })
+}

@@ -1,0 +1,85 @@
+//! Runs a preview with the user, the sandbox and the drop-ins of a job's service, but with its output on the terminal.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use crate::base::user;
+use crate::config::DEFAULT_PATH;
+use crate::operations::{Kind, Refusal};
+
+const TEMPLATE_FOLDERS: [&str; 2] = ["/usr/lib/systemd/system", "/etc/systemd/system"];
+/// The beginnings of the keys that say what runs, how often, and where its output goes.
+const REPLACED_KEYS: [&str; 5] = ["Type", "Exec", "Restart", "Standard", "Syslog"];
+
+/// Whether the caller may start a service, and a timer would use these settings.
+pub(super) fn can_run(settings: &Path) -> bool {
+    let has_template = |folder: &&str| Path::new(folder).join("onceward-job@.service").exists();
+    user::is_root()
+        && settings == Path::new(DEFAULT_PATH)
+        && Path::new("/run/systemd/system").exists()
+        && TEMPLATE_FOLDERS.iter().any(has_template)
+}
+
+/// Runs this program with these arguments.
+pub(super) fn run_like(job: &str, arguments: &[&str]) -> Result<(), Refusal> {
+    let failed = |error| Refusal::new(Kind::Io, format!("cannot run the job as its service: {error}"));
+
+    let mut systemctl = Command::new("systemctl");
+    systemctl.args(["cat", &format!("onceward-job@{job}.service")]).stderr(Stdio::inherit());
+    let unit = systemctl.output().map_err(failed)?;
+    if !unit.status.success() || !job.is_ascii() {
+        let text = "cannot read the job's service. Its name may have only ASCII letters, digits, -, _ and .";
+        return Err(Refusal::new(Kind::Usage, text));
+    }
+
+    let mut run = Command::new("systemd-run");
+    run.args(["--quiet", "--pipe", "--wait", "--collect"]).stdin(Stdio::null());
+    run.args(
+        properties(&String::from_utf8_lossy(&unit.stdout), job).map(|line| format!("--property={line}")),
+    );
+    run.arg(std::env::current_exe().map_err(failed)?).args(arguments);
+
+    match run.status().map_err(failed)?.code() {
+        Some(0) => Ok(()),
+        // systemd's own codes, for a service that it cannot set up.
+        Some(code @ 200..) => {
+            let text = format!(
+                "the job's service cannot start (status {code}). Check its drop-ins, and see `journalctl -n 10`"
+            );
+            Err(Refusal::new(Kind::No, text))
+        }
+        _ => Err(Refusal::new(Kind::No, "")),
+    }
+}
+
+/// The settings in the `[Service]` sections of a unit and its drop-ins.
+fn properties(unit: &str, job: &str) -> impl Iterator<Item = String> {
+    let mut found = Vec::new();
+    let mut is_in_service = false;
+
+    for line in unit.replace("\\\n", " ").lines().map(str::trim) {
+        if line.starts_with('[') {
+            is_in_service = line == "[Service]";
+        }
+        let is_wanted = is_in_service
+            && !line.starts_with(['#', ';'])
+            && !REPLACED_KEYS.iter().any(|key| line.starts_with(key));
+        if let Some((key, value)) = line.split_once('=').filter(|_| is_wanted) {
+            found.push(format!("{}={}", key.trim(), value.trim().replace("%i", job)));
+        }
+    }
+    found.into_iter()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_drop_ins_count_and_the_command_does_not() {
+        let unit = "# /a\n[Unit]\nAfter=a\n[Service]\nType=oneshot\nUser=a\n# A=b\nExecStart=a \\\n b=c\n\n\
+                    # /a.d/b.conf\n[Service]\nUser = b\nLoadCredential=password:/etc/%i\n";
+        let expected = ["User=a", "User=b", "LoadCredential=password:/etc/shipped"];
+        assert_eq!(Vec::from_iter(properties(unit, "shipped")), expected);
+    }
+}

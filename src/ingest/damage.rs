@@ -1,0 +1,93 @@
+//! Recognises text that was damaged on its way out of a database or a spreadsheet. Each test is a guess.
+
+use encoding_rs::WINDOWS_1252;
+use serde_json::Value;
+
+use crate::base::text::pattern::is_match;
+
+/// Damage from an earlier conversion: an escaped control character, question marks in place of a name's letters, or UTF-8 that was read as Western text.
+pub(super) fn is_garbled(text: &str) -> bool {
+    if text.contains("_x00") && is_match!("_x00[01][0-9A-F]_", text) {
+        return true;
+    }
+    if text.contains('?') && is_match!(r"^(\?[? ]*\?|[가-힣]{0,2}\?+[가-힣]{1,2})$", text) {
+        return true;
+    }
+    is_read_as_western(text)
+}
+
+fn is_read_as_western(text: &str) -> bool {
+    text.contains(|c: char| ('\u{c2}'..='\u{ef}').contains(&c)) && {
+        let (bytes, _, is_lossy) = WINDOWS_1252.encode(text);
+        !is_lossy && str::from_utf8(&bytes).is_ok()
+    }
+}
+
+/// What a database client with the wrong options makes of a text or a value.
+pub(crate) fn is_in_text(text: &str) -> bool {
+    is_garbled(text)
+        || text.contains([char::REPLACEMENT_CHARACTER, '\u{1b}'])
+        || text.contains("\\n")
+        || text.contains("base64:") && is_match!(r"base64:type\d+:", text)
+        || text.contains('?') && has_lost_letters(text)
+        || text.split(|c: char| c.is_ascii() || ('가'..='힣').contains(&c)).any(is_read_as_western)
+}
+
+/// Question marks that begin a word, or stand inside a Korean name. Those of a question end one.
+fn has_lost_letters(text: &str) -> bool {
+    is_match!(r"^\?\?|[\s(\[]\?\?+([^\s?!)]| [a-z?]| 님| 고객)|\?(님|씨|고객)", text)
+}
+
+/// [`is_in_text`] for each string of a payload.
+pub(crate) fn is_in_payload(payload: &str) -> bool {
+    fn is_in(json: &Value) -> bool {
+        match json {
+            // A vendor's payload can have JSON in a string, whose escapes are meant.
+            Value::String(text) if text.starts_with(['{', '[']) => is_in_payload(text),
+            Value::String(text) => is_in_text(text),
+            Value::Array(items) => items.iter().any(is_in),
+            Value::Object(fields) => fields.values().any(is_in),
+            Value::Null | Value::Bool(_) | Value::Number(_) => false,
+        }
+    }
+
+    serde_json::from_str(payload).map_or_else(|_| is_in_text(payload), |json| is_in(&json))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn damage_is_told_from_ordinary_text() {
+        let damaged = [
+            "???",
+            "???님, 발송했습니다.",
+            "[가게] ??? 고객님",
+            "김?님",
+            "Dear ???, it has shipped",
+            "Hello ??? ???",
+            "Shipped.\\nTracking: 1",
+            "base64:type15:6rmA",
+            "\u{1b}[31mShipped\u{1b}[0m",
+            "ê¹€님",
+            "Dear ZoÃ«",
+        ];
+        let ordinary = [
+            "Still interested???",
+            "오시나요??? 답장 주세요",
+            "Vraiment ???",
+            "a\nb",
+            "Zoë",
+            "/a?b=1",
+            "[가게] 안녕",
+        ];
+
+        for (texts, expected) in [(&damaged[..], true), (&ordinary, false)] {
+            for text in texts {
+                let payload = serde_json::json!({"variables": {"name": text}}).to_string();
+                assert_eq!(is_in_payload(&payload), expected, "{text}");
+            }
+        }
+    }
+}

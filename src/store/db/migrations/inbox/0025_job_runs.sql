@@ -1,0 +1,7 @@
+ALTER TABLE job ADD COLUMN started_boot_id TEXT NOT NULL DEFAULT '';
+ALTER TABLE job ADD COLUMN started_uptime_ms INTEGER NOT NULL DEFAULT 0;
+ALTER TABLE job ADD COLUMN has_printed INTEGER NOT NULL DEFAULT 0;
+ALTER TABLE job ADD COLUMN warnings TEXT NOT NULL DEFAULT '{}';
+ALTER TABLE job ADD COLUMN time_zone TEXT;
+
+UPDATE job SET has_printed = last_new_ms IS NOT NULL OR oldest_key_ms IS NOT NULL OR reported <> x'';

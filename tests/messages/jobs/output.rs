@@ -1,0 +1,135 @@
+//! A run that went wrong is no success.
+
+use serde_json::json;
+
+use super::{HOUR, JOB, established, has, line, line_with, output, problems, run, status};
+use crate::support::World;
+
+/// The codes of the only job's warnings.
+pub fn warnings(world: &World) -> String {
+    let status = status(world);
+    let codes =
+        status["jobs"][0]["warnings"].as_array().unwrap().iter().map(|one| one["code"].as_str().unwrap());
+    Vec::from_iter(codes).join(" ")
+}
+
+#[track_caller]
+fn run_script(world: &World, code: i32, script: &str) -> String {
+    world.exits(code, &[&JOB[..], &["sh", "-c", script]].concat())
+}
+
+#[test]
+fn text_without_json_fails_the_run_but_not_beside_a_message() {
+    let world = World::new();
+    let _agent = established(&world);
+
+    assert!(run_script(&world, 1, "echo Could not connect to the database").contains("no JSON"));
+    assert_eq!(problems(&world), "JOB_FAILED");
+
+    run_script(&world, 0, &format!("echo Deprecated: this; echo '{}'", line("b")));
+    has(&world, "a=SENT b=SENT");
+    run(&world, 0, &[json!({"dedup_key": "c"})]);
+    assert_eq!(problems(&world), "INPUT_UNUSED");
+
+    run_script(&world, 0, "echo");
+    assert_eq!(problems(&world), "");
+}
+
+#[test]
+fn a_clients_error_fails_the_run_however_much_follows_it() {
+    let world = World::new();
+    let _agent = established(&world);
+    let message = line("b");
+
+    for error in ["psql: error: connection to server failed", "Parse error near line 1: no such table: a"] {
+        run_script(&world, 1, &format!("echo '{error}' >&2; seq 50000 >&2; echo '{message}'"));
+        assert_eq!(problems(&world), "JOB_FAILED");
+    }
+    has(&world, "a=SENT");
+
+    run_script(&world, 0, "echo 'mysql: [Warning] Using a password' >&2");
+    assert_eq!([problems(&world), warnings(&world)], ["", "ERROR_OUTPUT"]);
+}
+
+#[test]
+fn damaged_text_is_sent_with_a_warning_that_reaches_status() {
+    let world = World::new();
+    let _agent = established(&world);
+    let question = line_with("b", "payload", json!({"text": "Are you coming???"}));
+    let lost_name = line_with("c", "payload", json!({"text": "#{name}님", "variables": {"name": "???"}}));
+    let escaped = line_with("d", "payload", json!({"text": "Shipped.\\nTracking: 1"}));
+
+    assert!(!run(&world, 0, std::slice::from_ref(&question)).contains("damaged"));
+    let lines = [question, lost_name, escaped];
+    let preview =
+        world.exits(0, &["enqueue", "--job", "shipped", "--dry-run", "--", "cat", &output(&world, &lines)]);
+    for said in [preview, run(&world, 0, &lines)] {
+        assert!(said.contains("line 2: the text looks damaged") && said.contains("line 3:"), "{said}");
+    }
+    has(&world, "a=SENT b=SENT c=SENT d=SENT");
+    assert_eq!(problems(&world), "JOB_OUTPUT_DAMAGED");
+
+    world.skip(HOUR / 12);
+    run(&world, 0, &[]);
+    assert_eq!([problems(&world), warnings(&world)], ["", "DAMAGED_TEXT"]);
+    world.skip(24 * HOUR);
+    run(&world, 0, &[]);
+    assert_eq!(warnings(&world), "");
+}
+
+#[test]
+fn only_a_job_that_has_never_printed_a_line_says_so() {
+    let world = World::new();
+    let _agent = world.start();
+    let says_so = || {
+        let preview = world.exits(0, &["enqueue", "--job", "shipped", "--dry-run", "--", "true"]);
+        let outputs =
+            [preview, run(&world, 0, &[]), world.command(&["check"]).text(), world.exits(0, &["status"])];
+        outputs.map(|said| said.contains("never printed"))
+    };
+
+    assert_eq!(says_so(), [true; 4]);
+    assert_eq!(problems(&world), "");
+
+    run(&world, 0, &[line("a")]);
+    world.exits(0, &["release", "--job", "shipped"]);
+    assert_eq!(says_so(), [false; 4]);
+}
+
+#[test]
+fn a_dry_run_takes_a_whole_decimal_number_and_shows_the_masked_recipient() {
+    let world = World::new();
+    let preview = |time: &str| {
+        let text = line_with("a", "not_before_ms", "TIME").to_string().replace("\"TIME\"", time);
+        world.exits(0, &["enqueue", "--job", "shipped", "--dry-run", "--", "echo", &text])
+    };
+
+    let said = preview("4102444800000.000000");
+    assert!(
+        said.contains("1 new") && said.contains("to 010****01") && !said.contains("01020000001"),
+        "{said}"
+    );
+    assert!(preview("4102444800.000000").contains("1 rejected"));
+}
+
+#[test]
+fn the_invalid_lines_are_those_of_the_last_run() {
+    let world = World::new();
+    let _agent = established(&world);
+    let keys = || world.rows("inbox", "SELECT ifnull(dedup_key, '-') FROM unused_input ORDER BY 1");
+    let lines = [line_with("b", "recipient", ()), line_with("c", "dedup_key", ())];
+    run(&world, 0, &lines);
+
+    world.exits(0, &["erase", "--to", "01020000009", "--yes"]);
+    assert_eq!(keys(), "-\nb");
+    for _ in 0..2 {
+        world.skip(4 * 24 * HOUR);
+        run(&world, 0, &lines);
+    }
+    assert_eq!(status(&world)["unused_input"].as_array().unwrap().len(), 2);
+
+    run(&world, 0, &lines[..1]);
+    assert_eq!(keys(), "b");
+    run(&world, 0, &[]);
+    assert_eq!(keys(), "");
+}
