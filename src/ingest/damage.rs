@@ -7,13 +7,15 @@ use crate::base::text::pattern::is_match;
 
 /// Damage from an earlier conversion: an escaped control character, question marks in place of a name's letters, or UTF-8 that was read as Western text.
 pub(super) fn is_garbled(text: &str) -> bool {
-    if text.contains("_x00") && is_match!("_x00[01][0-9A-F]_", text) {
-        return true;
-    }
-    if text.contains('?') && is_match!(r"^(\?[? ]*\?|[가-힣]{0,2}\?+[가-힣]{1,2})$", text) {
-        return true;
-    }
-    is_read_as_western(text)
+    has_escaped_control(text) || is_lost_name(text) || is_read_as_western(text)
+}
+
+fn has_escaped_control(text: &str) -> bool {
+    text.contains("_x00") && is_match!("_x00[01][0-9A-F]_", text)
+}
+
+fn is_lost_name(text: &str) -> bool {
+    text.contains('?') && is_match!(r"^(\?[? ]*\?|[가-힣]{0,2}\?+[가-힣]{1,2})$", text)
 }
 
 fn is_read_as_western(text: &str) -> bool {
@@ -25,17 +27,26 @@ fn is_read_as_western(text: &str) -> bool {
 
 /// What a database client with the wrong options makes of a text or a value.
 pub(crate) fn is_in_text(text: &str) -> bool {
-    is_garbled(text)
+    has_escaped_control(text)
+        || is_lost_name(text)
         || text.contains([char::REPLACEMENT_CHARACTER, '\u{1b}'])
         || text.contains("\\n")
         || text.contains("base64:") && is_match!(r"base64:type\d+:", text)
         || text.contains('?') && has_lost_letters(text)
-        || text.split(|c: char| c.is_ascii() || ('가'..='힣').contains(&c)).any(is_read_as_western)
+        || has_part_read_as_western(text)
 }
 
-/// Question marks that begin a word, or stand inside a Korean name. Those of a question end one.
+/// Question marks that stand for a word, or inside one. Those of a question end a word or the text.
 fn has_lost_letters(text: &str) -> bool {
-    is_match!(r"^\?\?|[\s(\[]\?\?+([^\s?!)]| [a-z?]| 님| 고객)|\?(님|씨|고객)", text)
+    let stand_for_a_word = is_match!(r"^\?\?|[\s(\[\],]\?\?+(\s*[^\s?]|\s+\?)|:\s*\?\?", text);
+    let stand_in_a_word = is_match!(r"\?(님|씨)|(^|\s)[A-Za-z]+\?[a-z]+([\s,.!]|$)", text);
+    stand_for_a_word || stand_in_a_word
+}
+
+/// Only the beginnings of Latin and East Asian letters count, because `É®` and `ß…` are valid UTF-8 too.
+fn has_part_read_as_western(text: &str) -> bool {
+    let mut parts = text.split(|c: char| c.is_ascii() || ('가'..='힣').contains(&c));
+    parts.any(|part| part.starts_with(|c| matches!(c, 'Â'..='Å' | 'à'..='ï')) && is_read_as_western(part))
 }
 
 /// [`is_in_text`] for each string of a payload.
@@ -67,6 +78,11 @@ mod tests {
             "김?님",
             "Dear ???, it has shipped",
             "Hello ??? ???",
+            "Hi ???! It has shipped",
+            "고객명: ??? 주문번호 1",
+            "[가게]??? 회원님",
+            "Name:???",
+            "Dear M?ller",
             "Shipped.\\nTracking: 1",
             "base64:type15:6rmA",
             "\u{1b}[31mShipped\u{1b}[0m",
@@ -75,6 +91,9 @@ mod tests {
         ];
         let ordinary = [
             "Still interested???",
+            "받으셨나요?고객센터",
+            "NESCAFÉ® shipped",
+            "Viel Spaß…",
             "오시나요??? 답장 주세요",
             "Vraiment ???",
             "a\nb",

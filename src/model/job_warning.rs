@@ -7,6 +7,7 @@ pub(crate) const INVALID_INPUT: &str = "INVALID_INPUT";
 pub(crate) const ERROR_OUTPUT: &str = "ERROR_OUTPUT";
 pub(crate) const DOUBTFUL_TEXT: &str = "DOUBTFUL_TEXT";
 pub(crate) const ROWS_LEFT_OUT: &str = "ROWS_LEFT_OUT";
+pub(crate) const ZONE_CHANGED: &str = "ZONE_CHANGED";
 
 /// These mean that customers get a wrong text or none, and nothing else raises an alert about that.
 pub(crate) const ALARMING: [&str; 2] = [DAMAGED_TEXT, MISREAD_ROWS];
@@ -27,7 +28,17 @@ pub(crate) fn explain(code: &str) -> String {
         ERROR_OUTPUT => "the program has written to its error output",
         DOUBTFUL_TEXT => "a text has characters or parts that may not arrive as they are meant",
         ROWS_LEFT_OUT => "some upcoming rows get no message",
-        _ => return format!("the list has the warning {code}, which --dry-run explains"),
+        ZONE_CHANGED => {
+            "its time_zone has changed, so events that were sent may have new keys. The job is new again. Cancel its held messages if they are such repeats"
+        }
+        "SENT_AT_ONCE" => "some reminders were overdue, and went at once",
+        "QUIET_HOURS" => "some reminders were overdue, and wait until the quiet hours end",
+        "NIGHT" => "some messages are due at night",
+        _ => {
+            return format!(
+                "its list has had the warning {code}, which a dry run explains while rows wait to be queued"
+            );
+        }
     };
     text.to_owned()
 }

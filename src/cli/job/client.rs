@@ -10,7 +10,7 @@ use jiff::tz::{Offset, TimeZone};
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::file::{DatabaseKind, JobFile};
-use crate::base::{clock, user};
+use crate::base::clock;
 use crate::ingest::table::exact::Format;
 use crate::operations::{Kind, Refusal};
 
@@ -41,6 +41,19 @@ pub(super) fn format(kind: DatabaseKind) -> Format {
     }
 }
 
+/// The session's zone, in a form that is the same for a name and its offset.
+pub(super) fn zone_of(file: &JobFile) -> String {
+    Zone::of(&file.time_zone).for_mysql()
+}
+
+/// A likely cause of a failed run that the client's own error does not explain.
+pub(super) fn hint(file: &JobFile) -> Option<&'static str> {
+    let is_mysql = format(file.database.kind) == Format::EscapedTabs;
+    (is_mysql && matches!(Zone::of(&file.time_zone), Zone::Named(_))).then_some(
+        "If the server does not know the time zone, load its tables: mysql_tzinfo_to_sql /usr/share/zoneinfo | sudo mysql mysql",
+    )
+}
+
 fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     let database = &file.database;
     let mut command = Command::new(program);
@@ -59,8 +72,7 @@ fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
         format!("--{option}={host}")
     }));
     command.args(database.port.map(|port| format!("--port={port}")));
-    let account = database.user.clone().or_else(|| user::name(user::caller().as_raw()));
-    command.args(account.map(|account| format!("--user={account}")));
+    command.arg(format!("--user={}", database.user));
     command.arg(format!("--database={}", database.name));
 
     // Other users can read a process's arguments, but not its environment.
@@ -73,7 +85,7 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     let mut command = Command::new(program);
     command.args(["--no-psqlrc", "--no-password", "--quiet", "--set=ON_ERROR_STOP=1", "--file=-"]);
     if file.reminders.is_none() {
-        command.args(["--no-align", "--tuples-only"]);
+        command.args(["--no-align", "--tuples-only", "--pset=null=NULL"]);
     } else {
         command.arg("--csv");
     }
@@ -83,7 +95,7 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     command.env("PGDATABASE", &database.name);
     command.envs(database.host.iter().map(|host| ("PGHOST", host)));
     command.envs(database.port.map(|port| ("PGPORT", port.to_string())));
-    command.envs(database.user.iter().map(|user| ("PGUSER", user)));
+    command.env("PGUSER", &database.user);
     command.envs(database.password.iter().map(|password| ("PGPASSWORD", password.reveal())));
     command
 }
@@ -91,7 +103,11 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
 fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     let mut command = Command::new(program);
     command.args(["-init", "/dev/null", "-readonly", "-batch", "-bail", "-cmd", ".timeout 5000"]);
-    command.args(if file.reminders.is_none() { ["-list", "-noheader"] } else { ["-csv", "-header"] });
+    if file.reminders.is_none() {
+        command.args(["-list", "-noheader", "-nullvalue", "NULL"]);
+    } else {
+        command.args(["-csv", "-header"]);
+    }
     command.env("TZ", zone.for_posix());
     command.arg(&file.database.name);
     command

@@ -4,6 +4,7 @@ use crate::base::text::pattern::is_match;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum ClientError {
+    /// It could not start, log in or read its query.
     Connection,
     Sql,
 }
@@ -30,8 +31,19 @@ fn is_connection_error(line: &str) -> bool {
     );
     let of_mysql = is_match!(r"^ERROR 2\d{3} |^\S*(mysql|mariadb)\S*: (\[ERROR\]|Got error)", line);
     let of_sqlite = is_match!(r"^(Error|sqlite3: Error): (unable to open|cannot open)", line);
-    let is_not_started = is_match!(r"\b(psql|mysql|mariadb|sqlite3): (command )?not found$", line)
-        || is_match!("^(Error response from daemon: |Cannot connect to the Docker daemon)", line);
+    let is_not_started = is_match!(
+        r"\b(psql|mysql|mariadb|sqlite3): ((command )?not found|No such file or directory)$",
+        line
+    ) || is_match!(
+        r"^\S*(psql|mysql|mariadb|sqlite3): (Error: )?(unknown|unrecognized|invalid) (option|variable)",
+        line
+    ) || is_match!(
+        r"^Fatal error in defaults handling|^\S*sh: .*\.sql: No such file|^\S*sh: .*cannot open .*\.sql",
+        line
+    ) || is_match!(
+        "^(Error response from daemon: |Cannot connect to the Docker daemon)",
+        line
+    );
 
     of_psql || of_mysql || of_sqlite || is_not_started
 }
@@ -45,8 +57,10 @@ fn is_sql_error(line: &str) -> bool {
             r"^Error: (near |in prepare, |stepping, |no such (table|column)|database |file is not a database)",
             line
         );
-    let of_libraries =
-        is_match!(r"SQLSTATE\[\w{5}\]|mysqli_sql_exception|\.(Operational|Programming)Error: ", line);
+    let of_libraries = is_match!(
+        r"SQLSTATE\[\w{5}\]|mysqli_sql_exception|\.(Operational|Programming|Database)Error: ",
+        line
+    );
 
     of_psql || of_mysql || of_sqlite || of_libraries
 }
@@ -65,6 +79,10 @@ mod tests {
             "mysql: [ERROR] unknown option '--a'.",
             "Error: unable to open database \"a.db\": unable to open database file",
             "sh: 1: psql: not found",
+            "bash: line 1: /opt/mysql: No such file or directory",
+            "sh: 1: cannot open a.sql: No such file",
+            "mariadb: unknown option '--a'",
+            "Fatal error in defaults handling. Program aborted",
         ];
         let sql = [
             "ERROR 1054 (42S22) at line 1: Unknown column 'a' in 'field list'",

@@ -1,5 +1,6 @@
 //! `job`: runs the query of a job's file with its database's own client.
 
+use std::io::IsTerminal;
 use std::path::Path;
 
 use super::file::{DEFAULT_OVERDUE, JobFile};
@@ -46,24 +47,29 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
     }
 
     let job = Job { settings, dry_run: *dry_run, json: *json };
+    // A person sees the error, and may only have mistyped the name.
+    let is_attended = *dry_run || std::io::stderr().is_terminal();
     let file = match JobFile::read(settings, name) {
         Ok(file) => file,
-        Err(refusal) if *dry_run => return Err(refusal),
+        Err(refusal) if is_attended => return Err(refusal),
         Err(refusal) => return fail(&job, name, &refusal, "its file is missing or invalid"),
     };
     let query = match client::query(&file) {
         Ok(query) => query,
-        Err(refusal) if *dry_run => return Err(refusal),
+        Err(refusal) if is_attended => return Err(refusal),
         Err(refusal) => return fail(&job, name, &refusal, "its database's client cannot be run"),
     };
 
-    let run = run_command(name, file.overdue, query);
-    match file.reminders {
-        None => job.enqueue(run),
-        Some(options) => {
-            job.send(run, &ListOptions { format: Some(client::format(file.database.kind)), ..options })
-        }
+    let mut run = run_command(name, file.overdue, query);
+    if let (Err(_), Some(hint)) = (&run.output, client::hint(&file)) {
+        errln!("{hint}");
     }
+
+    let Some(options) = &file.reminders else {
+        run.session.time_zone = Some(client::zone_of(&file));
+        return job.enqueue(run);
+    };
+    job.send(run, &ListOptions { format: Some(client::format(file.database.kind)), ..options.clone() })
 }
 
 /// Records a failed run, because a timer's output alerts nobody.

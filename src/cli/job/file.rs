@@ -38,7 +38,7 @@ pub(super) struct Database {
     /// A name, an address, or the path of a Unix socket. `None` is the client's usual socket.
     pub(super) host: Option<String>,
     pub(super) port: Option<u16>,
-    pub(super) user: Option<String>,
+    pub(super) user: String,
     pub(super) password: Option<Secret>,
 }
 
@@ -146,6 +146,7 @@ impl Header {
         let host = host.filter(|host| host != "localhost" || port.is_none());
         let host = host.or_else(|| port.map(|_| "127.0.0.1".to_owned()));
         let password = password.map(|place| read_password(&place, folder)).transpose()?;
+        let user = user.unwrap_or_else(|| user::JOB_USER.to_owned());
         Ok(Database { kind, name: database, host, port, user, password })
     }
 }

@@ -22,7 +22,7 @@ use crate::base::clock;
 use crate::config::parse_duration;
 use crate::model::job_warning;
 use crate::operations::jobs::{
-    EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Succeeded,
+    EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Session, Succeeded,
 };
 use crate::operations::lists::{ListOptions, ListReport, PreviewList};
 use crate::operations::text::file::FileBytes;
@@ -91,7 +91,7 @@ fn begin_run(name: &str, overdue: Duration) -> JobRun {
         name: name.to_owned(),
         overdue_ms: clock::ms(overdue),
         started_ms: clock::uptime_ms(clock::mono()),
-        started_wall_ms: Some(clock::wall_ms()),
+        session: Session { wall_ms: Some(clock::wall_ms()), time_zone: None },
         has_error_output: false,
         output: Ok(FileBytes(Vec::new())),
     }
@@ -120,7 +120,11 @@ impl Job<'_> {
         let name = run.name.clone();
 
         let Succeeded { report, warnings, .. } = if self.dry_run {
-            context.ask(&PreviewJob { name: name.clone(), output: output_of(run)? })?
+            context.ask(&PreviewJob {
+                name: name.clone(),
+                session: run.session.clone(),
+                output: output_of(run)?,
+            })?
         } else {
             submit(&context, &EnqueueJob(run))?
         };
@@ -141,7 +145,12 @@ impl Job<'_> {
 
         let Succeeded { report, mut warnings, .. } = if self.dry_run {
             let name = run.name.clone();
-            context.ask(&PreviewListJob { name, list: PreviewList { file: output_of(run)?, options } })?
+            let session = run.session.clone();
+            context.ask(&PreviewListJob {
+                name,
+                session,
+                list: PreviewList { file: output_of(run)?, options },
+            })?
         } else {
             submit(&context, &SendJob { run, options })?
         };

@@ -36,7 +36,9 @@ pub(super) enum Failure {
     Signal,
     #[error("the program reported an SQL error, although it exited with 0")]
     SqlError,
-    #[error("the program reported a connection error, although it exited with 0")]
+    #[error(
+        "the program reported a connection error or another failure of a database client, although it exited with 0"
+    )]
     ConnectionError,
 }
 
@@ -70,7 +72,7 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
 
     errors.search();
     let text = String::from_utf8_lossy(&errors.pipe.bytes);
-    text.lines().for_each(|line| errln!("{line}"));
+    text.lines().for_each(|line| errln!("{}", line.replace('\t', "  ")));
 
     match (status?.code(), errors.found) {
         (Some(0), None) => Ok(Output { bytes: output.bytes, has_errors: !text.trim().is_empty() }),

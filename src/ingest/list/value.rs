@@ -38,7 +38,10 @@ pub(crate) fn value<'a>(row: &Row<'a>, column: u32) -> Result<&'a str, Remark> {
         .cell_in(column)
         .ok_or_else(|| remark!("EMPTY_CELL", "the cell is empty", "칸이 비어 있습니다"))?;
     check_readable(cell)?;
-    check_not_debris(cell.text).map(|()| cell.text)
+    if !row.is_exact {
+        check_not_debris(cell.text)?;
+    }
+    Ok(cell.text)
 }
 
 /// Without the apostrophe that keeps a spreadsheet from reading the cell as a number. A key keeps it, because stored keys depend on it.

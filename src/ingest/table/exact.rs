@@ -22,6 +22,7 @@ pub(crate) fn read(bytes: &[u8], format: Format) -> io::Result<Sheet> {
     limits::UPLOAD.check("the output", bytes.len() as u64)?;
     let text = String::from_utf8_lossy(bytes);
     let mut table = Table::default();
+    table.sheet.is_exact = true;
 
     match format {
         Format::Csv => {

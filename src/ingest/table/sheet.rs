@@ -16,6 +16,8 @@ pub(crate) struct Sheet {
     pub(crate) strikes_conditionally: bool,
     /// Rows of a text file in which a pair of stray quotes seems to enclose further rows, in ascending order.
     pub(crate) joined_rows: Vec<u32>,
+    /// It comes straight from a database, so no export has put words such as `None` for missing values.
+    pub(super) is_exact: bool,
     /// Each row of a text file at which the number of fields changes, with the new number.
     widths: Vec<(u32, u32)>,
     text: String,
@@ -68,6 +70,8 @@ pub(crate) struct Row<'a> {
     /// As a spreadsheet shows it: from 1, counting empty rows.
     pub(crate) number: u32,
     pub(crate) cells: Vec<Cell<'a>>,
+    /// Its cells are a database's own values.
+    pub(crate) is_exact: bool,
 }
 
 impl<'a> Row<'a> {
@@ -269,7 +273,11 @@ impl Sheet {
             }
         };
         let rows = cells.chunk_by(|a, b| a.row == b.row);
-        rows.map(move |cells| Row { number: cells[0].row, cells: cells.iter().map(cell).collect() })
+        rows.map(move |cells| Row {
+            number: cells[0].row,
+            cells: cells.iter().map(cell).collect(),
+            is_exact: self.is_exact,
+        })
     }
 }
 

@@ -4,10 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use super::review::{InvalidLine, Review};
 use super::run::{Run, digest_of};
-use super::{JobRun, Succeeded};
+use super::{JobRun, Session, Succeeded};
 use crate::base::{clock, disk, kill};
 use crate::config::Settings;
 use crate::ingest::{render, route};
+use crate::model::job_warning;
 use crate::model::message::Message;
 use crate::model::unused::UnusedInput;
 use crate::operations::messages::enqueue::Preview;
@@ -35,6 +36,8 @@ pub(crate) struct EnqueueJob(pub(crate) JobRun);
 pub(crate) struct PreviewJob {
     pub(crate) name: String,
     pub(crate) output: FileBytes,
+    #[serde(default)]
+    pub(crate) session: Session,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -71,7 +74,7 @@ impl Request for EnqueueJob {
     type Answer = Succeeded<LinesReport>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
-        Run::watch(operator, &self.0, jobs::ENQUEUE, enqueue)
+        Run::watch(operator, &self.0, jobs::ENQUEUE, |run, output| enqueue(run, output, &self.0.session))
     }
 }
 
@@ -85,10 +88,14 @@ impl Request for PreviewJob {
 
         let settings = &operator.settings;
         let job = jobs::named(&*operator.read()?, &self.name)?;
-        let is_new_job = match &job {
-            Some(job) => job.is_new || may_have_lost_keys(job, operator)?,
-            None => true,
-        };
+        let mut findings = review.findings();
+        let mut is_new_job = true;
+        if let Some(job) = &job {
+            self.session.check_clock(job)?;
+            let has_other_zone = self.session.has_other_zone_than(job);
+            findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
+            is_new_job = job.is_new || has_other_zone || may_have_lost_keys(job, operator)?;
+        }
 
         let mut report = report(operator, &review, is_new_job, |_| true)?;
         for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
@@ -98,14 +105,17 @@ impl Request for PreviewJob {
             let payload = preview.texts.is_empty().then_some(outgoing.payload);
             report.previews.push(LinePreview { key: outgoing.dedup_key, preview, payload });
         }
-        Ok(review.findings().preview(job.as_ref(), report))
+        Ok(findings.preview(job.as_ref(), report))
     }
 }
 
-fn enqueue(run: &mut Run<'_>, output: &[u8]) -> Result<LinesReport, Refusal> {
+fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesReport, Refusal> {
     let operator = run.operator;
     let review = Review::of(operator, output)?;
-    run.job.is_new |= review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
+
+    let has_other_zone = session.has_other_zone_than(&run.job);
+    run.job.time_zone = session.time_zone.clone().or(run.job.time_zone.take());
+    run.job.is_new |= has_other_zone || review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
     review.require_period()?;
 
     let report = report(operator, &review, run.job.is_new, |line| !run.reported.contains(&line.digest))?;
@@ -126,6 +136,7 @@ fn enqueue(run: &mut Run<'_>, output: &[u8]) -> Result<LinesReport, Refusal> {
     run.job.is_new &= review.new.is_empty();
     run.job.oldest_key_ms = review.oldest_key_ms;
     run.findings = review.findings();
+    run.findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
 
     let origin = run.origin();
     for InvalidLine { digest, key, error, .. } in review.invalid_lines {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::run::{Findings, Run, digest_of};
-use super::{JobRun, Succeeded};
+use super::{JobRun, Session, Succeeded};
 use crate::base::clock;
 use crate::ingest::table::{Cell, Row, Sheet};
 use crate::model::fingerprint::hex;
@@ -33,6 +33,7 @@ pub(crate) struct SendJob {
 pub(crate) struct PreviewListJob {
     pub(crate) name: String,
     pub(crate) list: PreviewList,
+    pub(crate) session: Session,
 }
 
 impl Request for SendJob {
@@ -53,11 +54,14 @@ impl Request for PreviewListJob {
     type Answer = Succeeded<Option<ListReport>>;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
+        let job = jobs::named(&*operator.read()?, &self.name)?;
+        if let Some(job) = &job {
+            self.session.check_clock(job)?;
+        }
+
         let PreviewList { file, options } = &self.list;
         let report = self.list.answer(operator, who)?;
         let findings = findings(operator, options, &file.0, &report)?;
-
-        let job = jobs::named(&*operator.read()?, &self.name)?;
         Ok(findings.preview(job.as_ref(), Some(report)))
     }
 }

@@ -6,6 +6,7 @@ mod list;
 pub(crate) mod restore;
 mod review;
 mod run;
+mod session;
 pub(crate) mod status;
 
 use std::collections::BTreeSet;
@@ -27,13 +28,21 @@ pub(crate) struct JobRun {
     pub(crate) overdue_ms: i64,
     /// The machine's uptime when the program started.
     pub(crate) started_ms: i64,
-    /// The wall clock at that moment, by which its query has selected a period.
     #[serde(default)]
-    pub(crate) started_wall_ms: Option<i64>,
+    pub(crate) session: Session,
     #[serde(default)]
     pub(crate) has_error_output: bool,
     /// Or why the program has failed, without its arguments or its own words.
     pub(crate) output: Result<FileBytes, String>,
+}
+
+/// What a query's result depends on, besides the data.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Session {
+    /// The wall clock when the program started, by which its query has selected a period.
+    pub(crate) wall_ms: Option<i64>,
+    /// Only for the messages of a job's file, whose keys may show a time in it.
+    pub(crate) time_zone: Option<String>,
 }
 
 /// The response to a run or a dry run that has succeeded.

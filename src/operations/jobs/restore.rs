@@ -5,18 +5,16 @@ use rusqlite::{Connection, Result};
 use crate::store::inbox::admin::jobs;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 
-/// What can still bring back lost messages, as the subject of a sentence. `None` if nothing is known to.
+/// What can still bring back lost messages, as the subject of a sentence. `None` if no period is missing.
 pub(crate) fn yet_to_run(inbox: &Connection) -> Result<Option<String>> {
     if MissingPeriod::read(inbox)?.is_none() {
         return Ok(None);
     }
 
     let names = jobs::not_run_since_restore(inbox)?;
-    Ok(if !names.is_empty() {
-        Some(format!("A job that has not run since the restore ({})", names.join(", ")))
-    } else if jobs::all(inbox)?.is_empty() {
-        Some("A job or an upload that is newer than the backup".to_owned())
+    Ok(Some(if names.is_empty() {
+        "A job or an upload that is newer than the backup".to_owned()
     } else {
-        None
-    })
+        format!("A job that has not run since the restore ({})", names.join(", "))
+    }))
 }

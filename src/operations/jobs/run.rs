@@ -9,16 +9,10 @@ use super::{JobRun, Succeeded};
 use crate::base::{clock, kill};
 use crate::model::job_warning;
 use crate::model::unused::UnusedInput;
-use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::service::problems::shows_gap;
 use crate::store::inbox::admin::jobs::{self, Digest, Job};
 use crate::store::inbox::{self, OWN};
-
-/// A clock that is further behind makes a query select a period from long ago.
-const BEHIND_MAX_MS: i64 = 86_400_000;
-/// More than a program and its wait for other runs can take.
-const RUN_MAX_MS: i64 = 3_600_000;
 
 /// One run at a time, so that each sees the record that the one before it has left.
 static RUNNING: Mutex<()> = Mutex::new(());
@@ -71,7 +65,7 @@ impl<'a> Run<'a> {
         let mut run = Self::begin(operator, request, command)?;
 
         let outcome = match &request.output {
-            Ok(output) => run.check_clock(request).and_then(|()| work(&mut run, &output.0)),
+            Ok(output) => request.session.check_clock(&run.job).and_then(|()| work(&mut run, &output.0)),
             Err(why) => Err(Refusal::new(Kind::No, format!("{why}. Nothing was queued"))),
         };
         match outcome {
@@ -98,8 +92,11 @@ impl<'a> Run<'a> {
         }
 
         let mut job = jobs::named(&reader, &request.name)?.unwrap_or_else(|| Job::new(&request.name));
-        job.command = command.to_owned();
-        job.overdue_ms = request.overdue_ms;
+        // A run whose file is unreadable does not know these.
+        if request.output.is_ok() || job.command.is_empty() {
+            job.command = command.to_owned();
+            job.overdue_ms = request.overdue_ms;
+        }
         let is_overtaken = !job.note_start(request.started_ms);
 
         let reported = jobs::reported(&reader, &request.name)?;
@@ -111,27 +108,6 @@ impl<'a> Run<'a> {
             findings: Findings::default(),
             is_overtaken,
         })
-    }
-
-    /// Under a clock that is far behind, a query for recent events selects all old ones.
-    fn check_clock(&self, request: &JobRun) -> Result<(), Refusal> {
-        let Some(success_ms) = self.job.last_success_ms() else { return Ok(()) };
-        let now_ms = clock::wall_ms();
-        let queried_ms = request.started_wall_ms.map_or(now_ms, |started_ms| started_ms.min(now_ms));
-
-        // A confirmation does not cover the time before the clock was corrected.
-        let was_corrected = now_ms - queried_ms > RUN_MAX_MS;
-        if success_ms - queried_ms <= BEHIND_MAX_MS || !was_corrected && clock::is_confirmed() {
-            return Ok(());
-        }
-
-        let text = format!(
-            "the clock is {} behind the job's last success, so its query may select old events. Nothing was queued. Set the clock. \
-             If it is right now and was wrong before, run `onceward source remove --job {}`",
-            words::span(success_ms - queried_ms),
-            self.job.name
-        );
-        Err(Refusal::new(Kind::Conflict, text))
     }
 
     /// Of unused input.

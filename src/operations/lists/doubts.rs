@@ -106,7 +106,7 @@ impl Plan<'_> {
                 Doubt::Landline,
                 mailing.number(&row, self.settings.agent.region).is_ok_and(|number| number.is_landline()),
             ),
-            (Doubt::TimePassed, is_overdue && !is_held),
+            (Doubt::TimePassed, is_overdue && !is_held && self.postponed_ms(checked).is_none()),
             (
                 Doubt::EarlyAppointment,
                 checked.appointment.is_some_and(|appointment| (1..7).contains(&appointment.at.hour())),

@@ -11,6 +11,12 @@ impl Plan<'_> {
     /// The end of the quiet hours, if this row's message waits for it. One that would expire first goes at once.
     pub(super) fn postponed_ms(&self, row: &Checked) -> Option<i64> {
         let morning_ms = self.quiet_until_ms?;
+
+        // After a restore, a later time would make a message that may have been sent look as if it had never been due.
+        if self.is_held_afterwards(row) {
+            return None;
+        }
+
         let is_overdue = row.appointment.is_some() && row.timing.not_before_ms <= self.now_ms;
         (is_overdue && !row.timing.has_expired(morning_ms)).then_some(morning_ms)
     }

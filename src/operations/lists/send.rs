@@ -147,7 +147,7 @@ impl ListOptions {
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
         review_new_times(&mut plan, &batch.definition, times);
-        if self.update && batch.is_new {
+        if self.update && batch.is_new && !self.is_job {
             plan.report.warnings.push(warnings::nothing_to_update(&batch.definition.name));
         }
         if confirmation.is_some() {

@@ -1,5 +1,6 @@
 //! Acts on all messages that have one kind of hold: that of a limit, a new job or a restore. A release lifts only that hold.
 
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::batch::Changed;
@@ -80,15 +81,7 @@ impl Request for ChangeNewJob {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         let held = jobs::held_by(&*operator.read()?, &self.job)?;
-        if held.is_empty() && self.action == Action::Cancel && jobs::held_without_job(&*operator.read()?)? > 0
-        {
-            let text = "a restore holds messages of jobs, and cannot tell whether they are this job's first ones. Nothing was cancelled. \
-                        Find them with `onceward queue --state HELD`, and cancel them by their keys";
-            return Err(Refusal::new(Kind::Conflict, text));
-        }
-        if held.is_empty() && jobs::named(&*operator.read()?, &self.job)?.is_none() {
-            return Err(operations::jobs::unknown(&self.job));
-        }
+        let remark = self.explain(&*operator.read()?, held.is_empty())?;
 
         let change = Change {
             action: self.action,
@@ -96,7 +89,42 @@ impl Request for ChangeNewJob {
             note: self.note.clone(),
             ..Change::default()
         };
-        change_held(&change, ReasonCode::NewJob, |record| held.contains(&record.id), operator, who)
+        let mut changed =
+            change_held(&change, ReasonCode::NewJob, |record| held.contains(&record.id), operator, who)?;
+        changed.text += &remark;
+        Ok(changed)
+    }
+}
+
+impl ChangeNewJob {
+    /// What the command leaves alone, although somebody may expect otherwise. Fails if it cannot know what is meant.
+    fn explain(&self, inbox: &Connection, finds_none: bool) -> Result<String, Refusal> {
+        const FIND_THEM: &str = "Find them with `onceward queue --state HELD`, and cancel them by their keys";
+
+        let job = jobs::named(inbox, &self.job)?;
+        let is_cancel = self.action == Action::Cancel;
+        let has_untraced = is_cancel && jobs::held_without_job(inbox)? > 0;
+        // A rebuilt inbox knows no job until it has run, and then takes it for a new one.
+        let may_be_rebuilt = match &job {
+            Some(job) => job.is_new && job.command == jobs::ENQUEUE,
+            None => jobs::all(inbox)?.is_empty(),
+        };
+
+        if finds_none && has_untraced && may_be_rebuilt {
+            let text = format!(
+                "a restore holds messages of jobs, and cannot tell whether they are this job's first ones. Nothing was cancelled. {FIND_THEM}"
+            );
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
+        Ok(match job {
+            None if finds_none => return Err(operations::jobs::unknown(&self.job)),
+            Some(job) if job.command == jobs::SEND => {
+                " This job keeps a list, whose first run is not held. Use --batch with the list's name instead.".into()
+            }
+            _ if has_untraced => format!(" Other messages of jobs stay on hold because of a restore. If they are meant too: {FIND_THEM}."),
+            Some(job) if finds_none && job.is_new => " The job has held nothing yet, and will hold its first messages.".into(),
+            _ => String::new(),
+        })
     }
 }
 

@@ -39,7 +39,7 @@ impl Survey<'_> {
         if let Some(why) = &job.failure {
             self.add(JobFailed, Warning, name, format!("The job {name} has failed"))
                 .because(why)
-                .advise(format!("The output of its last run has the details. {retire}"));
+                .advise(format!("The output of its last run has the details, as has a --dry-run. {retire}"));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
             self.add(JobOverdue, Warning, name, format!("The job {name} is overdue"))

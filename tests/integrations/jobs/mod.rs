@@ -20,7 +20,8 @@ const AWKWARD_VISITS: &str = "INSERT INTO visits (name, phone, starts_at, status
     ('\"Window seat', '010-2000-0002', '2100-01-09 11:00', 'booked'),
     ('a,b;c|d\te', '010-2000-0003', '2100-01-09 12:00', 'booked'),
     ('Screen 27\"', '010-2000-0004', '2100-01-09 13:00', 'booked'),
-    (NULL, '010-2000-0005', '2100-01-09 14:00', 'booked')";
+    ('None', '010-2000-0005', '2100-01-09 14:00', NULL),
+    (NULL, '010-2000-0006', '2100-01-09 15:00', 'booked')";
 
 fn awkward_visits() -> String {
     AWKWARD_VISITS.replace("CRLF", "\r\n")
@@ -59,6 +60,7 @@ impl Shop {
             "0002|\"Window seat, see you at 2100-01-09 11:00.",
             "0003|a,b;c|d e, see you at 2100-01-09 12:00.",
             "0004|Screen 27\", see you at 2100-01-09 13:00.",
+            "0005|None, see you at 2100-01-09 14:00.",
         ];
         assert_eq!(self.messages("PENDING").replace('\t', " "), expected.join("\n"));
     }
@@ -73,6 +75,13 @@ fn the_recipe_works_on(flavour: Flavour) {
     database.sql("SET time_zone = '+09:00'; ALTER TABLE orders MODIFY ordered_at DATETIME");
     database.sql("SET GLOBAL time_zone = '+05:00'");
     shop.repeats_nothing();
+
+    shop.add_job("shipped", &job_file("2.").replace("Asia/Seoul", "+09:00"), &database);
+    shop.repeats_nothing();
+    database.sql("SET time_zone = '+09:00'; ALTER TABLE orders MODIFY ordered_at TIMESTAMP NULL");
+    shop.add_job("shipped", &job_file("2.").replace("Asia/Seoul", "UTC"), &database);
+    let said = shop.job(0, &["shipped"]);
+    assert!(said.contains("time_zone has changed") && said.contains("1 message is HELD"), "{said}");
 
     database.sql(account("Reminders"));
     database.sql("ALTER TABLE visits MODIFY starts_at DATETIME");
@@ -119,7 +128,7 @@ fn the_recipe_works_on_postgresql() {
     server.sql("ALTER TABLE orders ALTER ordered_at TYPE timestamptz");
 
     let name = server.sql("SELECT current_database()");
-    let login = format!("database = '{name}'\nport = {}\nuser = 'onceward_job'", server.port);
+    let login = format!("database = '{name}'\nport = {}", server.port);
     // With a key that shows the time as the session does.
     let file = job_file("PostgreSQL").replace("extract(epoch FROM ordered_at)::bigint", "ordered_at");
     for file in [job_file("PostgreSQL"), &file] {

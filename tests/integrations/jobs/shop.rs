@@ -63,9 +63,8 @@ impl Shop {
         (shop, database)
     }
 
-    /// The test cannot be the user `onceward_job`, so it names that account.
     pub fn add_job(&self, name: &str, file: &str, database: &MySql) {
-        let login = format!("port = {}\nuser = 'onceward_job'", database.port);
+        let login = format!("port = {}", database.port);
         self.world.write(&format!("jobs/{name}.sql"), &file.replace("port = 3306", &login));
     }
 

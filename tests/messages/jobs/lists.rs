@@ -161,7 +161,9 @@ fn rows_that_a_quotation_mark_or_a_cr_joins_or_cuts_get_a_warning() {
         world.skip(25 * HOUR);
         send(&world, 0, &job, rows);
         assert_eq!(problems(&world).contains("JOB_OUTPUT_DAMAGED"), expected.is_some(), "{rows:?}");
-        assert!(warnings(&world).contains(expected.unwrap_or_default()), "{rows:?}");
+        if let Some(code) = expected {
+            assert!(warnings(&world).contains(code), "{rows:?}");
+        }
     }
 }
 
@@ -199,4 +201,23 @@ fn an_overdue_reminder_waits_for_the_morning_unless_it_would_expire_first() {
     world.skip(HOUR);
     send(&world, 0, &job, &rows);
     wait("the other goes in the morning", || statuses() == "SENT\nSENT");
+}
+
+#[test]
+fn a_reminder_that_a_restore_has_lost_does_not_look_scheduled_at_night() {
+    let world = clinic();
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write("onceward.toml", &settings.replace("[agent]", "[agent]\nquiet_hours = ['21:00', '08:00']"));
+    world.set_now_ms("2027-01-08T22:00+09:00".parse::<jiff::Timestamp>().unwrap().as_millisecond());
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+    world.lose_disk();
+    world.exits(0, &["restore", &backup]);
+    world.exits(0, &["adopt"]);
+    let _agent = world.start();
+
+    send(&world, 0, &format!("{JOB} -- cat"), &[HEADINGS, KIM]);
+    is(&world, "HELD");
+    world.exits(0, &["release", "--restored", "--scheduled", "--yes"]);
+    is(&world, "HELD");
 }

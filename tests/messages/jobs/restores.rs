@@ -29,6 +29,10 @@ fn erase_and_cancel_say_that_a_job_can_bring_the_message_back() {
     assert_eq!(warns(), [true; 3]);
     run(&world, 0, &[]);
     assert_eq!(warns(), [false; 3]);
+
+    assert!(world.command(&["cancel", "b"]).text().contains("newer than the backup"));
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    assert!(!world.command(&["cancel", "b"]).text().contains("can bring"));
 }
 
 #[test]

@@ -65,7 +65,7 @@ impl Restored {
                  1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
                  2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
                  3. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after step 4.\n  \
-                 4. Start the agent, as with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps, also for lists and for --job.",
+                 4. Start the agent, as with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps: first lists and jobs, and then cancellations and erasures.",
                 period.in_words(zone)
             ),
             None if self.called_off.is_some() => {
