@@ -11,12 +11,16 @@ use onceward_bridge::receiver::{Identity, IdentityCache, Receiver};
 use rdkafka::Message;
 use rdkafka::message::OwnedMessage;
 
+use crate::anchor::{Anchor, Anchors};
 use crate::error::{Error, OutageLog, RETRY_INTERVAL, Result, cannot};
 use crate::group::{Group, POLL_TIMEOUT, Polled};
-use crate::offsets::{Binding, CHOOSE_AGAIN, Offsets};
+use crate::offsets::{self, Binding, CHOOSE_AGAIN, Offsets};
 use crate::park::Parker;
 use crate::record;
 use crate::settings::{ConsumeSettings, Settings};
+
+/// No broker returns from a power cut this fast.
+const ANCHORS_VALID_FOR: Duration = Duration::from_secs(3);
 
 pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) -> Result<()> {
     let mut member = Member {
@@ -27,6 +31,8 @@ pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) ->
         parker: Parker::new(&settings.kafka, consume.parked_topic()),
         owned: Vec::new(),
         partition_count: 0,
+        anchors: Anchors::new(),
+        anchors_checked: Instant::now(),
         state: State::Idle,
         outage: OutageLog::new(&consume.topic),
     };
@@ -48,6 +54,9 @@ struct Member<'a> {
     parker: Parker,
     owned: Vec<i32>,
     partition_count: i32,
+    /// The last record that this member, or one before it, has consumed in each owned partition.
+    anchors: Anchors,
+    anchors_checked: Instant,
     state: State,
     outage: OutageLog,
 }
@@ -96,6 +105,11 @@ impl Member<'_> {
     fn deliver(&mut self, batch: &Batch) -> Result<()> {
         // Checked for each batch, because a commit would conceal that the offsets were deleted along with the topic.
         let binding = self.group.commits(self.partition_count)?.verify(&self.identity()?)?;
+        // A broker can restart between two fetches without an error reaching this member.
+        if self.anchors_checked.elapsed() > ANCHORS_VALID_FOR {
+            self.check_anchors(&binding)?;
+        }
+
         let parsed: Vec<_> = batch.records.iter().map(record::parse).collect();
         let rejections = self.receiver.store(&parsed).map_err(cannot("use the outbox"))?;
         for (record, rejection) in batch.records.iter().zip(rejections) {
@@ -103,10 +117,24 @@ impl Member<'_> {
                 self.parker.park(record, &reason)?;
             }
         }
-        self.group.commit(&batch.next, &binding)?;
+
+        self.anchors.extend(batch.records.iter().map(|record| (record.partition(), Anchor::of(record))));
+        self.group.commit(&batch.next, &binding, &self.anchors)?;
         self.parker.forget_before(&batch.next);
         self.outage.succeeded();
         Ok(())
+    }
+
+    /// Stops the group for good if a partition was rewritten.
+    fn check_anchors(&mut self, binding: &Binding) -> Result<()> {
+        let rewritten = self.group.rewritten(&self.anchors)?;
+        self.anchors_checked = Instant::now();
+        let Some(first) = rewritten.first() else { return Ok(()) };
+
+        let offsets =
+            rewritten.iter().map(|partition| (*partition, self.anchors[partition].offset + 1)).collect();
+        self.group.commit(&offsets, &Binding { truncated: true, ..binding.clone() }, &self.anchors)?;
+        Err(offsets::rewritten(*first))
     }
 
     /// Waits briefly for a record, and adds those that have already arrived.
@@ -195,12 +223,22 @@ impl Member<'_> {
             .filter_map(|(partition, range)| Some((*partition, commits.beyond_end(*partition, range)?)))
             .collect();
         if !truncated.is_empty() {
-            self.group.commit(&truncated, &Binding { truncated: true, ..binding })?;
+            self.group.commit(
+                &truncated,
+                &Binding { truncated: true, ..binding.clone() },
+                &Anchors::new(),
+            )?;
         }
-        ranges
-            .iter()
-            .map(|(partition, range)| Ok((*partition, commits.resume_at(*partition, range)?)))
-            .collect()
+
+        let mut offsets = Offsets::new();
+        for (partition, range) in &ranges {
+            offsets.insert(*partition, commits.resume_at(*partition, range)?);
+        }
+
+        self.anchors = commits.anchors();
+        self.anchors.retain(|partition, _| self.owned.contains(partition));
+        self.check_anchors(&binding)?;
+        Ok(offsets)
     }
 
     fn identity(&mut self) -> Result<Identity> {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Mutex;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rdkafka::client::NativeClient;
 use rdkafka::config::RDKafkaLogLevel;
@@ -15,9 +15,10 @@ use rdkafka::error::RDKafkaErrorCode::{AutoOffsetReset, BadCompression, BadMessa
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::OwnedMessage;
 use rdkafka::types::RDKafkaRespErr;
-use rdkafka::{ClientContext, Offset, TopicPartitionList};
+use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
 
-use crate::error::{Result, cannot};
+use crate::anchor::{Anchor, Anchors};
+use crate::error::{Error, Result, cannot};
 use crate::offsets::{Binding, Commit, Commits, Offsets};
 use crate::properties::{self, Properties};
 use crate::settings::ConsumeSettings;
@@ -28,7 +29,7 @@ pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub struct Group {
     consumer: BaseConsumer<Rebalances>,
-    /// Only asks for offsets. For `consumer`, which reads committed records, a partition would end at its oldest open transaction.
+    /// Only asks for offsets and for single records. For `consumer`, which reads committed records, a partition would end at its oldest open transaction.
     watermarks: BaseConsumer<Rebalances>,
     topic: String,
 }
@@ -58,6 +59,8 @@ impl Group {
         let watermarks = properties
             .consumer(&settings.group)
             .set("isolation.level", "read_uncommitted")
+            .set("fetch.wait.max.ms", "10")
+            .set("queued.min.messages", "1")
             .create_with_context(Rebalances::default());
         Ok(Self {
             consumer: consumer.map_err(properties::unusable)?,
@@ -127,10 +130,53 @@ impl Group {
     /// The offsets at which consuming can start: from the oldest record to the high watermark.
     pub fn available(&self, partition: i32) -> Result<RangeInclusive<i64>> {
         while self.watermarks.poll(Duration::ZERO).is_some() {} // drops its errors, which `consumer` reports too
+
+        // Before 2.3.0, librdkafka would keep asking a former leader, for minutes.
+        self.watermarks.fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT).map_err(cannot("reach Kafka"))?;
+
         let watermarks = self.watermarks.fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
         let (first, end) =
             watermarks.map_err(cannot(format!("read the offsets of partition {partition}")))?;
         Ok(first..=end)
+    }
+
+    /// The partitions in which another record now has the anchor's offset.
+    pub fn rewritten(&self, anchors: &Anchors) -> Result<Vec<i32>> {
+        let mut readable = Anchors::new();
+        for (&partition, &anchor) in anchors {
+            let available = self.available(partition)?;
+            if (*available.start()..*available.end()).contains(&anchor.offset) {
+                readable.insert(partition, anchor);
+            }
+        }
+
+        let offsets = readable.iter().map(|(partition, anchor)| (*partition, anchor.offset)).collect();
+        self.watermarks.assign(&self.list(&offsets)).map_err(cannot("assign partitions"))?;
+        let rewritten = self.compare(readable);
+        self.watermarks.assign(&TopicPartitionList::new()).map_err(cannot("assign partitions"))?;
+        rewritten
+    }
+
+    fn compare(&self, mut unread: Anchors) -> Result<Vec<i32>> {
+        let deadline = Instant::now() + REQUEST_TIMEOUT;
+        let mut rewritten = Vec::new();
+
+        while !unread.is_empty() {
+            match self.watermarks.poll(POLL_TIMEOUT) {
+                Some(Ok(record)) => {
+                    let anchor = unread.remove(&record.partition());
+                    if anchor.is_some_and(|anchor| anchor.is_contradicted_by(Anchor::of(&record))) {
+                        rewritten.push(record.partition());
+                    }
+                }
+                Some(Err(KafkaError::PartitionEOF(partition))) => drop(unread.remove(&partition)),
+                Some(Err(_)) | None => {} // `consumer` reports the same errors
+            }
+            if Instant::now() > deadline {
+                return Err(Error::Transient("cannot read the last consumed records again".into()));
+            }
+        }
+        Ok(rewritten)
     }
 
     /// The committed offsets of all partitions, including those of other members.
@@ -138,7 +184,12 @@ impl Group {
         let failed = cannot("read the group's offsets");
         let mut partitions = TopicPartitionList::new();
         partitions.add_partition_range(&self.topic, 0, partition_count - 1);
-        let committed = self.consumer.committed_offsets(partitions, REQUEST_TIMEOUT).map_err(&failed)?;
+
+        // librdkafka keeps looking for the coordinator of a group that the user may not read, until the time is up.
+        let committed = self.consumer.committed_offsets(partitions, REQUEST_TIMEOUT).map_err(|error| {
+            Error::Transient(format!("{}. Check that the Kafka user has Read on the group", failed(error)))
+        })?;
+
         let mut commits = BTreeMap::new();
         for entry in committed.elements() {
             entry.error().map_err(&failed)?;
@@ -155,11 +206,11 @@ impl Group {
         }
     }
 
-    pub fn commit(&self, offsets: &Offsets, binding: &Binding) -> Result<()> {
-        let metadata = serde_json::to_string(binding).expect("a binding is JSON");
+    pub fn commit(&self, offsets: &Offsets, binding: &Binding, anchors: &Anchors) -> Result<()> {
         let list = self.list(offsets);
         for mut entry in list.elements() {
-            entry.set_metadata(&metadata);
+            let own = Binding { last: anchors.get(&entry.partition()).copied(), ..binding.clone() };
+            entry.set_metadata(serde_json::to_string(&own).expect("a binding is JSON"));
         }
         self.consumer.commit(&list, CommitMode::Sync).map_err(cannot("commit offsets"))
     }

@@ -3,7 +3,7 @@
 //!
 //! Each direction saves its position only after the other side has confirmed, so the program can be killed at any time.
 
-mod compaction;
+mod anchor;
 mod consume;
 mod cursor;
 mod error;
@@ -16,6 +16,7 @@ mod record;
 mod results;
 mod settings;
 mod setup;
+mod topics;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -67,10 +68,13 @@ enum Command {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     onceward_bridge::print_warnings();
-    let outcome = Settings::load(&arguments.config).and_then(|settings| match arguments.command {
-        Command::Init { from } => setup::init(&settings, from),
-        Command::Run => run(Box::leak(Box::new(settings))),
-        Command::Adopt { from } => setup::adopt(&settings, from),
+    let outcome = Settings::load(&arguments.config).and_then(|settings| {
+        settings.kafka.warn_of_old_scram();
+        match arguments.command {
+            Command::Init { from } => setup::init(&settings, from),
+            Command::Run => run(Box::leak(Box::new(settings))),
+            Command::Adopt { from } => setup::adopt(&settings, from),
+        }
     });
     let Err(error) = outcome else { return ExitCode::SUCCESS };
     eprintln!("error: {error}");
@@ -87,7 +91,7 @@ fn run(settings: &'static Settings) -> Result<()> {
     if let Some(section) = &settings.consume {
         let stop = stop.clone();
         threads.push(thread::spawn(move || consume::run(settings, section, &stop)));
-        thread::spawn(move || compaction::watch(&settings.kafka, &section.topic));
+        thread::spawn(move || topics::watch(&settings.kafka, section));
     }
     if let Some(section) = &settings.results {
         let stop = stop.clone();

@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 use onceward_bridge::receiver::Identity;
 use serde::{Deserialize, Serialize};
 
+use crate::anchor::{Anchor, Anchors};
 use crate::error::{Error, Result};
 
 /// The next offset to consume, by partition.
@@ -16,16 +17,27 @@ pub type Offsets = BTreeMap<i32, i64>;
 /// The remedy for a missing or out-of-range offset.
 pub const CHOOSE_AGAIN: &str = "Stop the group's consumers, and choose where to continue with `onceward-kafka adopt --from earliest` or `--from latest`";
 
+/// The error for a partition whose [`Anchor`] is contradicted.
+pub fn rewritten(partition: i32) -> Error {
+    Error::Fatal(format!(
+        "partition {partition} has another record at an offset that was consumed, because the topic was truncated or re-created, \
+         as by a broker's power cut. Continuing would skip records. {CHOOSE_AGAIN}"
+    ))
+}
+
 /// The metadata of a committed offset. Brokers store it, so later releases must be able to read this format.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Binding {
     /// The id of the only outbox that the group may feed.
     pub outbox: String,
     /// All partitions below this number have had an offset. This distinguishes a new partition from a lost offset.
     pub partitions: i32,
-    /// The offset was once beyond the end of its partition. New records may have brought it back into range, but it would skip them.
+    /// The partition has lost records before this offset. New ones may have brought it back into range, but it would skip them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub truncated: bool,
+    /// The last record before this offset. `None` if there was none, or if a release before 0.6.0 has committed the offset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last: Option<Anchor>,
 }
 
 pub struct Commit {
@@ -52,7 +64,7 @@ impl Commits {
         }
         let first_gap = (0..i32::MAX).find(|partition| !self.0.contains_key(partition)).unwrap_or(i32::MAX);
         self.next_offset(first_gap)?;
-        Ok(Binding { outbox: outbox.id.clone(), partitions: first_gap, truncated: false })
+        Ok(Binding { outbox: outbox.id.clone(), partitions: first_gap, truncated: false, last: None })
     }
 
     /// Where `partition` continues, given the offsets at which the broker can serve it.
@@ -65,7 +77,7 @@ impl Commits {
             .is_some_and(|binding| binding.truncated)
         {
             return Err(Error::Fatal(format!(
-                "offset {offset} of partition {partition} was out of range, because the topic was truncated or re-created. {CHOOSE_AGAIN}"
+                "offset {offset} of partition {partition} was out of range or reused, because the topic was truncated or re-created. {CHOOSE_AGAIN}"
             )));
         }
         if available.contains(&offset) {
@@ -85,6 +97,13 @@ impl Commits {
     /// The committed offset of `partition`, if it is beyond the end.
     pub fn beyond_end(&self, partition: i32, available: &RangeInclusive<i64>) -> Option<i64> {
         self.0.get(&partition).map(|commit| commit.offset).filter(|offset| offset > available.end())
+    }
+
+    pub fn anchors(&self) -> Anchors {
+        self.0
+            .iter()
+            .filter_map(|(partition, commit)| Some((*partition, commit.binding.as_ref()?.last?)))
+            .collect()
     }
 
     /// The highest partition count in any binding.

@@ -78,7 +78,25 @@ impl Properties {
     pub fn admin(&self) -> ClientConfig {
         let mut config = self.without(&[ALLOWED_FOR_CONSUMER, ALLOWED_FOR_PRODUCER].concat());
         config.set_log_level(RDKafkaLogLevel::Emerg); // the consumer reports the same errors
+        config.set("allow.auto.create.topics", "false"); // asking about a topic would create it
         config
+    }
+
+    /// Older releases of librdkafka send a wrong nonce, which newer brokers take for a wrong password.
+    pub fn warn_of_old_scram(&self) {
+        const FIRST_CORRECT: u32 = 0x02_06_01;
+
+        let mut mechanisms = self.0.iter().filter(|(name, _)| name.starts_with("sasl.mechanism"));
+        let uses_scram = mechanisms.any(|(_, value)| value.to_uppercase().starts_with("SCRAM"));
+        let (_, version) = rdkafka::util::get_rdkafka_version();
+        let numbers = version.split(['.', '-']).take(3).map(|number| number.parse::<u32>().unwrap_or(0));
+
+        if uses_scram && numbers.fold(0, |all, number| all << 8 | number) < FIRST_CORRECT {
+            eprintln!(
+                "warning: Kafka 4 refuses SCRAM from librdkafka {version}, and reports invalid credentials even for the right password. \
+                 Use sasl.mechanism = \"PLAIN\" with SASL_SSL, or librdkafka 2.6.1 or later"
+            );
+        }
     }
 
     fn without(&self, excluded: &[&str]) -> ClientConfig {

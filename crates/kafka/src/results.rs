@@ -14,10 +14,10 @@ use serde_json::{Map, Value, json};
 
 use crate::cursor::CursorFile;
 use crate::error::{Error, OutageLog, RETRY_INTERVAL, Result, cannot};
-use crate::properties;
 use crate::publisher::{Outgoing, Publisher};
 use crate::record::{TRACEPARENT, is_traceparent};
 use crate::settings::{ResultSettings, Settings};
+use crate::{properties, topics};
 
 /// Short, because a shutdown waits for it.
 const LONG_POLL: Duration = Duration::from_secs(1);
@@ -59,8 +59,15 @@ pub fn run(settings: &Settings, results: &ResultSettings, stop: &AtomicBool) -> 
     let start = if cursor.get().is_some() { "the saved cursor" } else { "the oldest retained event" };
     eprintln!("{}: publishing results from {start}", results.topic);
     let mut outage = OutageLog::new(&results.topic);
+    let mut has_checked_topic = false;
     while !stop.load(Ordering::Relaxed) {
-        match forward_page(&settings.socket, &mut cursor, &mut publisher) {
+        let outcome = if has_checked_topic {
+            forward_page(&settings.socket, &mut cursor, &mut publisher)
+        } else {
+            topics::warn_if_missing(&settings.kafka, &results.topic).map(|()| has_checked_topic = true)
+        };
+
+        match outcome {
             Ok(()) => outage.succeeded(),
             Err(Error::Transient(cause)) => {
                 outage.failed(cause);

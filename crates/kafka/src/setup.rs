@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::error::{Error, Result, cannot};
 use crate::group::{Group, POLL_TIMEOUT, Polled};
-use crate::offsets::{Binding, Commits, Offsets};
+use crate::offsets::{self, Binding, Commits, Offsets};
 use crate::settings::Settings;
 
 /// Longer than the default session timeout, for which a killed member stays in the group.
@@ -54,9 +54,20 @@ fn bind(
     precondition(&commits)?;
 
     let (mut offsets, mut report) = (Offsets::new(), String::new());
+    let mut anchors = commits.anchors();
+    let rewritten = group.rewritten(&anchors)?;
     for partition in 0..partitions {
         let available = group.available(partition)?;
-        let (offset, verb) = match (commits.resume_at(partition, &available), from) {
+        let resumed = if rewritten.contains(&partition) {
+            Err(offsets::rewritten(partition))
+        } else {
+            commits.resume_at(partition, &available)
+        };
+        if resumed.is_err() {
+            anchors.remove(&partition);
+        }
+
+        let (offset, verb) = match (resumed, from) {
             (Ok(offset), _) => (offset, "continues"),
             (Err(_), Some(Start::Earliest)) => (*available.start(), "starts"),
             (Err(_), Some(Start::Latest)) => (group.first_undecided(partition)?, "starts"),
@@ -68,7 +79,9 @@ fn bind(
             (available.end() - offset).max(0)
         );
     }
-    group.commit(&offsets, &Binding { outbox: outbox.id.clone(), partitions, truncated: false })?;
+
+    let binding = Binding { outbox: outbox.id.clone(), partitions, truncated: false, last: None };
+    group.commit(&offsets, &binding, &anchors)?;
     group.commits(partitions)?.verify(&outbox)?; // a commit can fail for some partitions only
     println!(
         "{report}The group {} now feeds {} into the outbox {}.",

@@ -9,6 +9,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::client::DefaultClientContext;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::error::KafkaError;
 use rdkafka::message::{Headers, OwnedMessage};
@@ -16,6 +17,7 @@ use rdkafka::mocking::MockCluster;
 use rdkafka::producer::DefaultProducerContext;
 use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
+use crate::broker::Brokers;
 use crate::support::{SOON, programs, wait};
 
 pub const PARTITIONS: i32 = 4;
@@ -29,51 +31,83 @@ pub struct Cluster {
     /// Reads and writes the group's offsets without being a member.
     client: BaseConsumer,
     pub mock: Option<Mock>,
+    /// Those that this test has started.
+    pub apache: Option<Brokers>,
 }
 
 impl Cluster {
     pub fn start() -> Self {
-        std::env::var("KAFKA_BROKERS").map_or_else(|_| Self::start_mock(), |brokers| Self::new(brokers, None))
+        match std::env::var("KAFKA_BROKERS").as_deref() {
+            Err(_) => Self::start_mock(),
+            Ok("apache") => Self::on(Brokers::start(1)),
+            Ok(brokers) => Self::new(brokers.to_owned(), None, None),
+        }
+    }
+
+    pub fn on(apache: Brokers) -> Self {
+        Self::new(apache.addresses(), None, Some(apache))
     }
 
     /// For tests that inject broker faults.
     pub fn start_mock() -> Self {
         let mock = MockCluster::new(3).expect("a mock cluster");
-        Self::new(mock.bootstrap_servers(), Some(mock))
+        Self::new(mock.bootstrap_servers(), Some(mock), None)
     }
 
-    fn new(brokers: String, mock: Option<Mock>) -> Self {
+    fn new(brokers: String, mock: Option<Mock>, apache: Option<Brokers>) -> Self {
         static STARTED: AtomicU32 = AtomicU32::new(0);
         let topic = format!(
-            "onceward-test-{}-{}",
+            "onceward-test-{}-{}-{}",
             onceward::clock::wall_ms(),
+            std::process::id(),
             STARTED.fetch_add(1, Ordering::Relaxed)
         );
-        let cluster = Self { client: consumer(&brokers, &topic), brokers, topic, mock };
+        let cluster = Self { client: consumer(&brokers, &topic), brokers, topic, mock, apache };
         for suffix in ["", ".parked", ".results"] {
             cluster.create_topic(&format!("{}{suffix}", cluster.topic));
         }
         cluster
     }
 
-    fn create_topic(&self, name: &str) {
+    pub fn create_topic(&self, name: &str) {
         if let Some(mock) = &self.mock {
             return mock.create_topic(name, PARTITIONS, 3).expect("created");
         }
-        let admin: AdminClient<_> =
-            ClientConfig::new().set("bootstrap.servers", &self.brokers).create().expect("a client");
-        let topics = [NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(1))];
-        let mut request = std::pin::pin!(admin.create_topics(&topics, &AdminOptions::new()));
-        let partitions =
-            || self.client.fetch_metadata(Some(name), SOON).expect("metadata").topics()[0].partitions().len();
-        let mut outcome = Poll::Pending;
-        wait("the broker responds", || {
-            outcome = request.as_mut().poll(&mut Context::from_waker(Waker::noop()));
-            outcome.is_ready()
+        let replicas = self.apache.as_ref().map_or(1, Brokers::count);
+        let topics = [NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(replicas as i32))];
+
+        // Some brokers create topics only on first use, and a new cluster may not have all its brokers yet.
+        wait("the topic exists", || {
+            let outcome = block_on(self.admin().create_topics(&topics, &AdminOptions::new()));
+            println!("creating {name}: {outcome:?}");
+            self.leaders(name).iter().filter(|leader| **leader >= 0).count() == PARTITIONS as usize
         });
-        // Some brokers create topics only on first use.
-        println!("creating {name}: {outcome:?}");
-        wait("the topic exists", || partitions() == PARTITIONS as usize);
+    }
+
+    pub fn delete_topic(&self, name: &str) {
+        let outcome = block_on(self.admin().delete_topics(&[name], &AdminOptions::new()));
+        assert!(outcome.expect("a response")[0].is_ok());
+        wait("the topic is gone", || self.leaders(name).is_empty());
+    }
+
+    /// The leader of each partition, or -1.
+    pub fn leaders(&self, name: &str) -> Vec<i32> {
+        let metadata = self.client.fetch_metadata(Some(name), SOON).expect("metadata");
+        metadata.topics()[0].partitions().iter().map(|partition| partition.leader()).collect()
+    }
+
+    /// Waits until every broker has every partition again.
+    pub fn wait_until_replicated(&self) {
+        wait("all replicas are in sync", || {
+            std::thread::sleep(Duration::from_millis(200));
+            let metadata = self.client.fetch_metadata(None, SOON).expect("metadata");
+            let mut partitions = metadata.topics().iter().flat_map(|topic| topic.partitions());
+            partitions.all(|partition| partition.isr().len() == partition.replicas().len())
+        });
+    }
+
+    fn admin(&self) -> AdminClient<DefaultClientContext> {
+        ClientConfig::new().set("bootstrap.servers", &self.brokers).create().expect("a client")
     }
 
     /// Produces one record for each line.
@@ -135,7 +169,8 @@ impl Cluster {
 
     /// The sum of the group's offsets.
     pub fn committed(&self) -> i64 {
-        let offsets = self.client.committed_offsets(self.partitions(""), SOON).expect("offsets");
+        // A coordinator that has just started may still be loading them.
+        let Ok(offsets) = self.client.committed_offsets(self.partitions(""), SOON) else { return -1 };
         offsets.elements().iter().filter_map(|entry| entry.offset().to_raw()).filter(|raw| *raw > 0).sum()
     }
 
@@ -162,6 +197,16 @@ impl Cluster {
         let mut list = TopicPartitionList::new();
         list.add_partition_range(&format!("{}{suffix}", self.topic), 0, PARTITIONS - 1);
         list
+    }
+}
+
+fn block_on<T>(request: impl Future<Output = T>) -> T {
+    let mut request = std::pin::pin!(request);
+    loop {
+        match request.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(outcome) => return outcome,
+            Poll::Pending => std::thread::sleep(Duration::from_millis(50)),
+        }
     }
 }
 

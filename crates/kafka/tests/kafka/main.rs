@@ -1,5 +1,8 @@
-//! The real programs against librdkafka's mock cluster, or against `KAFKA_BROKERS`. They need `kcat`, PostgreSQL and a built agent.
+//! The real programs against librdkafka's mock cluster, or against `KAFKA_BROKERS`: addresses, or `apache` for a broker of
+//! each test's own. They need `kcat`, PostgreSQL and a built agent.
 
+mod apache;
+mod broker;
 mod cluster;
 mod offsets;
 mod outages;

@@ -79,6 +79,27 @@ fn an_offset_beyond_the_end_stops_until_the_operator_chooses() {
 }
 
 #[test]
+fn another_record_at_a_consumed_offset_stops_until_the_operator_chooses() {
+    let (cluster, world) = (Cluster::start(), World::new());
+    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    cluster.produce(0, [message("a"), message("b")].join("\n"));
+    cluster.commit(&[1, 2, 3], 0, &binding(&world, 4));
+    cluster.commit(&[0], 1, &binding(&world, 4).replace('}', r#", "last": {"offset": 0, "digest": 7}}"#));
+
+    program.refuses("adopt", "another record");
+    program.refuses("run", "another record");
+    program.refuses("run", "truncated or re-created");
+    program.succeeds("adopt --from earliest");
+    let running = program.spawn("run");
+    cluster.wait_until_committed(2);
+    running.stop();
+
+    cluster.produce(0, message("c"));
+    let _running = program.spawn("run");
+    sent_once(&world, &["a", "b", "c"]);
+}
+
+#[test]
 fn records_that_retention_deletes_under_a_running_consumer_stop_it() {
     let (cluster, world) = (Cluster::start_mock(), World::new());
     let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));

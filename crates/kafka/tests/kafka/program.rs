@@ -101,12 +101,18 @@ impl Process {
         self.exits_with(0);
     }
 
+    #[track_caller]
+    pub fn log_when_ended(&mut self) -> String {
+        wait("the program exits", || self.child.try_wait().expect("a child").is_some());
+        self.log()
+    }
+
     /// Returns the output.
     #[track_caller]
     pub fn exits_with(mut self, code: i32) -> String {
-        wait("the program exits", || self.child.try_wait().expect("a child").is_some());
+        let log = self.log_when_ended();
         assert_eq!(self.child.wait().expect("a status").code(), Some(code));
-        self.log()
+        log
     }
 }
 

@@ -1,0 +1,99 @@
+//! Brokers that die.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+
+use rdkafka::Message;
+use rustix::process::Signal;
+
+use crate::broker::Brokers;
+use crate::cluster::{Cluster, PARTITIONS};
+use crate::program::Program;
+use crate::support::{World, wait};
+use crate::{message, sent_once};
+
+const RECORDS_PER_PARTITION: usize = 60;
+const ROUNDS: usize = 8;
+
+#[test]
+#[ignore = "needs Apache Kafka"]
+fn no_record_goes_twice_or_is_lost_when_leaders_are_killed_under_load() {
+    let (mut cluster, world) = (Cluster::on(Brokers::start(3)), World::new());
+    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    program.succeeds("init --from earliest");
+    let running = program.spawn("run");
+
+    let mut keys = BTreeSet::new();
+    let mut dead = None;
+    for round in 0..ROUNDS {
+        for partition in 0..PARTITIONS {
+            let new = Vec::from_iter(
+                (0..RECORDS_PER_PARTITION).map(|number| format!("{round}:{partition}:{number}")),
+            );
+            cluster.produce(partition, Vec::from_iter(new.iter().map(|key| message(key))).join("\n"));
+            keys.extend(new);
+        }
+
+        // The bridge is still storing this round's records, and publishing their results.
+        let leader = cluster.leaders(&cluster.topic)[round % PARTITIONS as usize] as usize;
+        let brokers = cluster.apache.as_mut().expect("our own");
+        match round {
+            1 | 6 => brokers.kill(*dead.insert(leader)),
+            3 => brokers.restart(dead.take().expect("one is dead")),
+            _ => {}
+        }
+        if round == 3 {
+            cluster.wait_until_replicated();
+        }
+    }
+
+    sent_once(&world, &Vec::from_iter(keys.iter().map(String::as_str)));
+    wait("every message has a result", || {
+        let results = cluster.read(".results");
+        let key = |record: &rdkafka::message::OwnedMessage| {
+            String::from_utf8_lossy(record.key().expect("a key")).into_owned()
+        };
+        BTreeSet::from_iter(results.iter().map(key)) == keys
+    });
+    assert!(!running.log().contains("not durable"));
+    println!("{} records, {} requests", keys.len(), world.vendor.ledger().totals().arrived);
+}
+
+/// The broker loses the end of its log, and new records pass the group's offset before the bridge looks.
+#[test]
+#[ignore = "needs Apache Kafka"]
+fn offsets_that_are_reused_after_a_power_cut_stop_the_bridge() {
+    for keeps_running in [false, true] {
+        let (mut cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
+        let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+        let segment = format!("{}-0/00000000000000000000.log", cluster.topic);
+        let segment = cluster.apache.as_ref().expect("our own").path(0, "data").join(segment);
+        program.succeeds("init --from earliest");
+        let mut running = Some(program.spawn("run"));
+
+        cluster.produce(0, message("a"));
+        let synced_bytes = segment.metadata().expect("a segment").len();
+        cluster.produce(0, [message("b"), message("c")].join("\n"));
+        cluster.wait_until_committed(3);
+        sent_once(&world, &["a", "b", "c"]);
+
+        if keeps_running {
+            running.as_ref().expect("it runs").signal(Signal::STOP);
+        } else {
+            running.take().expect("it runs").stop();
+        }
+        let brokers = cluster.apache.as_mut().expect("our own");
+        brokers.kill(0);
+        File::options().write(true).open(&segment).expect("opened").set_len(synced_bytes).expect("cut");
+        brokers.restart(0);
+        cluster.produce(0, [message("d"), message("e"), message("f")].join("\n"));
+
+        let running = running.unwrap_or_else(|| program.spawn("run"));
+        running.signal(Signal::CONT);
+        assert!(running.exits_with(78).contains("power cut"));
+
+        program.succeeds("adopt --from earliest");
+        let _running = program.spawn("run");
+        sent_once(&world, &["a", "b", "c", "d", "e", "f"]);
+    }
+}
