@@ -98,6 +98,11 @@ impl Request for PreviewJob {
         }
 
         let mut report = report(operator, &review, is_new_job, |_| true)?;
+        // A run's output goes to a journal, and a key may have a number in it.
+        for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
+            error.text.extend(line.key.iter().map(|key| format!(" (key {key})")));
+        }
+
         for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
             let JobLine { message, rendered, .. } = prepare(message, settings);
             let Some(outgoing) = rendered.map(|rendered| rendered.apply(message.clone())) else { continue };
