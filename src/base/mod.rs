@@ -10,6 +10,7 @@ pub mod kill;
 pub(crate) mod memory;
 pub(crate) mod named;
 pub(crate) mod standard_webhooks;
+pub(crate) mod storage;
 pub(crate) mod systemd;
 pub(crate) mod text;
 pub mod user;

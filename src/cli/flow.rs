@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::print::{self, ago, errln, outln};
-use super::reach::Context;
+use super::reach::{Context, ask_agent};
 use crate::base::clock;
 use crate::config::parse_duration;
 use crate::model::problem::Severity;
@@ -14,7 +14,7 @@ use crate::operations::health::status::Overview;
 use crate::operations::jobs::status::JobStatus;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::text::words;
-use crate::operations::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers};
+use crate::operations::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers, WhyStopped};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -25,9 +25,27 @@ pub struct StatusArgs {
     /// Print JSON
     #[arg(long)]
     json: bool,
+    /// For a health check: print nothing if the agent runs and may send. Otherwise print why not, and exit with 1
+    #[arg(long, conflicts_with_all = ["json", "destination", "by_age"])]
+    check: bool,
+}
+
+/// Container engines know only the exit codes 0 and 1.
+fn check(context: &Context) -> Result<(), Refusal> {
+    let why = match ask_agent(&context.settings.listen.socket, &WhyStopped {}) {
+        Ok(Some(None)) => return Ok(()),
+        Ok(Some(Some(why))) => why,
+        Ok(None) => "The agent is not running.".to_owned(),
+        Err(refusal) => refusal.text,
+    };
+    Err(Refusal::new(Kind::No, why))
 }
 
 pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
+    if args.check {
+        return check(context);
+    }
+
     let overview = context.ask(&args.wanted)?;
     if args.json {
         return print::json(&overview);

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
-use super::print::outln;
+use super::print::{errln, outln};
+use crate::base::storage;
 use crate::config::{DEFAULT_PATH, Preset, Settings};
+use crate::operations::health::volumes;
 pub use crate::operations::maintenance::init::make_folder;
 use crate::operations::maintenance::init::{self, Owner, cannot};
 use crate::operations::{Kind, Refusal};
@@ -60,6 +62,9 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     let (made, left) = init::init_with(Owner::of(&settings), &settings)?;
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);
+    for warning in volumes::warnings(&settings) {
+        errln!("\nWarning: {warning}.");
+    }
     for secret in left {
         outln!(
             "\n{0} keeps its owner, because it is outside {1} or is a link. To let the agent read it: sudo chown --reference='{2}' '{0}'",
@@ -79,6 +84,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         );
     }
     let start = match config.as_path() {
+        path if path == Path::new(DEFAULT_PATH) && storage::is_in_container() => "onceward run".to_owned(),
         path if path == Path::new(DEFAULT_PATH) => "sudo systemctl enable --now onceward".to_owned(),
         path => format!("onceward --config {} run", path.display()),
     };

@@ -14,6 +14,7 @@ use super::logging;
 use crate::base::user;
 use crate::config::{Settings, SettingsError};
 use crate::embedded::Embedded;
+use crate::operations::health::volumes;
 use crate::operations::{GetStatus, Kind, Refusal, Request};
 use crate::service::alert;
 
@@ -67,6 +68,9 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
 fn start(settings: Settings) -> Result<Embedded, Refusal> {
     let _ = logging::ZONE.set(settings.agent.timezone.clone());
     user::become_owner_of(&settings.agent.state_dir)?;
+    for warning in volumes::warnings(&settings) {
+        log::warn!("{warning}");
+    }
     Embedded::start_with(&Arc::new(settings))
 }
 

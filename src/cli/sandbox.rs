@@ -1,8 +1,11 @@
 //! `sandbox`: runs the mock vendor.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use onceward_sandbox::{FAULTS_HELP, Fault, MAGIC_HELP, Options, Sandbox, magic_faults};
+use signal_hook::consts::{SIGINT, SIGTERM};
 
 use super::print::outln;
 use crate::net::sandbox_mark;
@@ -36,6 +39,8 @@ pub fn run(args: Args) -> Result<(), Refusal> {
         Some(None) => return Err(Refusal::new(Kind::Usage, "--login: expected ACCOUNT:PASSWORD")),
         login => login.flatten().map(|(account, password)| (account.to_owned(), password.to_owned())),
     };
+    stop_on_signals()?;
+
     // Only the first matching fault is injected, and a --fault may match every message.
     let mut faults = if args.magic { magic_faults() } else { Vec::new() };
     faults.extend(args.faults);
@@ -49,4 +54,14 @@ pub fn run(args: Args) -> Result<(), Refusal> {
     loop {
         std::thread::park();
     }
+}
+
+/// The kernel drops the signals for which a container's first process has no handler.
+fn stop_on_signals() -> std::io::Result<()> {
+    if std::process::id() == 1 {
+        for signal in [SIGTERM, SIGINT] {
+            signal_hook::flag::register_conditional_shutdown(signal, 0, Arc::new(AtomicBool::new(true)))?;
+        }
+    }
+    Ok(())
 }

@@ -35,6 +35,7 @@ pub use self::health::check::Check;
 use self::health::count::{LastCount, LastDay};
 use self::health::first_contact::{BeginContact, FollowContact};
 pub use self::health::ledger::Ledger;
+pub(crate) use self::health::may_send::WhyStopped;
 pub use self::health::metrics::Metrics;
 pub use self::health::status::GetStatus;
 use self::jobs::{EnqueueJob, PreviewJob, PreviewListJob, RemoveJob, SendJob};
@@ -144,7 +145,7 @@ requests! {
     Reassign ImportKeys SwitchAllServers FollowSource
     AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
-    MarkHandled NoteUnused Replace
+    MarkHandled NoteUnused Replace WhyStopped
     EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob
 }
 

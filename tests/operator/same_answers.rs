@@ -120,7 +120,8 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 24] = [
+const COMMANDS_ALONE: [&str; 25] = [
+    "why_stopped",
     "note_unused",
     "enqueue_job",
     "preview_job",

@@ -87,6 +87,9 @@ impl Request for Check {
             SharedSource::to_check(operator, source).check(&mut verdicts);
         }
         verdicts.tell("disk", free(state_dir));
+        for warning in super::volumes::warnings(&operator.settings) {
+            verdicts.add(Grade::Warning, "volume", warning);
+        }
         if problems.iter().all(|problem| problem.kind != ProblemKind::BackupMissing)
             && let Some(age_ms) = last_backup::age_ms(state_dir)
         {

@@ -12,14 +12,18 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::missing::{self, MissingPeriod};
+use crate::base::storage;
 use crate::model::fingerprint::random;
 use crate::store::db::{self, DbError};
 use crate::store::inbox::{Fact, Inbox, Meta, Turn, doubt, meta, remove_meta, set_meta};
+
+const MISSING: &str = "the state directory is a copy, or its witness directory was deleted";
 
 /// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of the state directory omits it.
 #[derive(Debug)]
 pub struct Witness {
     file: File,
+    folder: PathBuf,
 }
 
 /// The path of `inbox.db`.
@@ -49,12 +53,13 @@ impl Witness {
             );
             io::Error::new(error.kind(), what)
         };
-        Ok(Self { file: open().map_err(named)? })
+        Ok(Self { file: open().map_err(named)?, folder: dir })
     }
 
     /// Opens the file read-only, for commands that must not create it.
     pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
-        Ok(Self { file: File::open(witness_dir(state_dir).join("witness"))? })
+        let folder = witness_dir(state_dir);
+        Ok(Self { file: File::open(folder.join("witness"))?, folder })
     }
 
     /// Whether an inbox with this agent and turn is the one that was written last on this machine.
@@ -89,6 +94,14 @@ impl Witness {
         Ok(Self::compare(&self.text()?, agent, turn))
     }
 
+    /// Names the missing volume, if that is why the witness is gone.
+    fn explain(&self, mismatch: &str) -> String {
+        match storage::loss_of(&self.folder) {
+            Some(loss) if mismatch == MISSING => format!("{mismatch}. {loss}"),
+            _ => mismatch.to_owned(),
+        }
+    }
+
     fn text(&self) -> io::Result<String> {
         let mut bytes = vec![0; self.file.metadata()?.len().min(4096) as usize];
         self.file.read_exact_at(&mut bytes, 0)?;
@@ -100,7 +113,7 @@ impl Witness {
         let seen: Option<i64> = lines.next().and_then(|line| line.parse().ok());
         let (of_agent, of_machine) = (lines.next(), lines.next());
         match seen {
-            None => Some("the state directory is a copy, or its witness directory was deleted"),
+            None => Some(MISSING),
             Some(_) if of_agent != Some(agent) => Some("inbox.db belongs to another agent"),
             Some(_) if of_machine != Some(&machine()) => Some("this machine is a copy of another machine"),
             Some(seen) if seen > turn => Some(
@@ -217,7 +230,7 @@ impl Inbox {
         let compare = || {
             let doubt = witness.mismatch(&agent_id(&self.connection)?, self.last.turn);
             if let Some(doubt) = doubt.map_err(|error| db::other(format!("witness file: {error}")))? {
-                mark_as_copy(&self.connection, doubt)?;
+                mark_as_copy(&self.connection, &witness.explain(doubt))?;
             }
             if Witnessed::read(&self.connection)?.is_some_and(|one| !witness.confirms(&one.agent, one.turn)) {
                 Witnessed::revoke(&self.connection)?;

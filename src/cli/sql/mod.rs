@@ -1,4 +1,6 @@
-//! `sql`: a read-only sqlite3 shell on both databases.
+//! `sql`: a read-only sqlite3 shell on both databases, or the bundled SQLite where that shell cannot read them.
+
+mod bundled;
 
 use std::io::{self, BufRead, BufReader, IsTerminal};
 use std::os::unix::process::CommandExt;
@@ -21,7 +23,8 @@ use crate::store::outbox::sqlite;
 #[derive(clap::Args)]
 #[command(after_help = "\
 Start with the views v_problem, v_record, v_queue, v_history and v_day; docs/operators/sql.md describes them all. outbox.db is attached
-as `producers`. The results include full phone numbers.
+as `producers`. The results include full phone numbers. If sqlite3 is missing or older than 3.37, the bundled SQLite answers
+instead, without a prompt or dot commands.
 
 Example:
   onceward sql 'SELECT * FROM v_problem'")]
@@ -54,8 +57,13 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         format!("file:{path}?mode=ro")
     };
     let attach = whole_file::attach_as_producers(&uri(&sqlite::own_path(state_dir)));
+    let zone = zone_for_libc(&context.settings.agent.timezone);
+    if !has_usable_shell() {
+        return bundled::run(&uri(&inbox::path(state_dir)), &attach, &zone, args.query.as_deref());
+    }
+
     let mut shell = Command::new("sqlite3");
-    shell.env("TZ", zone_for_libc(&context.settings.agent.timezone));
+    shell.env("TZ", zone);
     shell.args(["-readonly", "-header", "-column", "-cmd", ".timeout 5000", "-cmd", &attach]);
     shell.arg(uri(&inbox::path(state_dir))).args(&args.query);
     let error = match io::stdout().is_terminal().then(|| run_escaped(&mut shell, args)) {
@@ -64,12 +72,21 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         Some(Ok(_)) => return Err(Refusal::new(Kind::No, "")),
         Some(Err(error)) => error,
     };
-    Err(match error.kind() {
-        std::io::ErrorKind::NotFound => Refusal::unavailable(
-            "this command requires sqlite3. Install it, for example with `sudo apt install sqlite3`",
-        ),
-        _ => Refusal::new(Kind::Io, format!("sqlite3: {error}")),
-    })
+    Err(Refusal::new(Kind::Io, format!("sqlite3: {error}")))
+}
+
+/// Whether sqlite3 is installed, and knows STRICT tables.
+fn has_usable_shell() -> bool {
+    const OLDEST: [u32; 2] = [3, 37];
+
+    let Ok(output) = Command::new("sqlite3").arg("-version").stdin(Stdio::null()).output() else {
+        return false;
+    };
+    let version = String::from_utf8_lossy(&output.stdout);
+    let numbers = Vec::from_iter(version.split('.').take(2).map_while(|number| number.parse::<u32>().ok()));
+
+    // A version that cannot be read is no reason to pass over a shell that may work.
+    numbers.len() < OLDEST.len() || numbers[..] >= OLDEST[..]
 }
 
 /// Results pass through this process, while the shell keeps the terminal for line editing. A prompt would overtake them.

@@ -1,0 +1,94 @@
+//! Recognises folders that do not outlast a container or a reboot.
+
+use std::path::{Path, PathBuf};
+
+/// Docker and Podman leave these in a container.
+const CONTAINER_MARKS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Storage {
+    /// Also where nothing is known.
+    Lasting,
+    ContainerLayer,
+    Memory,
+}
+
+/// The file system that has a folder.
+#[derive(PartialEq, Debug)]
+pub(crate) struct Mount {
+    pub(crate) point: PathBuf,
+    pub(crate) storage: Storage,
+}
+
+impl Mount {
+    pub(crate) fn of(folder: &Path) -> Option<Self> {
+        let table = std::fs::read("/proc/self/mountinfo").ok()?;
+        Self::find(&String::from_utf8_lossy(&table), &folder.canonicalize().ok()?, is_in_container())
+    }
+
+    /// `table` has the format of proc_pid_mountinfo(5). A later mount hides an earlier one at the same point.
+    fn find(table: &str, folder: &Path, is_in_container: bool) -> Option<Self> {
+        let mounts = table.lines().filter_map(|line| Self::parse(line, is_in_container));
+        mounts
+            .filter(|mount| folder.starts_with(&mount.point))
+            .max_by_key(|mount| mount.point.components().count())
+    }
+
+    fn parse(line: &str, is_in_container: bool) -> Option<Self> {
+        let (mount, file_system) = line.split_once(" - ")?;
+        let point = PathBuf::from(mount.split(' ').nth(4)?.replace("\\040", " "));
+        let is_root = point == Path::new("/");
+
+        let storage = match file_system.split(' ').next()? {
+            "tmpfs" | "ramfs" => Storage::Memory,
+            "overlay" | "fuse.fuse-overlayfs" | "aufs" if is_root => Storage::ContainerLayer,
+            // Other storage drivers use the host's own type.
+            _ if is_root && is_in_container => Storage::ContainerLayer,
+            _ => Storage::Lasting,
+        };
+        Some(Self { point, storage })
+    }
+}
+
+pub(crate) fn is_in_container() -> bool {
+    CONTAINER_MARKS.iter().any(|mark| Path::new(mark).exists())
+}
+
+/// Why this folder will be lost, and the remedy. `None` if it lasts.
+pub(crate) fn loss_of(folder: &Path) -> Option<String> {
+    let shown = folder.display();
+    match Mount::of(folder)?.storage {
+        Storage::Lasting => None,
+        Storage::ContainerLayer => Some(format!(
+            "{shown} is in the container's own layer, and is lost when the container is recreated. Mount a volume at {shown}"
+        )),
+        Storage::Memory => Some(format!(
+            "{shown} is on tmpfs, and is lost at a restart. Mount a volume or a disk at {shown}"
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_nearest_mount_counts() {
+        let table = "1 0 0:1 / / rw - overlay overlay rw\n\
+                     2 1 8:1 /v /var/lib/onceward rw shared:1 - ext4 /dev/sda1 rw\n\
+                     3 1 8:1 /v /my\\040data rw - ext4 /dev/sda1 rw\n\
+                     4 3 0:2 / /my\\040data rw - tmpfs tmpfs rw";
+        let on_btrfs = table.replace("- overlay", "- btrfs");
+
+        for (table, folder, is_in_container, expected) in [
+            (table, "/var/lib/onceward/inbox", true, Storage::Lasting),
+            (table, "/var/lib/onceward-witness", false, Storage::ContainerLayer),
+            (table, "/my data/state", false, Storage::Memory),
+            (&on_btrfs, "/var/lib/onceward-witness", true, Storage::ContainerLayer),
+            (&on_btrfs, "/var/lib/onceward-witness", false, Storage::Lasting),
+        ] {
+            let mount = Mount::find(table, Path::new(folder), is_in_container).expect(folder);
+            assert_eq!(mount.storage, expected, "{folder}");
+        }
+    }
+}
