@@ -3,7 +3,8 @@
 //! Kafka does not sync its log, so a broker's power cut can drop records that the group has consumed. New records then reuse their
 //! offsets. Once they pass the committed offset, it is in range again, and continuing there would skip them.
 //!
-//! Each commit therefore names the last record that was consumed. If another record has that offset later, the partition was rewritten.
+//! Each commit therefore names the last record that was consumed. The partition was rewritten if another record has that offset later, or if
+//! a committed record lies between it and the committed offset, where there were only aborted records and transaction markers.
 
 use std::collections::BTreeMap;
 
@@ -29,9 +30,23 @@ impl Anchor {
             bytes.fold(0x811c_9dc5_u32, |digest, byte| (digest ^ u32::from(*byte)).wrapping_mul(0x0100_0193));
         Self { offset: record.offset(), digest }
     }
+}
 
-    /// `found` is the first record at this offset or after it. A later one proves nothing, because compaction leaves such gaps.
-    pub fn is_contradicted_by(self, found: Self) -> bool {
-        found.offset == self.offset && found.digest != self.digest
+/// What the group knows of a partition: its last record, and the offset at which it continues.
+#[derive(Clone, Copy)]
+pub struct Consumed {
+    pub last: Anchor,
+    pub next: i64,
+}
+
+impl Consumed {
+    /// `found` is a committed record at the anchor or after it. A missing anchor proves nothing, because compaction leaves such gaps.
+    pub fn is_contradicted_by(self, found: Anchor) -> bool {
+        found.offset < self.next && found != self.last
+    }
+
+    /// Whether the records after this one are all new to the group.
+    pub fn ends_with(self, found: Anchor) -> bool {
+        found.offset + 1 >= self.next
     }
 }

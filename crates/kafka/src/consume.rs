@@ -3,6 +3,7 @@
 //! Failures and rebalances have one remedy. The batch is dropped, the partitions pause, and consuming resumes at the committed
 //! offsets. The outbox deduplicates what it has already stored.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -19,8 +20,8 @@ use crate::park::Parker;
 use crate::record;
 use crate::settings::{ConsumeSettings, Settings};
 
-/// No broker returns from a power cut this fast.
-const ANCHORS_VALID_FOR: Duration = Duration::from_secs(3);
+/// No broker returns from a power cut this fast. After a longer silence, one may have, without an error reaching this member.
+const SILENCE_MAX: Duration = Duration::from_secs(3);
 
 pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) -> Result<()> {
     let mut member = Member {
@@ -32,7 +33,9 @@ pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) ->
         owned: Vec::new(),
         partition_count: 0,
         anchors: Anchors::new(),
-        anchors_checked: Instant::now(),
+        committed: Offsets::new(),
+        last_heard: BTreeMap::new(),
+        last_polled: Instant::now(),
         state: State::Idle,
         outage: OutageLog::new(&consume.topic),
     };
@@ -54,9 +57,13 @@ struct Member<'a> {
     parker: Parker,
     owned: Vec<i32>,
     partition_count: i32,
-    /// The last record that this member, or one before it, has consumed in each owned partition.
+    /// The last record that this member, or one before it, has consumed in each partition.
     anchors: Anchors,
-    anchors_checked: Instant,
+    /// Where each owned partition continues.
+    committed: Offsets,
+    /// When each owned partition was last known to continue what was consumed.
+    last_heard: BTreeMap<i32, Instant>,
+    last_polled: Instant,
     state: State,
     outage: OutageLog,
 }
@@ -68,7 +75,6 @@ enum State {
         until: Instant,
     },
     Fetching {
-        committed: Offsets,
         since: Instant,
     },
 }
@@ -86,10 +92,16 @@ struct Batch {
 impl Member<'_> {
     fn step(&mut self) -> Result<()> {
         let mut batch = self.next_batch()?;
-        match &mut self.state {
-            State::Fetching { committed, since } => {
-                batch.next.retain(|partition, next| committed.get(partition) != Some(next));
-                committed.extend(&batch.next); // a failure discards this state
+        let has_stalled = std::mem::replace(&mut self.last_polled, Instant::now()).elapsed() > SILENCE_MAX;
+
+        match self.state {
+            // What was fetched meanwhile may be from both sides of a power cut.
+            State::Fetching { .. } if has_stalled => {
+                self.state = State::Paused { until: Instant::now() };
+                self.group.pause()
+            }
+            State::Fetching { since } => {
+                batch.next.retain(|partition, next| self.committed.get(partition) != Some(next));
                 if !batch.next.is_empty() {
                     self.deliver(&batch)?;
                 } else if since.elapsed() > RETRY_INTERVAL {
@@ -97,7 +109,7 @@ impl Member<'_> {
                 }
                 batch.failure.map_or(Ok(()), Err)
             }
-            State::Paused { until } if *until <= Instant::now() => self.resume(),
+            State::Paused { until } if until <= Instant::now() => self.resume(),
             State::Paused { .. } | State::Idle => Ok(()),
         }
     }
@@ -105,10 +117,7 @@ impl Member<'_> {
     fn deliver(&mut self, batch: &Batch) -> Result<()> {
         // Checked for each batch, because a commit would conceal that the offsets were deleted along with the topic.
         let binding = self.group.commits(self.partition_count)?.verify(&self.identity()?)?;
-        // A broker can restart between two fetches without an error reaching this member.
-        if self.anchors_checked.elapsed() > ANCHORS_VALID_FOR {
-            self.check_anchors(&binding)?;
-        }
+        self.check_silent_partitions(batch, &binding)?;
 
         let parsed: Vec<_> = batch.records.iter().map(record::parse).collect();
         let rejections = self.receiver.store(&parsed).map_err(cannot("use the outbox"))?;
@@ -120,19 +129,30 @@ impl Member<'_> {
 
         self.anchors.extend(batch.records.iter().map(|record| (record.partition(), Anchor::of(record))));
         self.group.commit(&batch.next, &binding, &self.anchors)?;
+        self.committed.extend(&batch.next);
+        self.last_heard.extend(batch.next.keys().map(|partition| (*partition, self.last_polled)));
+
         self.parker.forget_before(&batch.next);
         self.outage.succeeded();
         Ok(())
     }
 
-    /// Stops the group for good if a partition was rewritten.
-    fn check_anchors(&mut self, binding: &Binding) -> Result<()> {
-        let rewritten = self.group.rewritten(&self.anchors)?;
-        self.anchors_checked = Instant::now();
+    fn check_silent_partitions(&self, batch: &Batch, binding: &Binding) -> Result<()> {
+        let mut silent = self.committed.clone();
+        silent.retain(|partition, _| {
+            let is_recent =
+                self.last_heard.get(partition).is_some_and(|heard| heard.elapsed() <= SILENCE_MAX);
+            batch.next.contains_key(partition) && !is_recent
+        });
+        self.check_anchors(&silent, binding)
+    }
+
+    /// Stops the group for good if one of these partitions was rewritten.
+    fn check_anchors(&self, committed: &Offsets, binding: &Binding) -> Result<()> {
+        let rewritten = self.group.rewritten(committed, &self.anchors)?;
         let Some(first) = rewritten.first() else { return Ok(()) };
 
-        let offsets =
-            rewritten.iter().map(|partition| (*partition, self.anchors[partition].offset + 1)).collect();
+        let offsets = rewritten.iter().map(|partition| (*partition, committed[partition])).collect();
         self.group.commit(&offsets, &Binding { truncated: true, ..binding.clone() }, &self.anchors)?;
         Err(offsets::rewritten(*first))
     }
@@ -200,9 +220,13 @@ impl Member<'_> {
     }
 
     fn resume(&mut self) -> Result<()> {
-        let committed = self.starting_offsets()?;
-        self.group.fetch_from(&committed)?;
-        self.state = State::Fetching { committed, since: Instant::now() };
+        let began = Instant::now();
+        self.committed = self.starting_offsets()?;
+        self.last_heard = self.committed.keys().map(|partition| (*partition, began)).collect();
+
+        self.group.fetch_from(&self.committed)?;
+        self.last_polled = Instant::now();
+        self.state = State::Fetching { since: Instant::now() };
         Ok(())
     }
 
@@ -236,8 +260,7 @@ impl Member<'_> {
         }
 
         self.anchors = commits.anchors();
-        self.anchors.retain(|partition, _| self.owned.contains(partition));
-        self.check_anchors(&binding)?;
+        self.check_anchors(&offsets, &binding)?;
         Ok(offsets)
     }
 

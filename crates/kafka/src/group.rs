@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rdkafka::client::NativeClient;
 use rdkafka::config::RDKafkaLogLevel;
@@ -15,12 +15,13 @@ use rdkafka::error::RDKafkaErrorCode::{AutoOffsetReset, BadCompression, BadMessa
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::OwnedMessage;
 use rdkafka::types::RDKafkaRespErr;
-use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
+use rdkafka::{ClientContext, Offset, TopicPartitionList};
 
-use crate::anchor::{Anchor, Anchors};
+use crate::anchor::{Anchors, Consumed};
 use crate::error::{Error, Result, cannot};
 use crate::offsets::{Binding, Commit, Commits, Offsets};
 use crate::properties::{self, Properties};
+use crate::rereader::Rereader;
 use crate::settings::ConsumeSettings;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,8 +30,9 @@ pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub struct Group {
     consumer: BaseConsumer<Rebalances>,
-    /// Only asks for offsets and for single records. For `consumer`, which reads committed records, a partition would end at its oldest open transaction.
+    /// Only asks for offsets. For `consumer`, which reads committed records, a partition would end at its oldest open transaction.
     watermarks: BaseConsumer<Rebalances>,
+    rereader: Rereader,
     topic: String,
 }
 
@@ -59,12 +61,11 @@ impl Group {
         let watermarks = properties
             .consumer(&settings.group)
             .set("isolation.level", "read_uncommitted")
-            .set("fetch.wait.max.ms", "10")
-            .set("queued.min.messages", "1")
             .create_with_context(Rebalances::default());
         Ok(Self {
             consumer: consumer.map_err(properties::unusable)?,
             watermarks: watermarks.map_err(properties::unusable)?,
+            rereader: Rereader::new(properties, settings)?,
             topic: settings.topic.clone(),
         })
     }
@@ -140,42 +141,22 @@ impl Group {
         Ok(first..=end)
     }
 
-    /// The partitions in which another record now has the anchor's offset.
-    pub fn rewritten(&self, anchors: &Anchors) -> Result<Vec<i32>> {
-        let mut readable = Anchors::new();
-        for (&partition, &anchor) in anchors {
-            let available = self.available(partition)?;
-            if (*available.start()..*available.end()).contains(&anchor.offset) {
-                readable.insert(partition, anchor);
-            }
-        }
-
-        let offsets = readable.iter().map(|(partition, anchor)| (*partition, anchor.offset)).collect();
-        self.watermarks.assign(&self.list(&offsets)).map_err(cannot("assign partitions"))?;
-        let rewritten = self.compare(readable);
-        self.watermarks.assign(&TopicPartitionList::new()).map_err(cannot("assign partitions"))?;
-        rewritten
-    }
-
-    fn compare(&self, mut unread: Anchors) -> Result<Vec<i32>> {
-        let deadline = Instant::now() + REQUEST_TIMEOUT;
+    /// Those of these partitions that have lost records which the group has consumed. `next` is where each continues.
+    pub fn rewritten(&self, next: &Offsets, anchors: &Anchors) -> Result<Vec<i32>> {
         let mut rewritten = Vec::new();
+        let mut to_compare = Vec::new();
+        for (&partition, &next) in next {
+            let Some(&last) = anchors.get(&partition) else { continue };
 
-        while !unread.is_empty() {
-            match self.watermarks.poll(POLL_TIMEOUT) {
-                Some(Ok(record)) => {
-                    let anchor = unread.remove(&record.partition());
-                    if anchor.is_some_and(|anchor| anchor.is_contradicted_by(Anchor::of(&record))) {
-                        rewritten.push(record.partition());
-                    }
-                }
-                Some(Err(KafkaError::PartitionEOF(partition))) => drop(unread.remove(&partition)),
-                Some(Err(_)) | None => {} // `consumer` reports the same errors
-            }
-            if Instant::now() > deadline {
-                return Err(Error::Transient("cannot read the last consumed records again".into()));
+            let available = self.available(partition)?;
+            if last.offset >= *available.end() {
+                rewritten.push(partition);
+            } else if last.offset >= *available.start() {
+                to_compare.push((partition, Consumed { last, next }));
             }
         }
+
+        rewritten.extend(self.rereader.contradicting(&to_compare)?);
         Ok(rewritten)
     }
 
@@ -186,9 +167,13 @@ impl Group {
         partitions.add_partition_range(&self.topic, 0, partition_count - 1);
 
         // librdkafka keeps looking for the coordinator of a group that the user may not read, until the time is up.
-        let committed = self.consumer.committed_offsets(partitions, REQUEST_TIMEOUT).map_err(|error| {
-            Error::Transient(format!("{}. Check that the Kafka user has Read on the group", failed(error)))
-        })?;
+        let committed = match self.consumer.committed_offsets(partitions, REQUEST_TIMEOUT) {
+            Err(error @ KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut)) => {
+                let text = format!("{}. Check that the Kafka user has Read on the group", failed(error));
+                return Err(Error::Transient(text));
+            }
+            outcome => outcome.map_err(&failed)?,
+        };
 
         let mut commits = BTreeMap::new();
         for entry in committed.elements() {

@@ -13,6 +13,7 @@ mod park;
 mod properties;
 mod publisher;
 mod record;
+mod rereader;
 mod results;
 mod settings;
 mod setup;

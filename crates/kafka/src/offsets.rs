@@ -20,7 +20,7 @@ pub const CHOOSE_AGAIN: &str = "Stop the group's consumers, and choose where to 
 /// The error for a partition whose [`Anchor`] is contradicted.
 pub fn rewritten(partition: i32) -> Error {
     Error::Fatal(format!(
-        "partition {partition} has another record at an offset that was consumed, because the topic was truncated or re-created, \
+        "partition {partition} has another record or none at an offset that was consumed, because the topic was truncated or re-created, \
          as by a broker's power cut. Continuing would skip records. {CHOOSE_AGAIN}"
     ))
 }

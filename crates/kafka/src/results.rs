@@ -64,7 +64,7 @@ pub fn run(settings: &Settings, results: &ResultSettings, stop: &AtomicBool) -> 
         let outcome = if has_checked_topic {
             forward_page(&settings.socket, &mut cursor, &mut publisher)
         } else {
-            topics::warn_if_missing(&settings.kafka, &results.topic).map(|()| has_checked_topic = true)
+            topics::check_target(&settings.kafka, &results.topic).map(|()| has_checked_topic = true)
         };
 
         match outcome {

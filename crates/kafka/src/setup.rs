@@ -55,7 +55,8 @@ fn bind(
 
     let (mut offsets, mut report) = (Offsets::new(), String::new());
     let mut anchors = commits.anchors();
-    let rewritten = group.rewritten(&anchors)?;
+    let committed = commits.0.iter().map(|(partition, commit)| (*partition, commit.offset)).collect();
+    let rewritten = group.rewritten(&committed, &anchors)?;
     for partition in 0..partitions {
         let available = group.available(partition)?;
         let resumed = if rewritten.contains(&partition) {

@@ -20,8 +20,7 @@ const INTERVAL: Duration = Duration::from_secs(600);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 const COMPACTED: &str = "the topic is compacted, so records that share a key may be deleted before they are sent. Set its cleanup.policy to delete";
-const UNREADABLE: &str =
-    "cannot read cleanup.policy, which must not be compact. Check it, or allow DescribeConfigs on the topic";
+const UNREADABLE: &str = "cannot read cleanup.policy, which must not be compact, or whether the topic is durable. Check both, or allow DescribeConfigs on the topic";
 const NOT_DURABLE: &str = "the topic is not durable, so a broker's power cut can lose acknowledged records. \
                            Give it three replicas and min.insync.replicas=2, or set flush.messages=1";
 const MISSING: &str = "the topic does not exist. Create it, or the first record fails or lets the broker create it, \
@@ -30,7 +29,7 @@ const MISSING: &str = "the topic does not exist. Create it, or the first record 
 /// Watches the consumed topic until the process ends, because its settings can change at any time.
 pub fn watch(properties: &Properties, consume: &ConsumeSettings) -> ! {
     // The consumer reports why Kafka cannot be reached.
-    while warn_if_missing(properties, &consume.parked_topic()).is_err() {
+    while check_target(properties, &consume.parked_topic()).is_err() {
         sleep(RETRY_INTERVAL);
     }
 
@@ -57,8 +56,8 @@ pub fn watch(properties: &Properties, consume: &ConsumeSettings) -> ! {
     }
 }
 
-/// Call this before the first record for the topic, which may create it. Fails if Kafka cannot be asked.
-pub fn warn_if_missing(properties: &Properties, topic: &str) -> Result<()> {
+/// For a topic that the bridge writes to. Call this before the first record, which may create it. Fails if Kafka cannot be asked.
+pub fn check_target(properties: &Properties, topic: &str) -> Result<()> {
     let admin = Admin::new(properties)?;
     let metadata =
         admin.0.inner().fetch_metadata(Some(topic), REQUEST_TIMEOUT).map_err(cannot("reach Kafka"))?;
@@ -66,6 +65,8 @@ pub fn warn_if_missing(properties: &Properties, topic: &str) -> Result<()> {
     let error = metadata.topics().first().and_then(|topic| topic.error());
     if error == Some(RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
         warn(topic, MISSING);
+    } else if admin.config(topic).is_some_and(|config| !config.is_durable) {
+        warn(topic, NOT_DURABLE);
     }
     Ok(())
 }

@@ -13,21 +13,30 @@ use crate::program::Program;
 use crate::support::{SOON, World, wait};
 use crate::{message, sent_once};
 
+fn transactional(cluster: &Cluster) -> BaseProducer {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", &cluster.brokers).set("transactional.id", "shop");
+
+    let producer: BaseProducer = config.create().expect("a producer");
+    producer.init_transactions(SOON).expect("a coordinator");
+    producer
+}
+
+/// Begins a transaction, and writes one record to partition 0.
+fn begin(producer: &BaseProducer, cluster: &Cluster, key: &str) {
+    producer.begin_transaction().expect("begun");
+    let value = message(key);
+    producer.send(BaseRecord::<(), _>::to(&cluster.topic).partition(0).payload(&value)).expect("queued");
+    producer.flush(SOON).expect("written");
+}
+
 #[test]
 #[ignore = "needs Apache Kafka"]
 fn only_the_records_of_committed_transactions_are_sent() {
     let (cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
     let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.brokers).set("transactional.id", "shop");
-    let producer: BaseProducer = config.create().expect("a producer");
-    producer.init_transactions(SOON).expect("a coordinator");
-    let begin_with = |key: &str| {
-        producer.begin_transaction().expect("begun");
-        let value = message(key);
-        producer.send(BaseRecord::<(), _>::to(&cluster.topic).partition(0).payload(&value)).expect("queued");
-        producer.flush(SOON).expect("written");
-    };
+    let producer = transactional(&cluster);
+    let begin_with = |key| begin(&producer, &cluster, key);
 
     // A group that starts at the end still gets a transaction that is open then.
     begin_with("open-at-init");
