@@ -49,7 +49,7 @@ use std::time::{Duration, Instant};
 use onceward::vendor::client::{Client, ClientSettings};
 use rusqlite::Connection;
 
-use crate::folder::{Folder, INSERT, PAYLOAD, median, ms, percentile, program};
+use crate::folder::{Folder, INSERT, PAYLOAD, median, ms, percentile};
 use crate::sink::{rate, sink, wait_total};
 
 /// The same threads and the same HTTP client, without a database.
