@@ -1,4 +1,7 @@
 # docs/administrators/containers.md explains this file.
+# The volumes are named after this, and not after a folder that somebody may rename.
+name: onceward
+
 services:
   onceward:
     image: localhost/onceward
@@ -29,6 +32,7 @@ services:
       # This shows that the state and the witness were copied to another machine.
       - /etc/machine-id:/etc/machine-id:ro
 
+# `docker compose down --volumes` deletes the state, and with it the record of what was sent.
 volumes:
   state:
   socket:

@@ -51,7 +51,9 @@ impl Mount {
 }
 
 pub(crate) fn is_in_container() -> bool {
-    CONTAINER_MARKS.iter().any(|mark| Path::new(mark).exists())
+    // Other values of this variable stand for whole machines, whose root lasts.
+    let is_podman = std::env::var_os("container").is_some_and(|engine| engine == "podman");
+    is_podman || CONTAINER_MARKS.iter().any(|mark| Path::new(mark).exists())
 }
 
 /// Why this folder will be lost, and the remedy. `None` if it lasts.

@@ -25,17 +25,17 @@ pub struct StatusArgs {
     /// Print JSON
     #[arg(long)]
     json: bool,
-    /// For a health check: print nothing if the agent runs and may send. Otherwise print why not, and exit with 1
+    /// For a health check: print nothing if the agent runs and may send. Otherwise print why not, and fail
     #[arg(long, conflicts_with_all = ["json", "destination", "by_age"])]
     check: bool,
 }
 
-/// Container engines know only the exit codes 0 and 1.
 fn check(context: &Context) -> Result<(), Refusal> {
     let why = match ask_agent(&context.settings.listen.socket, &WhyStopped {}) {
         Ok(Some(None)) => return Ok(()),
         Ok(Some(Some(why))) => why,
         Ok(None) => "The agent is not running.".to_owned(),
+        Err(refusal) if refusal.kind == Kind::Unavailable => "The agent does not respond.".to_owned(),
         Err(refusal) => refusal.text,
     };
     Err(Refusal::new(Kind::No, why))

@@ -59,9 +59,18 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         require_vendor(&settings, preset.name)?;
     }
     let state_dir = &settings.agent.state_dir;
+    let has_witness =
+        inbox::witness_dir(state_dir).join("witness").symlink_metadata().is_ok_and(|file| file.len() > 0);
     let (made, left) = init::init_with(Owner::of(&settings), &settings)?;
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);
+    if has_witness && made.inbox && made.outbox {
+        errln!(
+            "\nWarning: an agent has used {} before, and its databases are gone. Its keys would be sent again. \
+             If that is a disk or a volume that is not mounted, mount it. If there is a backup, run `onceward restore` before you start the agent.",
+            state_dir.display()
+        );
+    }
     for warning in volumes::warnings(&settings) {
         errln!("\nWarning: {warning}.");
     }

@@ -12,9 +12,11 @@ fn the_health_check_fails_unless_the_agent_runs_and_may_send() {
     world.insert("a");
     assert_eq!(world.exits(0, &["status", "--check"]), "");
 
-    world.exits(0, &["pause"]);
-    world.exits(1, &["status", "--check"]);
-    world.exits(0, &["resume"]);
+    for scope in [&[][..], &["gateway"]] {
+        world.exits(0, &[&["pause"], scope].concat());
+        assert!(world.exits(1, &["status", "--check"]).contains("paused"));
+        world.exits(0, &[&["resume"], scope].concat());
+    }
     agent.stop();
 
     std::fs::remove_dir_all(world.path("state-witness")).unwrap();
@@ -50,4 +52,13 @@ fn folders_in_memory_are_named_but_fail_nothing() {
     let agent = world.spawn(world.program(&["run"]));
     crate::support::wait("it is ready", || agent.log().contains("is ready"));
     assert!(world.exits(1, &["status", "--check"]).contains(&format!("a disk at {state}-witness")));
+}
+
+#[test]
+fn init_warns_if_the_witness_has_outlasted_the_databases() {
+    let world = World::new();
+    assert!(!world.exits(0, &["init"]).contains("sent again"));
+
+    std::fs::remove_dir_all(world.path("state")).unwrap();
+    assert!(world.exits(0, &["init"]).contains("Its keys would be sent again"));
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::condition::DestinationCondition;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::{Operator, Refusal, Request};
 
@@ -16,6 +17,14 @@ impl Request for WhyStopped {
     type Answer = Option<String>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Option<String>, Refusal> {
-        Ok(Obstacles::now(operator)?.stopped())
+        let obstacles = Obstacles::now(operator)?;
+        if let Some(why) = obstacles.stopped() {
+            return Ok(Some(why));
+        }
+
+        let destinations = &operator.settings.destinations;
+        let is_paused = |name: &str| obstacles.of(name).state == DestinationCondition::Paused.as_str();
+        let are_all_paused = !destinations.is_empty() && destinations.iter().all(|one| is_paused(&one.name));
+        Ok(are_all_paused.then(|| "Every destination is paused.".to_owned()))
     }
 }

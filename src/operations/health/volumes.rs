@@ -8,7 +8,7 @@ use std::path::Path;
 use ureq::http::Uri;
 
 use crate::base::storage::{self, Mount, Storage};
-use crate::config::Settings;
+use crate::config::{DestinationSettings, Settings};
 use crate::store::inbox;
 
 /// A sentence for each of the two folders that will be lost.
@@ -25,17 +25,20 @@ pub(crate) fn warnings(settings: &Settings) -> Vec<String> {
     state.into_iter().chain(witness).collect()
 }
 
-/// The demo and the tutorial send to this machine, from a temporary folder or one in a developer's container.
+/// The demo and the tutorial use a mock vendor, in a temporary folder or in a developer's container.
 fn is_trial(settings: &Settings) -> bool {
     let state_dir = &settings.agent.state_dir;
     let Some(mount) = Mount::of(state_dir) else { return false };
 
-    let is_temporary = Mount::of(&std::env::temp_dir()).as_ref() == Some(&mount);
-    let is_scratch = is_temporary || mount.storage == Storage::ContainerLayer;
+    let temporary = std::env::temp_dir();
+    let is_scratch = mount.storage == Storage::ContainerLayer || Mount::of(&temporary) == Some(mount);
     let is_installed = state_dir.starts_with(Path::new("/var/lib"));
-    is_scratch
-        && !is_installed
-        && settings.destinations.iter().all(|destination| is_loopback(&destination.url))
+
+    // The demo's vendor is inside its own process, so only its address tells. A real gateway can be on loopback too.
+    let is_mock = |one: &DestinationSettings| {
+        one.is_practice() || state_dir.starts_with(&temporary) && is_loopback(&one.url)
+    };
+    is_scratch && !is_installed && settings.destinations.iter().all(is_mock)
 }
 
 fn is_loopback(url: &str) -> bool {

@@ -47,8 +47,13 @@ impl Witness {
             options.read(true).write(true).create(true).truncate(false).mode(0o600).open(dir.join("witness"))
         };
         let named = |error: io::Error| {
+            let remedy = if storage::is_in_container() {
+                format!("On the host, give that folder to the user {}", rustix::process::geteuid().as_raw())
+            } else {
+                "Run `onceward init` as root to fix this".to_owned()
+            };
             let what = format!(
-                "{}: {error}. Run `onceward init` as root to fix this. The files in that folder must belong to the agent's user too",
+                "{}: {error}. {remedy}. The files in that folder must belong to the agent's user too",
                 dir.display()
             );
             io::Error::new(error.kind(), what)
