@@ -39,6 +39,8 @@
 
 // Each module imports only from those before it, which tests/repository/layers.rs checks.
 
+// ---- The agent: everything that a message passes on its way to the vendor ----
+
 // Clocks, text, JSON and the operating system.
 mod base;
 
@@ -62,7 +64,7 @@ pub mod config;
 #[doc(hidden)]
 pub mod policy;
 
-// Parses and validates messages and spreadsheets.
+// Parses, validates and renders messages.
 mod ingest;
 
 // All SQL: the inbox and the outboxes.
@@ -74,8 +76,30 @@ mod engine;
 // The agent's process and its background threads.
 mod service;
 
+// ---- Built on the agent, which never calls any of this ----
+
+// Reads CSV files and workbooks.
+mod spreadsheet;
+
 // What an operator can ask or do.
 mod operations;
+
+// Sends to the rows of a spreadsheet, also as reminders of appointments.
+mod lists;
+
+// Scheduled queries whose output becomes messages.
+mod jobs;
+
+// Removes a person's data.
+mod erase;
+
+// Backups, restores and planned moves.
+mod recovery;
+
+// The report of what was sent.
+mod usage;
+
+// ---- The front ends ----
 
 // The HTTP API and the page.
 #[doc(hidden)]

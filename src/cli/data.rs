@@ -12,14 +12,15 @@ use super::reach::Context;
 use super::{input, offsite};
 use crate::base::user;
 use crate::config::Settings;
-use crate::operations::jobs::RemoveJob;
-use crate::operations::maintenance::{backup, moving, restore, rotation};
+use crate::jobs::RemoveJob;
 use crate::operations::sources::follow::Followed;
 use crate::operations::text::words;
 use crate::operations::{
-    AccountForPeriod, AddSourceTable, Adopt, AdoptMoved, FollowSource, ImportKeys, Kind, ListSources,
-    Migrate, MigrationScript, Purge, Reassign, Refusal, RemoveSource,
+    AddSourceTable, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript, Purge, Reassign,
+    Refusal, RemoveSource,
 };
+use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved};
+use crate::recovery::{backup, moving, restore, rotation};
 use crate::service::problems::Recorder;
 use crate::store::outbox::follow::Existing;
 use crate::store::outbox::shared::SharingAgent;

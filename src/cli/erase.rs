@@ -2,8 +2,9 @@
 
 use super::print::{self, outln};
 use super::reach::Context;
+use crate::erase::Erase;
 use crate::operations::text::words;
-use crate::operations::{Erase, Kind, Refusal};
+use crate::operations::{Kind, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\

@@ -2,8 +2,8 @@
 
 use jiff::tz::TimeZone;
 
+use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
-use crate::operations::lists::BatchName;
 use crate::operations::text::moment::{Towards, moment};
 use crate::operations::{Filter, Refusal, Selection};
 

@@ -7,13 +7,13 @@ use super::input::{Input, unreadable};
 use super::print::{errln, outln};
 use super::reach::Context;
 use crate::config::{DestinationSettings, Settings};
-use crate::ingest::list::{Entry, Finding, List, Options};
-use crate::ingest::table;
+use crate::lists::explain;
 use crate::model::recipient::{self, RecipientError};
-use crate::operations::lists::explain;
 use crate::operations::opt_outs::{Covers, ImportOptOuts};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
+use crate::spreadsheet::list::{Entry, Finding, List, Options};
+use crate::spreadsheet::table;
 
 const BATCH_RECIPIENTS: usize = 10_000;
 /// Maximum bytes of recipients per request. Even fully escaped, they fit into the API's body limit.

@@ -14,12 +14,12 @@ use super::reach::Context;
 use super::unused::Unused;
 use crate::base::clock;
 use crate::base::text::limits;
-use crate::model::lifecycle::Status;
-use crate::model::reason::{self, ReasonCode};
-use crate::operations::lists::{
+use crate::lists::{
     Line, ListBatches, ListOptions, ListReport, PreviewList, RelatedReminder, RowAction, RowChange,
     RowRemark, SendList, ShowBatch, explain,
 };
+use crate::model::lifecycle::Status;
+use crate::model::reason::{self, ReasonCode};
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};

@@ -6,9 +6,9 @@ use std::path::Path;
 use super::input;
 use super::print::{errln, outln};
 use crate::config::Settings;
-use crate::operations::maintenance::offsite::fetch::Repository;
-use crate::operations::maintenance::offsite::store;
 use crate::operations::{Kind, Refusal};
+use crate::recovery::offsite::fetch::Repository;
+use crate::recovery::offsite::store;
 
 pub fn backup(settings: &Settings) -> Result<(), Refusal> {
     store::run(settings, &|line| outln!("{line}"))

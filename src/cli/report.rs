@@ -2,8 +2,9 @@
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::operations::messages::usage::{Usage, UsageRow};
-use crate::operations::{MonthlyReport, Refusal};
+use crate::operations::Refusal;
+use crate::usage::MonthlyReport;
+use crate::usage::{Usage, UsageRow};
 use crate::web::{Language, Spreadsheet};
 
 const COUNTS: [&str; 5] = ["SENT", "DELIVERED", "UNDELIVERED", "FAILED", "UNKNOWN"];

@@ -3,6 +3,8 @@
 use std::path::Path;
 
 pub use crate::operations::*;
+pub use crate::recovery::adopt::{Adopt, Adopted};
+pub use crate::web::ask::REQUESTS;
 
 /// Declares modules that only re-export items of `operations`.
 macro_rules! aliases {
@@ -15,7 +17,6 @@ macro_rules! aliases {
 }
 
 aliases! {
-    adopt: sources::adopt::{Adopt, Adopted};
     alerts: health::alerts::TryAlerts;
     changes: messages::batch::{Changed, Changes, Unchanged};
     count: health::count::{Count, LastCount};
@@ -37,10 +38,15 @@ aliases! {
 }
 
 #[doc(hidden)]
+pub mod adopt {
+    pub use crate::recovery::adopt::{Adopt, Adopted};
+}
+
+#[doc(hidden)]
 pub mod backup {
     use super::{Path, Refusal};
-    pub use crate::operations::maintenance::backup::backup;
-    use crate::operations::maintenance::restore::run;
+    pub use crate::recovery::backup::backup;
+    use crate::recovery::restore::run;
 
     /// Restores a backup. The existing databases are merged into it and set aside. The agent and all applications that use the
     /// outbox must be stopped. Nothing is sent until `adopt`.

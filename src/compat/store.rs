@@ -62,7 +62,7 @@ pub mod outbox {
             use crate::model::reason::Holds;
             use crate::model::recipient::Region;
             use crate::store::db::DbError;
-            use crate::store::inbox::actions::list_update::REMOVED;
+            use crate::store::inbox::lists::update::REMOVED;
             use crate::store::inbox::recovery::adopt::{MAY_BE_SENT, RowState};
             use crate::store::inbox::{Filter, InitialStatus};
             use crate::store::outbox::Row;

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::base::text::pattern::is_match;
 
 /// Damage from an earlier conversion: an escaped control character, question marks in place of a name's letters, or UTF-8 that was read as Western text.
-pub(super) fn is_garbled(text: &str) -> bool {
+pub(crate) fn is_garbled(text: &str) -> bool {
     has_escaped_control(text) || is_lost_name(text) || is_read_as_western(text)
 }
 

@@ -3,10 +3,8 @@
 
 pub(crate) mod damage;
 pub(crate) mod json;
-pub(crate) mod list;
 pub(crate) mod new_message;
 pub(crate) mod render;
 pub(crate) mod route;
 pub(crate) mod row;
-pub(crate) mod table;
 pub(crate) mod validate;

@@ -7,14 +7,13 @@
 pub(crate) mod access;
 pub(crate) mod destinations;
 pub(crate) mod health;
-pub(crate) mod jobs;
-pub(crate) mod lists;
 pub(crate) mod maintenance;
 pub(crate) mod messages;
 pub mod opt_outs;
 pub mod refusal;
 pub mod sources;
 pub(crate) mod text;
+pub(crate) mod upload_lock;
 pub(crate) mod verdicts;
 
 use std::collections::HashMap;
@@ -33,21 +32,16 @@ pub use self::destinations::flow::{Pause, Probe, Resume};
 pub use self::health::alerts::TryAlerts;
 pub use self::health::check::Check;
 use self::health::count::{LastCount, LastDay};
-use self::health::first_contact::{BeginContact, FollowContact};
 pub use self::health::ledger::Ledger;
 pub(crate) use self::health::may_send::WhyStopped;
 pub use self::health::metrics::Metrics;
 pub use self::health::status::GetStatus;
-use self::jobs::{EnqueueJob, PreviewJob, PreviewListJob, RemoveJob, SendJob};
-use self::lists::{ListBatches, PreviewList, SendList, ShowBatch};
-pub(crate) use self::maintenance::erase::Erase;
 pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
 pub use self::maintenance::purge::{Purge, Purged};
 pub(crate) use self::maintenance::reload::Reload;
 pub(crate) use self::messages::change::ChangeSelection;
 pub use self::messages::change::{Action, Change};
 pub use self::messages::enqueue::Enqueue;
-use self::messages::enqueue::PreviewEnqueue;
 pub(crate) use self::messages::events::ReadEvents;
 pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
 pub(crate) use self::messages::handled::MarkHandled;
@@ -60,14 +54,11 @@ pub(crate) use self::messages::resend::Resend;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
 pub(crate) use self::messages::unused::NoteUnused;
-pub(crate) use self::messages::usage::MonthlyReport;
 pub(crate) use self::messages::vendor_list::SettleFromList;
 pub(crate) use self::opt_outs::ImportOptOuts;
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::refusal::{Kind, Refusal};
 pub(crate) use self::sources::AddSourceTable;
-pub(crate) use self::sources::adopt::{AccountForPeriod, AdoptMoved};
-pub use self::sources::adopt::{Adopt, Adopted};
 pub(crate) use self::sources::follow::FollowSource;
 pub(crate) use self::sources::import_keys::ImportKeys;
 pub use self::sources::sharing::Reassign;
@@ -117,36 +108,6 @@ pub struct Operator {
     report_exchange: ReportExchange,
     /// Shared outboxes that timed out, each with the time until which it is skipped, and its error.
     backoffs: Mutex<HashMap<String, (Instant, String)>>,
-}
-
-/// Registers the requests that the local API accepts by name.
-macro_rules! requests {
-    ($($request:ident)*) => {
-        /// The names of all requests.
-        pub const REQUESTS: &[&str] = &[$($request::NAME),*];
-
-        impl Operator {
-            /// Runs a request of the local API, given its name and JSON body.
-            pub fn answer(&self, name: &str, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
-                match name {
-                    $($request::NAME => self.answer_json::<$request>(request, who),)*
-                    _ => Err(Refusal::not_found(format!("unknown request {name:?}"))),
-                }
-            }
-        }
-    };
-}
-requests! {
-    BeginContact FollowContact
-    GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSourceTable RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
-    Migrate MigrationScript PreviewEnqueue ImportOptOuts
-    ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
-    Reassign ImportKeys SwitchAllServers FollowSource
-    AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
-    PreviewList SendList ListBatches ShowBatch
-    MarkHandled NoteUnused Replace WhyStopped
-    EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob
 }
 
 impl Operator {
@@ -208,13 +169,6 @@ impl Operator {
         Survey::new(&self.settings, inbox, self.dispatcher.as_ref())
     }
 
-    fn answer_json<R: Request>(&self, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
-        let request: R = crate::ingest::json::parse(request)
-            .map_err(|error| Refusal::new(Kind::Usage, format!("invalid request: {error}")))?;
-        let answer = request.answer(self, who)?;
-        serde_json::to_vec(&answer).map_err(|error| Refusal::new(Kind::Io, error.to_string()))
-    }
-
     /// A reader of `inbox.db`.
     pub fn read(&self) -> Result<Reader<'_>, Refusal> {
         // A running agent keeps its replaced file open, and `status` must be able to report that.
@@ -261,7 +215,7 @@ impl Operator {
         Ok(Arc::new(Settings::load_with_secrets(&self.settings.file)?))
     }
 
-    fn running(&self) -> Result<&ToDispatcher, Refusal> {
+    pub(crate) fn running(&self) -> Result<&ToDispatcher, Refusal> {
         self.dispatcher.as_ref().ok_or_else(|| Refusal::unavailable("the agent is not running"))
     }
 

@@ -10,7 +10,7 @@ use crate::base::clock;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::unused::{KEPT_MAX, UnusedInput};
 use crate::store::db::{self, DbError, Use};
-use crate::store::inbox::admin::unused::{self, SHOWN_MS};
+use crate::store::inbox::problems::unused::{self, SHOWN_MS};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::unused::Notes;
 use crate::store::outbox::sqlite::{self, put};

@@ -3,7 +3,60 @@
 use onceward_wire::Answer;
 use serde::Serialize;
 
-use crate::operations::{Operator, Refusal};
+use crate::erase::Erase;
+use crate::jobs::{EnqueueJob, PreviewJob, PreviewListJob, RemoveJob, SendJob};
+use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
+use crate::operations::health::first_contact::{BeginContact, FollowContact};
+use crate::operations::messages::enqueue::PreviewEnqueue;
+use crate::operations::{
+    AddOptOuts, AddSourceTable, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check, CreateLogin,
+    Enqueue, ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys, ImportOptOuts, Kind, Ledger,
+    ListLogins, ListOptOuts, ListSources, MarkHandled, Metrics, Migrate, MigrationScript, NoteUnused,
+    Operator, Pause, Probe, Purge, Queue, QueueSelection, ReadEvents, Reassign, Refusal, ReleaseRestored,
+    Reload, RemoveOptOuts, RemoveSource, Replace, Request, Reschedule, Resend, Resume, RevokeLogins, Settle,
+    SettleFromList, Show, SwitchAllServers, TryAlerts, WhyStopped,
+};
+use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved};
+use crate::usage::MonthlyReport;
+
+/// Registers the requests that the local API accepts by name.
+macro_rules! requests {
+    ($($request:ident)*) => {
+        /// The names of all requests.
+        pub const REQUESTS: &[&str] = &[$($request::NAME),*];
+
+        impl Operator {
+            /// Runs a request of the local API, given its name and JSON body.
+            pub fn answer(&self, name: &str, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
+                match name {
+                    $($request::NAME => self.answer_json::<$request>(request, who),)*
+                    _ => Err(Refusal::not_found(format!("unknown request {name:?}"))),
+                }
+            }
+        }
+    };
+}
+requests! {
+    BeginContact FollowContact
+    GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
+    Enqueue ListSources AddSourceTable RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
+    Migrate MigrationScript PreviewEnqueue ImportOptOuts
+    ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
+    Reassign ImportKeys SwitchAllServers FollowSource
+    AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
+    PreviewList SendList ListBatches ShowBatch
+    MarkHandled NoteUnused Replace WhyStopped
+    EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob
+}
+
+impl Operator {
+    fn answer_json<R: Request>(&self, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
+        let request: R = crate::ingest::json::parse(request)
+            .map_err(|error| Refusal::new(Kind::Usage, format!("invalid request: {error}")))?;
+        let answer = request.answer(self, who)?;
+        serde_json::to_vec(&answer).map_err(|error| Refusal::new(Kind::Io, error.to_string()))
+    }
+}
 
 pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
     operator

@@ -5,7 +5,7 @@
 //! hostile client blocks only its own connection.
 
 mod api;
-mod ask;
+pub(crate) mod ask;
 mod downloads;
 mod guard;
 mod page;

@@ -112,20 +112,20 @@ fn each_module_imports_only_from_those_before_it() {
 
 /// Lists are a feature at the edge. Beside their own front ends, modules get only these items.
 const USERS_OF_LISTS: &[(&str, &[&str])] = &[
-    ("operations/lists/", &["*"]),
+    ("lists/", &["*"]),
     ("cli/lists", &["*"]),
     ("cli/job/", &["*"]),
     ("web/api/batches", &["*"]),
     ("web/page/lists/", &["*"]),
-    ("operations/jobs/list", &["*"]),
+    ("jobs/list", &["*"]),
     ("", &["BatchName"]),
     ("cli/import", &["explain"]),
+    ("web/ask", &["ListBatches", "PreviewList", "SendList", "ShowBatch"]),
     ("web/page/words", &["DEFAULT_KIND", "SingleMessage"]),
-    ("operations/messages/usage", &["ShowBatch"]),
-    ("operations/messages/stop_batch", &["wait_for_upload"]),
-    ("operations/maintenance/erase/", &["erase_sheet_rows", "erased_conditions"]),
-    ("operations/maintenance/moving", &["witness"]),
-    ("operations/sources/adopt/", &["UPLOAD", "witness", "with_two_secrets"]),
+    ("usage", &["ShowBatch"]),
+    ("erase/", &["erase_sheet_rows", "erased_conditions"]),
+    ("recovery/moving", &["witness"]),
+    ("recovery/adopt/", &["witness", "with_two_secrets"]),
 ];
 
 #[test]
@@ -136,8 +136,8 @@ fn only_their_front_ends_and_named_callers_import_lists() {
         let name = file.strip_prefix(&src).unwrap().with_extension("").display().to_string();
         let module: Vec<&str> = name.split('/').filter(|segment| *segment != "mod").collect();
         for path in imports(&module, &fs::read_to_string(&file).unwrap()) {
-            if path.len() >= 2 && path[..2] == ["operations", "lists"] {
-                found.push((name.clone(), path.get(2).cloned().unwrap_or_default()));
+            if path[0] == "lists" {
+                found.push((name.clone(), path.get(1).cloned().unwrap_or_default()));
             }
         }
     }

@@ -11,8 +11,8 @@ use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::file::{DatabaseKind, JobFile};
 use crate::base::clock;
-use crate::ingest::table::exact::Format;
 use crate::operations::{Kind, Refusal};
+use crate::spreadsheet::table::exact::Format;
 
 const YEAR_MS: i64 = 366 * 86_400_000;
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use super::file::{DEFAULT_OVERDUE, JobFile};
 use super::{Job, begin_run, client, name, run_command, unit};
 use crate::cli::print::errln;
+use crate::jobs::JobRun;
+use crate::lists::ListOptions;
 use crate::operations::Refusal;
-use crate::operations::jobs::JobRun;
-use crate::operations::lists::ListOptions;
 
 #[derive(clap::Args)]
 #[command(after_help = "\

@@ -13,7 +13,7 @@ use crate::base::text::lines::read_file;
 use crate::base::text::pattern::captures;
 use crate::base::user;
 use crate::config::{JOBS_FOLDER, Secret, Settings};
-use crate::operations::lists::ListOptions;
+use crate::lists::ListOptions;
 use crate::operations::{Kind, Refusal};
 use crate::settings::secret::{Reading, Secrets};
 

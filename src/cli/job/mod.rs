@@ -20,11 +20,9 @@ use super::reach::Context;
 use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
+use crate::jobs::{EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Session, Succeeded};
+use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
-use crate::operations::jobs::{
-    EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Session, Succeeded,
-};
-use crate::operations::lists::{ListOptions, ListReport, PreviewList};
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal, Request};

@@ -17,7 +17,7 @@ use crate::model::content::Rendered;
 use crate::model::message::{DestinationName, Message, NotSentKind, Outcome};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::policy::{Verdict, consent, route};
-use crate::store::inbox::queue::failover::{ActiveFailover, QueuePosition, origin};
+use crate::store::inbox::destinations::failover::{ActiveFailover, QueuePosition, origin};
 use crate::store::inbox::{self, Waiting, opt_outs};
 
 /// The most messages that one turn examines per `Direction`.

@@ -9,8 +9,8 @@ use crate::config::{RetentionSettings, Settings};
 use crate::model::lifecycle::Status;
 use crate::policy::Policy;
 use crate::store::inbox::Turn;
-use crate::store::inbox::admin::inspection::{self, HEARTBEAT_EVERY};
 use crate::store::inbox::events::EventRetention;
+use crate::store::inbox::inspection::{self, HEARTBEAT_EVERY};
 use crate::store::inbox::privacy::undecided::Walk;
 use crate::store::inbox::queue::sweep::SweepPosition;
 

@@ -5,7 +5,7 @@ use super::reload::Reloaded;
 use crate::base::{clock, systemd};
 use crate::config::Settings;
 use crate::policy::{Policy, idempotency};
-use crate::store::inbox::admin::inspection;
+use crate::store::inbox::inspection;
 use crate::store::inbox::{Inbox, Turn};
 
 pub(super) struct Recovered {

@@ -9,8 +9,8 @@ use crate::ingest::route;
 use crate::model::fingerprint;
 use crate::model::message::Message;
 use crate::store::inbox::actions::relation::Role;
-use crate::store::inbox::admin::drift::{Options, former_options};
-use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::sources::drift::{Options, former_options};
 use crate::store::inbox::{self, Arrival, InitialStatus, Record};
 use crate::store::outbox::Row;
 use crate::store::outbox::drift::Drift;
@@ -38,7 +38,7 @@ impl Link {
     pub(super) fn follow_drift(&mut self, drift: &Drift) -> Result<(), RelayError> {
         let now = clock::mono();
         if self.drift.next_refresh.is_none_or(|next| next <= now) {
-            self.drift.is_suspended = inbox::admin::drift::is_suspended(&self.inbox, &self.source.name)?;
+            self.drift.is_suspended = inbox::sources::drift::is_suspended(&self.inbox, &self.source.name)?;
             self.drift.next_refresh = Some(now + REFRESH);
         }
 
@@ -68,7 +68,7 @@ impl Link {
         }
 
         let source = self.source.name.clone();
-        for ids in inbox::admin::drift::queued(&self.inbox, &source)?.chunks(BATCH as usize) {
+        for ids in inbox::sources::drift::queued(&self.inbox, &source)?.chunks(BATCH as usize) {
             self.hold_changed(&inbox::records(&self.inbox, ids)?)?;
         }
 

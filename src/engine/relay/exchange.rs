@@ -7,7 +7,7 @@ use super::{BATCH, CHANGES_WAIT, Link, NextRound, RETRY, RelayError};
 use crate::base::{clock, disk, kill};
 use crate::model::message::MessageId;
 use crate::policy::consent::OptOut;
-use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::{self, StatusChange, Turn};
 use crate::store::outbox::{Look, Place, Row, Taken, Wanted};
 

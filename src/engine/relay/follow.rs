@@ -13,8 +13,8 @@ use crate::store::db::descriptors::Mark;
 use crate::store::db::{DbError, side_files};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
-use crate::store::inbox::admin::followed_path::FollowedPath;
-use crate::store::inbox::{self, admin::sources};
+use crate::store::inbox::sources::followed_path::FollowedPath;
+use crate::store::inbox::{self, sources};
 use crate::store::outbox::follow::{Copied, CopyRules, Ignored, Mirror, Review, SqliteLog, TABLE};
 use crate::store::outbox::sqlite::unused::Note;
 

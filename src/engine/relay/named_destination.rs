@@ -7,9 +7,9 @@ use crate::model::message::{DestinationName, Message};
 use crate::policy::route;
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::Lineage;
-use crate::store::inbox::admin::batches;
-use crate::store::inbox::admin::names::Names;
-use crate::store::inbox::queue::named_destination::{has_read_rows, sendable};
+use crate::store::inbox::destinations::named::{has_read_rows, sendable};
+use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::lists::batches;
 use crate::store::outbox::batches::Definition;
 
 impl Link {

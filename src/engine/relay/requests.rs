@@ -6,7 +6,7 @@ use crate::base::kill;
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revised};
-use crate::store::inbox::admin::batches;
+use crate::store::inbox::lists::batches;
 use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::requests::{RequestTable, Selection};

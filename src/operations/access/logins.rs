@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::admin::logins;
+use crate::store::inbox::logins;
 use crate::store::inbox::{By, Did, StoredLogin};
 
 #[derive(Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::model::fingerprint::{hex, random};
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::admin::logins;
+use crate::store::inbox::logins;
 use crate::store::inbox::{self, Login, StoredLogin};
 
 const LINK_LIFETIME_MS: i64 = 10 * 60_000;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::jobs;
 use crate::adapters;
 use crate::base::{clock, disk};
 use crate::config::{DestinationSettings, Settings};
@@ -14,7 +15,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::verdicts::{Grade, Verdicts};
-use crate::operations::{Operator, Refusal, Request, jobs};
+use crate::operations::{Operator, Refusal, Request};
 use crate::service::last_backup;
 use crate::service::problems::Survey;
 use crate::store::db::migrate::OUTBOX;
@@ -80,7 +81,7 @@ impl Request for Check {
         }
         let problems =
             Survey::new(settings, &reader, operator.dispatcher.as_ref()).all(&inbox::sources(&reader)?)?;
-        jobs::status::check(&mut verdicts, &reader)?;
+        jobs::check(&mut verdicts, &reader)?;
         drop(reader);
         super::event_webhook::check(&mut verdicts, settings, &problems);
         for source in read.iter().flat_map(|settings| &settings.sources) {

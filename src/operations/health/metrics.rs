@@ -20,7 +20,7 @@ use crate::model::problem::Problem;
 use crate::model::problem::ProblemKind;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::DestinationStatus;
-use crate::operations::jobs::status::JobStatus;
+use crate::operations::health::jobs::JobStatus;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::{GetStatus, Operator, Refusal, Request};
 use crate::service::{last_backup, offsite, problems};

@@ -1,5 +1,6 @@
 //! Requests about the agent as a whole: status, metrics and checks.
 
+pub(crate) mod adopt_review;
 pub(crate) mod alerts;
 pub(crate) mod check;
 mod check_account;
@@ -7,6 +8,7 @@ pub(crate) mod count;
 mod doubtful_settings;
 mod event_webhook;
 pub(crate) mod first_contact;
+pub(crate) mod jobs;
 pub(crate) mod ledger;
 mod leftovers;
 pub(crate) mod may_send;

@@ -3,13 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::count::Count;
+use super::jobs;
 use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
-use crate::operations::jobs::{self, status::JobStatus};
-use crate::operations::sources::adopt::unfinished_steps;
+use crate::operations::health::adopt_review::unfinished_steps;
+use crate::operations::health::jobs::JobStatus;
 use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
@@ -148,7 +149,7 @@ impl Request for GetStatus {
         let mut unused_input = unused::all(&reader, &settings.agent.state_dir, operator.dispatcher.as_ref())?;
         unused_input.truncate(if self.destination.is_none() { UNUSED_SHOWN } else { 0 });
         let mut overview = Overview {
-            jobs: jobs::status::all(&reader, &problems)?,
+            jobs: jobs::all(&reader, &problems)?,
             unused_input,
             agent: inbox::agent_id(&reader)?,
             text: String::new(),

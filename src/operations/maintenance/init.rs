@@ -182,7 +182,7 @@ fn make_inner_folders(state_dir: &Path) -> Result<(), Refusal> {
 }
 
 /// Creates the folders without databases, so that a restore does not take empty ones for the replaced state.
-pub(super) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusal> {
+pub(crate) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     make_top_folders(Owner::of(settings), state_dir, &[])?;
     user::as_owner_of(state_dir, || make_inner_folders(state_dir))
@@ -221,7 +221,7 @@ fn make(
 
 /// Renames a closed database to `path`. Existing files are set aside, never overwritten. That includes the `-wal` and `-shm` of a lost
 /// file, which would corrupt the new one.
-pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Refusal> {
+pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Refusal> {
     let time = clock::local(clock::wall_ms(), &TimeZone::UTC);
     let name = time.strftime(".old-%Y%m%dT%H%M%SZ").to_string();
     let aside = std::iter::once(name.clone())
@@ -246,7 +246,7 @@ pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
         .map_err(|error| cannot(path, &error))
 }
 
-pub(super) fn remove(path: &Path) -> Result<(), Refusal> {
+pub(crate) fn remove(path: &Path) -> Result<(), Refusal> {
     let files: Vec<PathBuf> = ["", "-wal", "-shm", "-journal"].map(|suffix| db::beside(path, suffix)).into();
     files
         .iter()

@@ -77,7 +77,7 @@ fn end_undecided(operator: &Operator) -> Result<(), Refusal> {
 }
 
 /// Removes remnants of wiped messages from our own files. Returns the files whose WAL a reader still holds.
-pub(super) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>, Refusal> {
+pub(crate) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
     let (mut awaited, mut since) = (0, clock::mono());
@@ -102,7 +102,7 @@ pub(super) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>,
 }
 
 /// Repeats a WAL truncation while it is blocked. SQLite's own busy timeout would keep all writers out while it waits for a reader.
-pub(super) fn retry_truncation<T>(truncate: impl Fn() -> T, is_blocked: impl Fn(&T) -> bool) -> T {
+pub(crate) fn retry_truncation<T>(truncate: impl Fn() -> T, is_blocked: impl Fn(&T) -> bool) -> T {
     let deadline = clock::mono() + TRUNCATE_TIMEOUT;
     loop {
         let result = truncate();

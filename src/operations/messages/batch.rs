@@ -185,7 +185,7 @@ impl Changes<'_> {
             done.oldest_days = done.oldest_days.max(days.try_into().unwrap_or(0));
         }
         done.conflicts += u32::from(plan.to == Status::Pending && record.is_conflict());
-        let is_list_row = record.message.dedup_key.starts_with(inbox::admin::batches::PREFIX);
+        let is_list_row = record.message.dedup_key.starts_with(inbox::lists::batches::PREFIX);
         done.has_list_rows |= is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
         let is_partial = match plan.to {
             Status::Pending => !record.dormant_holds().is_empty(),

@@ -13,7 +13,7 @@ use crate::model::problem::ProblemKind;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
 use crate::store::inbox::actions::event_group;
-use crate::store::inbox::admin::unused::Handled;
+use crate::store::inbox::problems::unused::Handled;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::{self, By, Did, Fact, Record};
 

@@ -7,8 +7,8 @@ use super::batch::Changed;
 use super::change::{Action, Change, Lift, Run};
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
-use crate::operations::{self, Kind, Operator, Refusal, Request};
-use crate::store::inbox::admin::jobs;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::jobs;
 use crate::store::inbox::{self, Record};
 
 /// A key of `[limits]`.
@@ -117,7 +117,7 @@ impl ChangeNewJob {
             return Err(Refusal::new(Kind::Conflict, text));
         }
         Ok(match job {
-            None if finds_none => return Err(operations::jobs::unknown(&self.job)),
+            None if finds_none => return Err(unknown_job(&self.job)),
             Some(job) if job.command == jobs::SEND => {
                 " This job keeps a list, whose first run is not held. Use --batch with the list's name instead.".into()
             }
@@ -198,4 +198,8 @@ fn change_held(
     let mut run = Run::new(change, operator, who, Lift::Only(code));
     run.named(&ids, None)?;
     Ok(run.finish())
+}
+
+pub(crate) fn unknown_job(name: &str) -> Refusal {
+    Refusal::not_found(format!("unknown job {name:?}. `onceward status` lists the jobs"))
 }

@@ -24,7 +24,6 @@ pub(crate) mod show;
 mod stop_batch;
 pub(crate) mod story;
 pub(crate) mod unused;
-pub(crate) mod usage;
 pub(crate) mod vendor_check;
 pub(crate) mod vendor_list;
 pub(crate) mod versions;

@@ -17,7 +17,7 @@ use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request, Selection};
 use crate::policy::{consent, number};
-use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
+use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::store::inbox::{self, Record, SourceKind};
 use crate::store::outbox::shared::SharedRow;
 
@@ -318,7 +318,7 @@ impl Summary {
 
     /// The name of the batch, for a message from a list.
     pub(crate) fn batch(&self) -> Option<&str> {
-        Some(self.dedup_key.strip_prefix(inbox::admin::batches::PREFIX)?.split_once(':')?.0)
+        Some(self.dedup_key.strip_prefix(inbox::lists::batches::PREFIX)?.split_once(':')?.0)
     }
 
     pub(super) fn of_row(SharedRow { record, agent }: &SharedRow) -> Self {

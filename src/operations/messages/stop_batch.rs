@@ -4,10 +4,10 @@
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{ReasonCode, legacy};
-use crate::operations::lists::wait_for_upload;
 use crate::operations::sources::store::OwnOutbox;
+use crate::operations::upload_lock::wait_for_upload;
 use crate::operations::{Action, Change, Operator, Refusal, Selection};
-use crate::store::inbox::admin::batches::PREFIX;
+use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::{self, Arrival, By, InitialStatus, Move, Turn};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::batches;

@@ -11,7 +11,7 @@ use crate::service;
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
 use crate::store::inbox::By;
-use crate::store::inbox::admin::unused::Handled;
+use crate::store::inbox::problems::unused::Handled;
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::own_path;
 use crate::store::outbox::sqlite::unused::{self, Note};

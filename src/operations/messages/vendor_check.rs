@@ -16,8 +16,8 @@ use crate::model::reason;
 use crate::operations::{Operator, Refusal};
 use crate::policy::route;
 use crate::store::inbox::actions::event_group::{Lineage, later_versions};
+use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
 use crate::store::inbox::doubt::{Grounds, objection, trace};
-use crate::store::inbox::queue::failover::may_have_moved_unrecorded;
 use crate::store::inbox::{LookupFindings, Record};
 use crate::store::outbox::shared::ReportExchange;
 

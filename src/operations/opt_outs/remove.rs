@@ -7,7 +7,7 @@ use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, s
 use crate::model::recipient::{Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::db::Use;
-use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::log;
 

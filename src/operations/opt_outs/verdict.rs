@@ -7,7 +7,7 @@ use crate::model::message::Message;
 use crate::operations::Operator;
 use crate::policy::consent;
 use crate::store::db::Use;
-use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::destinations::names::Names;
 use crate::store::outbox::suppress::search::Matches;
 
 /// For each message, whether an opt-out covers it now. Empty if the list is unreadable, which must not hide the messages themselves.

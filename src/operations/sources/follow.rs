@@ -8,8 +8,8 @@ use super::{check_name, check_not_registered, real_path, with_warnings};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{DbError, descriptors, location};
-use crate::store::inbox::admin::followed_path::{FollowedPath, followed_file};
-use crate::store::inbox::admin::sources::former_names;
+use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
+use crate::store::inbox::sources::former_names;
 use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::Source;
 use crate::store::outbox::follow::{

@@ -1,6 +1,5 @@
 //! `source`: outboxes in applications' SQLite files. A running agent picks up changes within a second.
 
-pub(crate) mod adopt;
 pub(crate) mod follow;
 pub(crate) mod import_keys;
 pub(crate) mod sharing;
@@ -17,8 +16,8 @@ use self::status::SourceStatus;
 use super::{Kind, Operator, Refusal, Request};
 use crate::config::SourceSettings;
 use crate::store::db::{self, DbError, location};
-use crate::store::inbox::admin::followed_path::followed_file;
-use crate::store::inbox::admin::sources::leads_to;
+use crate::store::inbox::sources::followed_path::followed_file;
+use crate::store::inbox::sources::leads_to;
 use crate::store::inbox::{self, By, Did, SourceKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::follow::{Mirror, files};

@@ -19,7 +19,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long an outbox is skipped after a timeout, because a page polls every few seconds.
 const BACKOFF: Duration = Duration::from_secs(10);
 /// Reassigning a million messages takes a few minutes.
-pub(in crate::operations) const BULK_TIMEOUT: Duration = Duration::from_secs(540);
+pub(crate) const BULK_TIMEOUT: Duration = Duration::from_secs(540);
 /// Gives the messages of an agent that never comes back to this one.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
@@ -134,10 +134,7 @@ impl Operator {
     }
 
     /// Connects to a shared outbox. Also returns this agent's name in it.
-    pub(in crate::operations) fn connect(
-        &self,
-        name: &str,
-    ) -> Result<(Box<dyn SharedStore>, String), Refusal> {
+    pub(crate) fn connect(&self, name: &str) -> Result<(Box<dyn SharedStore>, String), Refusal> {
         let settings = self.settings_with_secrets()?;
         let source = settings.sources.iter().find(|source| source.name == name);
         let source =

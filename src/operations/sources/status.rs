@@ -7,7 +7,7 @@ use crate::model::condition::SourceCondition;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::operations::sources::store::{AnySource, Timeout};
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::admin::followed_path::followed_file;
+use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{Load, SourceKind, SourceState};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::SharingAgent;

@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 use rustix::fs::{Access, AtFlags, CWD, accessat};
 
-use crate::store::inbox::admin::followed_path::followed_file;
+use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, OWN, SourceKind};
 
 /// For each such source, the steps that bring it back. Call this as the agent's user.

@@ -4,8 +4,8 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::ingest::table::{self, Sheet};
 use crate::operations::{Kind, Refusal};
+use crate::spreadsheet::table::{self, Sheet};
 
 /// Base64 in JSON.
 #[derive(Clone, Default)]

@@ -120,7 +120,7 @@ impl Survey<'_> {
         let failure = Failure::read(&self.settings.agent.state_dir);
         let why = failure
             .map_or(why.to_owned(), |failure| format!("{why}. Its last start failed: {}", failure.why));
-        let seen_ms = inbox::admin::inspection::last_seen_ms(self.inbox)?;
+        let seen_ms = inbox::inspection::last_seen_ms(self.inbox)?;
         self.add(NotRunning, Critical, "", "Sending is suspended").because(why).since(seen_ms).advise(action);
         Ok(())
     }

@@ -6,8 +6,8 @@ use crate::base::text::format;
 use crate::model::job_warning;
 use crate::model::problem::ProblemKind::{JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue};
 use crate::model::problem::Severity::Warning;
-use crate::store::inbox::admin::inspection::stored_problems;
-use crate::store::inbox::admin::jobs::{self, Job};
+use crate::store::inbox::inspection::stored_problems;
+use crate::store::inbox::jobs::{self, Job};
 
 const DAY_MS: i64 = 86_400_000;
 /// After a start, a timer makes up for a missed run by then. A longer wait would never end on a server that is off each night.

@@ -24,7 +24,7 @@ use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::store::inbox::SourceState;
-use crate::store::inbox::admin::inspection::stored_problems;
+use crate::store::inbox::inspection::stored_problems;
 
 /// One search for problems.
 pub(crate) struct Survey<'a> {

@@ -12,7 +12,7 @@ use crate::engine::dispatcher::ToDispatcher;
 use crate::model::condition::{DestinationCondition, Scope};
 use crate::model::message::DestinationName;
 use crate::model::problem::{ProblemKind, Severity};
-use crate::store::inbox::admin::outages::{Counts, Outage, Summary};
+use crate::store::inbox::problems::outages::{Counts, Outage, Summary};
 use crate::store::inbox::{self, DestinationRow};
 
 /// A link that fails again within this time has had one outage, not two. A shorter outage gets no summary.

@@ -12,7 +12,7 @@ use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::store::db::pool::Pool;
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
-use crate::store::inbox::admin::inspection::{self, StoredProblem, stored_problems};
+use crate::store::inbox::inspection::{self, StoredProblem, stored_problems};
 use crate::store::lock::Lock;
 
 /// Each write is a synced commit, so a mere change of wording or of a notice waits this long.

@@ -9,22 +9,31 @@
 //! - `opt_outs`, `privacy`: the opt-out index; retention and `erase`.
 //! - `recovery`: restores, copies and planned moves.
 //! - `shared`: state for outboxes that several agents share.
-//! - `admin`: sources, destinations, logins, alerts and batches.
+//! - `sources`, `destinations`: where messages come from, and where they go.
+//! - `problems`: alerts, outages and unused input.
+//! - `lists`, `jobs`: the records of those two features.
+//! - `logins`, `inspection`: access to the page, and the settings and problems for SQL readers.
 
 pub(crate) mod actions;
-pub(crate) mod admin;
+pub(crate) mod destinations;
 pub(crate) mod doubt;
 pub(crate) mod events;
 mod formats;
 pub(crate) mod history;
+pub(crate) mod inspection;
+pub(crate) mod jobs;
+pub(crate) mod lists;
+pub(crate) mod logins;
 pub(crate) mod meta_keys;
 pub(crate) mod opt_outs;
 pub(crate) mod privacy;
+pub(crate) mod problems;
 pub(crate) mod queries;
 pub(crate) mod queue;
 pub(crate) mod recovery;
 pub(crate) mod results;
 pub(crate) mod shared;
+pub(crate) mod sources;
 
 use std::cell::{Cell, RefCell};
 use std::ops::Deref;
@@ -33,19 +42,18 @@ use std::path::{Path, PathBuf};
 use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
 pub use self::actions::manual::Move;
-pub(crate) use self::admin::alerts::{Explained, explained_trouble};
-pub use self::admin::alerts::{NewTrouble, heard, new_trouble};
-pub use self::admin::destinations::DestinationState;
-pub use self::admin::logins::{Login, StoredLogin, login};
-pub(crate) use self::admin::sources::{OWN, SourceKind};
+pub use self::destinations::DestinationState;
 pub use self::events::EventWebhookStatus;
 pub use self::history::By;
 pub(crate) use self::history::{Did, Fact};
+pub use self::logins::{Login, StoredLogin, login};
 pub(crate) use self::meta_keys::Meta;
 use self::meta_keys::{meta, remove_meta, set_meta};
 pub(crate) use self::privacy::remnants::Erasure;
 pub(crate) use self::privacy::retention::is_retained;
 pub use self::privacy::retention::{Aged, forgotten_before_ms};
+pub(crate) use self::problems::alerts::{Explained, explained_trouble};
+pub use self::problems::alerts::{NewTrouble, heard, new_trouble};
 pub use self::queries::counters::taken_over;
 pub(crate) use self::queries::filter::Selection;
 pub use self::queries::filter::{Filter, Matches, has_key, named};
@@ -84,6 +92,7 @@ pub(crate) use self::results::account::{AccountFacts, AccountState};
 pub(crate) use self::results::lookups::{LookupFindings, related_ids};
 pub use self::results::reports::ReportsTaken;
 pub use self::shared::ownership::{MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
+pub(crate) use self::sources::{OWN, SourceKind};
 use crate::base::kill;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, DestinationName, Message};

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{OWN, sqlite};
 use crate::store::db::{self, Use};
 use crate::store::inbox;
-use crate::store::inbox::admin::batches::PREFIX;
+use crate::store::inbox::lists::batches::PREFIX;
 
 /// The settings of a batch, from its first upload or its last update. Has no personal data, and is never deleted.
 #[derive(Clone, Serialize, Deserialize)]
@@ -137,7 +137,7 @@ pub(crate) fn to_share(
     state_dir: &Path,
     source: &str,
 ) -> rusqlite::Result<Vec<(String, String)>> {
-    let mut stored = inbox::admin::batches::definitions(inbox)?;
+    let mut stored = inbox::lists::batches::definitions(inbox)?;
     // A damaged outbox.db must not stop the shared source.
     if let Ok(outbox) = db::open(&sqlite::own_path(state_dir), Use::Reading) {
         stored.extend(sqlite::batches::definitions(&outbox).unwrap_or_default());

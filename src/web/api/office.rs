@@ -4,10 +4,12 @@ use onceward_wire::Answer;
 
 use super::call::unknown_parameter;
 use super::{Call, Route};
-use crate::operations::maintenance::erase::Erased;
-use crate::operations::messages::usage::Usage;
+use crate::erase::Erase;
+use crate::erase::Erased;
 use crate::operations::messages::vendor_list::Settlements;
-use crate::operations::{Erase, MonthlyReport, Refusal, SettleFromList};
+use crate::operations::{Refusal, SettleFromList};
+use crate::usage::MonthlyReport;
+use crate::usage::Usage;
 use crate::web::Spreadsheet;
 use crate::web::ask::json;
 use crate::web::downloads::attachment;

@@ -8,9 +8,9 @@ use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{self, Region};
 use crate::operations::messages::export::ExportRow;
-use crate::operations::messages::usage::{Usage, UsageRow};
 use crate::operations::text::words::host;
-use crate::store::inbox::admin::sheet_rows::SheetRow;
+use crate::store::inbox::lists::sheet_rows::SheetRow;
+use crate::usage::{Usage, UsageRow};
 
 const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Created", "등록 시각"),

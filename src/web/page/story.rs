@@ -11,7 +11,7 @@ use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, Reason, ReasonCode, legacy};
 use crate::operations::messages::show::Story;
 use crate::operations::{Action, Refusal, Request, Show};
-use crate::store::inbox::actions::list_update::OUTDATED;
+use crate::store::inbox::lists::update::OUTDATED;
 use crate::store::inbox::{Attempt, AuditEntry, Did};
 use crate::store::outbox::OWN;
 

@@ -10,8 +10,8 @@ use onceward_wire::Head;
 use super::words::say;
 use super::{Visit, is_at, login};
 use crate::base::text::limits::UPLOAD;
-use crate::ingest::table::{self, Sheet};
 use crate::operations::{Kind, Operator, Refusal};
+use crate::spreadsheet::table::{self, Sheet};
 
 const FILE: &str = "file";
 const CARRIED: &str = "file_base64";

@@ -6,6 +6,7 @@ use jiff::tz::TimeZone;
 use minijinja::value::Object;
 
 use crate::base::clock;
+use crate::lists::{DEFAULT_KIND, SingleMessage};
 use crate::model::condition::DestinationCondition;
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
@@ -13,7 +14,6 @@ use crate::model::reason::ReasonCode;
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::status::Overview;
-use crate::operations::lists::{DEFAULT_KIND, SingleMessage};
 use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
 

@@ -5,7 +5,7 @@ use jiff::ZonedDateTime;
 use crate::base::text::normalize;
 use crate::base::text::pattern::{captures, is_match};
 use crate::base::text::time::{self, Towards};
-use crate::ingest::table::{Cell, Row, Sheet};
+use crate::spreadsheet::table::{Cell, Row, Sheet};
 
 const TITLE_ROWS_MAX: usize = 20;
 

@@ -8,9 +8,9 @@ use super::SettleFromList;
 use super::columns::{Columns, Role, Verdict, is_count, is_mangled, is_no_fallback, times_ms};
 use crate::base::clock;
 use crate::config::Settings;
-use crate::ingest::table::{Row, Sheet};
 use crate::model::recipient;
 use crate::model::reports::Delivery;
+use crate::spreadsheet::table::{Row, Sheet};
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
 
 /// Allows for the vendor's queue and clock.

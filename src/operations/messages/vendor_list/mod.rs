@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use self::columns::{Columns, Role, Verdict};
 use self::matching::{Evidence, Matcher};
-use crate::ingest::table::Sheet;
 use crate::model::lifecycle::Status;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::spreadsheet::table::Sheet;
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
 use crate::store::inbox::{By, Did};
 

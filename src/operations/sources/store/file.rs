@@ -12,8 +12,8 @@ use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::{Migrations, OUTBOX};
 use crate::store::db::{DbError, Use, location, side_files};
-use crate::store::inbox::admin::batches::{Member, MemberQuery};
-use crate::store::inbox::admin::followed_path::{FollowedPath, followed_file};
+use crate::store::inbox::lists::batches::{Member, MemberQuery};
+use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::{self, Load, Record, SourceState};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::drift::Drift;
@@ -85,7 +85,7 @@ impl<'a> FileSource<'a> {
         work: impl FnOnce(&Migration<'_>) -> Result<T, DbError>,
     ) -> Result<T, Refusal> {
         let (reader, path, source) = (self.operator.read()?, self.path(), &self.state.name);
-        let table = inbox::admin::drift::table_of(&reader, source)?
+        let table = inbox::sources::drift::table_of(&reader, source)?
             .and_then(|name| name.parse().ok())
             .unwrap_or_default();
         let is_known = |key: &str| inbox::has_key(&reader, source, key);

@@ -14,7 +14,7 @@ use crate::model::message::Message;
 use crate::operations::verdicts::Verdicts;
 use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::Migrations;
-use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::{self, Load, SourceKind, SourceState};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::drift::Drift;

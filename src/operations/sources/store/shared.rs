@@ -14,7 +14,7 @@ use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Operator, Refusal, Selection};
 use crate::store::db::DbError;
 use crate::store::db::migrate::Migrations;
-use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::{self, Load, SourceState};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::drift::Drift;

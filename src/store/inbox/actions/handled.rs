@@ -39,7 +39,7 @@ impl Turn<'_> {
     }
 
     /// Also forgets that the call was made, so that the next change of the row asks for a new one.
-    pub(super) fn withdraw_call(&self, message_id: &str) -> Result<()> {
+    pub(in crate::store::inbox) fn withdraw_call(&self, message_id: &str) -> Result<()> {
         self.retract(Fact::ToCall, message_id)?;
         self.prepare_cached("DELETE FROM fact WHERE subject = ?1 AND kind = ?2 AND value = ?3")?
             .execute([message_id, Fact::Handled.as_str(), ProblemKind::ToCall.as_str()])

@@ -2,7 +2,6 @@
 
 pub(crate) mod event_group;
 pub(crate) mod handled;
-pub(crate) mod list_update;
 pub(super) mod manual;
 pub(crate) mod relation;
 pub(crate) mod requests;

@@ -11,7 +11,7 @@ use crate::model::lifecycle::Status;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::actions::event_group::{Lineage, is_superseded};
 use crate::store::inbox::actions::requests::was_cancelled;
-use crate::store::inbox::queue::failover::may_have_moved_unrecorded;
+use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
 use crate::store::inbox::recovery::unadopted;
 use crate::store::inbox::{Fact, Meta, Record, formats, records};
 

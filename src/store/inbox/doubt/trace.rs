@@ -7,7 +7,7 @@ use crate::base::clock;
 use crate::config::{Route, Settings};
 use crate::model::message::MessageId;
 use crate::store::db::migrate::INBOX;
-use crate::store::inbox::admin::batches;
+use crate::store::inbox::lists::batches;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{By, Did, Fact, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta};
 

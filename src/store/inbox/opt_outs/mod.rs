@@ -12,7 +12,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 pub(crate) use self::defects::defective_rows;
 pub(crate) use self::row::{Entry, Identity, OptOutRow};
-use super::admin::names::Names;
+use super::destinations::names::Names;
 use super::{By, Turn};
 use crate::model::message::{LogPosition, Message};
 use crate::model::recipient::Region;
@@ -161,7 +161,7 @@ pub(crate) fn of_recipient(
     }
     Names::read(inbox)?.extend_opt_outs(&mut scopes);
     // A message that has failed over is still covered by the opt-outs of its original destination.
-    if let Some(origin) = super::queue::failover::origin(inbox, &message.message_id)? {
+    if let Some(origin) = super::destinations::failover::origin(inbox, &message.message_id)? {
         for scope in scopes.iter_mut().filter(|scope| scope.covers_destination(origin.as_str())) {
             scope.destination.clear();
         }

@@ -9,8 +9,8 @@ use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::admin::alerts::IN_TROUBLE;
 use crate::store::inbox::doubt::was_never_requested;
+use crate::store::inbox::problems::alerts::IN_TROUBLE;
 use crate::store::inbox::{Record, Turn, records};
 
 /// In one step.

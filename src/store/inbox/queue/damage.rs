@@ -8,8 +8,8 @@ use crate::model::message::{Class, DestinationName};
 use crate::model::reason::ReasonCode;
 use crate::store::db::{Lossy, NamedRow};
 use crate::store::inbox::Turn;
-use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage, Requests};
+use crate::store::inbox::sources::IS_SHARED;
 
 /// The first selected column that has an impossible value.
 pub(super) fn damaged_column(row: &NamedRow<'_>) -> rusqlite::Result<Option<String>> {

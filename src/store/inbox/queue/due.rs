@@ -205,11 +205,11 @@ impl Turn<'_> {
     }
 }
 
-pub(super) fn waiting_columns() -> String {
+pub(in crate::store::inbox) fn waiting_columns() -> String {
     format!("{MESSAGE}, {RENDERED}, id, attempts, source")
 }
 
-pub(super) fn read_waiting(row: &NamedRow<'_>) -> rusqlite::Result<Waiting> {
+pub(in crate::store::inbox) fn read_waiting(row: &NamedRow<'_>) -> rusqlite::Result<Waiting> {
     let rendered = rendered::read(row)?;
     Ok(Waiting {
         message: rendered::apply(rendered.as_ref(), message(row)?),

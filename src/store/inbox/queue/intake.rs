@@ -10,8 +10,9 @@ use crate::model::message::{Class, Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode, damage};
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::{Relation, Role, conflict_id, conflict_key};
-use crate::store::inbox::admin::{batches, inspection};
 use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::inspection;
+use crate::store::inbox::lists::batches;
 use crate::store::inbox::{OWN, Turn, predates_adoption};
 
 /// A message to ingest.

@@ -11,8 +11,8 @@ use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::{Edit, Revision};
 use crate::store::inbox::actions::event_group;
-use crate::store::inbox::admin::batches;
 use crate::store::inbox::doubt::{Cause, trace};
+use crate::store::inbox::lists::batches;
 use crate::store::inbox::{
     Arrival, By, Fact, InitialStatus, Record, Turn, agent_id, is_retained, known_key, named, records,
 };

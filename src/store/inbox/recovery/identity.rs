@@ -180,7 +180,7 @@ pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     }
     // Record the doubt first: the caller may have no transaction, and a crash must not leave the suspension without the doubt.
     doubt::doubt_all(inbox)?;
-    crate::store::inbox::admin::inspection::mark_stopped(inbox)?;
+    crate::store::inbox::inspection::mark_stopped(inbox)?;
     set_meta(inbox, Meta::NeedsAdopt, why).map(|()| true)
 }
 

@@ -10,9 +10,9 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::relation::{Relation, Role};
-use crate::store::inbox::admin::drift;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::queue::behind::Behind::Requests;
+use crate::store::inbox::sources::drift;
 use crate::store::inbox::{Record, Turn, could_be_sent, formats, needs_adopt, records};
 
 /// A condition on `inbox` that leaves tombstones out.

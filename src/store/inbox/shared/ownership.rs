@@ -7,9 +7,9 @@ use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage};
 use crate::store::inbox::queue::claim::URGENCIES;
+use crate::store::inbox::sources::IS_SHARED;
 use crate::store::inbox::{Arrival, InitialStatus, Turn};
 
 /// The prefix of the reason of a message that is HELD because another agent may have sent it.

@@ -10,7 +10,7 @@ use super::{BEGIN, Server};
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::store::db::DbError;
-use crate::store::inbox::admin::batches::{Member, MemberQuery, RowFacts};
+use crate::store::inbox::lists::batches::{Member, MemberQuery, RowFacts};
 
 const DEFINITIONS: &str = "
     WITH RECURSIVE batch (key) AS (

@@ -10,7 +10,7 @@ use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
 use crate::store::db::migrate::{Migrations, POSTGRES};
 use crate::store::inbox::actions::requests::{AnsweredCancel, Decision};
-use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};

@@ -8,7 +8,7 @@ use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::store::db::Lossy;
 use crate::store::inbox::Selection;
-use crate::store::inbox::admin::batches::{Member, MemberQuery, row_id};
+use crate::store::inbox::lists::batches::{Member, MemberQuery, row_id};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::{Place, Row};
 

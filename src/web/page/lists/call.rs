@@ -3,12 +3,12 @@
 use minijinja::context;
 use minijinja::value::Value;
 
+use crate::lists::SingleMessage;
 use crate::model::message::Class;
-use crate::operations::lists::SingleMessage;
 use crate::operations::messages::queue::Summary;
 use crate::operations::{Refusal, Request, Show};
-use crate::store::inbox::admin::left_out;
-use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
+use crate::store::inbox::lists::left_out;
+use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::web::page::Visit;
 
 const BOOKINGS_SHOWN: usize = 20;

@@ -4,9 +4,9 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use crate::lists::SingleMessage;
 use crate::model::fingerprint;
 use crate::operations::Refusal;
-use crate::operations::lists::SingleMessage;
 use crate::web::page::{Visit, redirect, url_encode};
 
 /// Precedes a variable's name in the name of its field.

@@ -8,7 +8,7 @@ use onceward_wire::Answer;
 
 use super::statuses;
 use crate::base::text::time;
-use crate::operations::lists::{
+use crate::lists::{
     BatchName, DEFAULT_KIND, ListBatches, ListError, ListOptions, RowRemark, ShowBatch, Survey,
 };
 use crate::operations::{Refusal, Request};

@@ -5,8 +5,8 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use crate::operations::lists::{Line, ListOptions, ListReport, RowRemark};
-use crate::store::inbox::admin::sheet_rows::SheetRow;
+use crate::lists::{Line, ListOptions, ListReport, RowRemark};
+use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
 

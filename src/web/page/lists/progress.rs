@@ -6,8 +6,8 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
-use crate::operations::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::operations::{Action, Change, Filter, Kind, Refusal, Request};
 use crate::web::page::{Visit, redirect, url_encode};
 

@@ -4,7 +4,7 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use crate::operations::lists::{ListError, ListOptions, SENDING_DAY};
+use crate::lists::{ListError, ListOptions, SENDING_DAY};
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;

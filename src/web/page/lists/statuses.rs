@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::ingest::list::filter::{Condition, fold};
-use crate::ingest::list::mailing::{Topic, is_booked, is_void};
-use crate::operations::lists::{Column, ListOptions, SeenValues, Survey};
+use crate::lists::{Column, ListOptions, SeenValues, Survey};
+use crate::spreadsheet::list::filter::{Condition, fold};
+use crate::spreadsheet::list::mailing::{Topic, is_booked, is_void};
 use crate::web::page::Visit;
 
 #[derive(Serialize)]

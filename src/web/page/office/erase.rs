@@ -3,8 +3,9 @@
 use minijinja::context;
 use onceward_wire::Answer;
 
-use crate::operations::maintenance::erase::{Erased, Leftover, Remainder};
-use crate::operations::{Erase, Kind, Refusal, Request};
+use crate::erase::Erase;
+use crate::erase::{Erased, Leftover, Remainder};
+use crate::operations::{Kind, Refusal, Request};
 use crate::web::page::Visit;
 
 impl Visit<'_> {

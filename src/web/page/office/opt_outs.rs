@@ -6,10 +6,10 @@ use onceward_wire::Answer;
 
 use super::ROWS_SHOWN;
 use crate::base::text::pattern::captures;
-use crate::ingest::list::{Entry, Finding, List, ListError, Options};
 use crate::model::recipient::{Recipient, strict};
 use crate::operations::opt_outs::Covers;
 use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal, Request};
+use crate::spreadsheet::list::{Entry, Finding, List, ListError, Options};
 use crate::web::page::Visit;
 use crate::web::page::words::say;
 

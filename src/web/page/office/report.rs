@@ -6,9 +6,10 @@ use minijinja::value::Value;
 use onceward_wire::Answer;
 
 use crate::base::clock;
-use crate::operations::messages::usage::Group;
-use crate::operations::{MonthlyReport, Refusal, Request};
+use crate::operations::{Refusal, Request};
 use crate::store::inbox::queries::usage::sent_on;
+use crate::usage::Group;
+use crate::usage::MonthlyReport;
 use crate::web::downloads::attachment;
 use crate::web::page::{Spreadsheet, Visit};
 

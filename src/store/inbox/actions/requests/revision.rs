@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension};
 
 use crate::model::revision::{Edit, Revision};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::admin::batches;
+use crate::store::inbox::lists::batches;
 
 /// What the outbox row of a cancelled or changed message must get.
 #[derive(Clone, Debug)]

@@ -28,7 +28,7 @@ use crate::policy::{consent, lateness};
 use crate::settings::limits::Quota;
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::is_copy_id;
-use crate::store::inbox::admin::outages;
+use crate::store::inbox::problems::outages;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const CLOCK_KEY: Meta = Meta::LimitsClock;

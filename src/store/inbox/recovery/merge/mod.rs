@@ -21,10 +21,10 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::Revision;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::actions::relation::{Role, conflict_key};
-use crate::store::inbox::admin::batches;
-use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::lists::batches;
 use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
+use crate::store::inbox::sources::IS_SHARED;
 use crate::store::inbox::{Inbox, Meta, Turn, known_key, new_message_id, set_meta};
 
 #[derive(Clone, Copy)]

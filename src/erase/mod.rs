@@ -1,0 +1,106 @@
+//! `erase`: removes one customer's number and texts. Each step is atomic and can be repeated, and the inbox comes first, so an
+//! interrupted run has stopped the messages and is completed by running it again.
+
+mod log;
+mod outcome;
+mod shared;
+mod sweep;
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::outcome::{Erased, Leftover, Remainder};
+use self::sweep::Sweep;
+use crate::base::{clock, kill};
+use crate::jobs;
+use crate::lists::erased_conditions::erase_conditions;
+use crate::model::recipient::RecipientSearch;
+use crate::operations::maintenance::purge;
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::service::maintenance::Method;
+use crate::service::maintenance::OwnFiles;
+use crate::store::inbox::{self, By, Did};
+
+const POLL: Duration = Duration::from_millis(100);
+/// Added to the longest request timeout, for recording an outcome and writing it back.
+const GRACE: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Erase {
+    pub to: String,
+    /// Without it, the request only counts.
+    #[serde(default)]
+    pub confirm: bool,
+}
+
+impl Request for Erase {
+    const NAME: &'static str = "erase";
+    const ACTS: bool = true;
+    type Answer = Erased;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Erased, Refusal> {
+        let customer = RecipientSearch::whole(&self.to, operator.settings.agent.region)
+            .map_err(|error| Refusal::in_field(Kind::BadData, "to", error.to_string()))?;
+        if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
+            return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
+        }
+
+        let by = By::new(who, Did::Erase, None);
+        let mut sweep = Sweep::new(operator, customer.clone(), by.clone(), self.confirm);
+        let with_conditions = if self.confirm { erase_conditions(operator, &customer)? } else { Vec::new() };
+        let found = sweep.pass()?;
+        // Searches accept the last digits. Here they must not pass for a customer without messages.
+        if found == 0 && matches!(self.to.trim().parse::<u32>(), Ok(..1_000_000)) {
+            return Err(Refusal::in_field(
+                Kind::BadData,
+                "to",
+                "must be the full number, not its last digits",
+            ));
+        }
+        let mut blocked = Vec::new();
+        if self.confirm {
+            repeat_until_clean(operator, &mut sweep)?;
+            let target = words::masked(&self.to);
+            if let Err(refusal) = operator.collect_unused() {
+                sweep.leave(Remainder::FileBytes, &refusal.text);
+            }
+            operator.write(move |turn| {
+                turn.erase_unused(&customer)?;
+                turn.erase_left_out()?;
+                turn.audit(&by, &target, None, None).and_then(|()| turn.request_rebuild())
+            })?;
+            let _ = kill::point("erase-before-rebuild");
+            match purge::erase(operator, Method::InPlace { rebuild_bytes_max: u64::MAX }) {
+                Ok(paths) => blocked = paths,
+                Err(refusal) => sweep.leave(Remainder::FileBytes, &refusal.text),
+            }
+        }
+        for path in &OwnFiles::new(&operator.settings.agent.state_dir).all() {
+            sweep.leave_file(path, blocked.iter().any(|one| one == path));
+        }
+        for batch in &with_conditions {
+            sweep.leave(Remainder::Conditions, batch);
+        }
+        if let Some(jobs) = jobs::restore::yet_to_run(&*operator.read()?)? {
+            sweep.leave(Remainder::Jobs, &jobs);
+        }
+        sweep.finish()
+    }
+}
+
+/// Messages move between the stores meanwhile, and requests in flight have to end. Only a pass that finds nothing proves the result.
+fn repeat_until_clean(operator: &Operator, sweep: &mut Sweep<'_>) -> Result<(), Refusal> {
+    let longest = operator.settings.destinations.iter().map(|one| one.timeout).max().unwrap_or_default();
+    let deadline = clock::mono() + longest + GRACE;
+    while sweep.pass()? > 0 {
+        if clock::mono() > deadline {
+            sweep.leave(Remainder::InFlight, "");
+            break;
+        }
+        std::thread::sleep(POLL);
+    }
+    Ok(())
+}

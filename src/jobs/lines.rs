@@ -1,0 +1,230 @@
+//! `enqueue --job`: queues the new lines of a program's output.
+
+use serde::{Deserialize, Serialize};
+
+use super::review::{InvalidLine, Review};
+use super::run::{Run, digest_of};
+use super::{JobRun, Session, Succeeded};
+use crate::base::{clock, disk, kill};
+use crate::config::Settings;
+use crate::ingest::{render, route};
+use crate::model::job_warning;
+use crate::model::message::Message;
+use crate::model::unused::UnusedInput;
+use crate::operations::messages::enqueue::Preview;
+use crate::operations::sources::store::OwnOutbox;
+use crate::operations::text::file::FileBytes;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::jobs::lines::{self, JobLine};
+use crate::store::inbox::jobs::{self, Job};
+use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::{self, OWN};
+use crate::store::outbox::Source;
+use crate::store::outbox::sqlite::{adopt, own_path, put};
+
+const MESSAGES_PER_TURN: usize = 256;
+/// Of the texts, and of the invalid lines.
+const SHOWN_MAX: usize = 1_000;
+const DAMAGED_SHOWN_MAX: usize = 20;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct EnqueueJob(pub(crate) JobRun);
+
+/// Is no run, and stores nothing.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PreviewJob {
+    pub(crate) name: String,
+    pub(crate) output: FileBytes,
+    #[serde(default)]
+    pub(crate) session: Session,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct LinesReport {
+    pub(crate) new: u32,
+    pub(crate) known: u32,
+    pub(crate) conflicts: u32,
+    pub(crate) invalid: u32,
+    /// The new messages are held, because the job is new.
+    pub(crate) is_new_job: bool,
+    /// They are held, because a period is missing.
+    pub(crate) is_in_doubt: bool,
+    /// The invalid lines. A run omits those that it has reported before.
+    pub(crate) errors: Vec<Refusal>,
+    /// The numbers of the first lines whose text seems damaged.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) damaged_lines: Vec<u64>,
+    /// In a dry run: the messages that a run would store.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) previews: Vec<LinePreview>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct LinePreview {
+    pub(crate) key: String,
+    pub(crate) preview: Preview,
+    /// For a destination that takes any JSON, and so has no texts.
+    pub(crate) payload: Option<String>,
+}
+
+impl Request for EnqueueJob {
+    const NAME: &'static str = "enqueue_job";
+    const ACTS: bool = true;
+    type Answer = Succeeded<LinesReport>;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
+        Run::watch(operator, &self.0, jobs::ENQUEUE, |run, output| enqueue(run, output, &self.0.session))
+    }
+}
+
+impl Request for PreviewJob {
+    const NAME: &'static str = "preview_job";
+    type Answer = Succeeded<LinesReport>;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
+        let review = Review::of(operator, &self.output.0)?;
+        review.require_period()?;
+
+        let settings = &operator.settings;
+        let job = jobs::named(&*operator.read()?, &self.name)?;
+        let mut findings = review.findings();
+        let mut is_new_job = true;
+        if let Some(job) = &job {
+            self.session.check_clock(job)?;
+            let has_other_zone = self.session.has_other_zone_than(job);
+            findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
+            is_new_job = job.is_new || has_other_zone || may_have_lost_keys(job, operator)?;
+        }
+
+        let mut report = report(operator, &review, is_new_job, |_| true)?;
+        // A run's output goes to a journal, and a key may have a number in it.
+        for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
+            error.text.extend(line.key.iter().map(|key| format!(" (key {key})")));
+        }
+
+        for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
+            let JobLine { message, rendered, .. } = prepare(message, settings);
+            let Some(outgoing) = rendered.map(|rendered| rendered.apply(message.clone())) else { continue };
+            let preview = Preview::of(&message, &outgoing, settings);
+            let payload = preview.texts.is_empty().then_some(outgoing.payload);
+            report.previews.push(LinePreview { key: outgoing.dedup_key, preview, payload });
+        }
+        Ok(findings.preview(job.as_ref(), report))
+    }
+}
+
+fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesReport, Refusal> {
+    let operator = run.operator;
+    let review = Review::of(operator, output)?;
+
+    let has_other_zone = session.has_other_zone_than(&run.job);
+    run.job.time_zone = session.time_zone.clone().or(run.job.time_zone.take());
+    run.job.is_new |= has_other_zone || review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
+    review.require_period()?;
+
+    let report = report(operator, &review, run.job.is_new, |line| !run.reported.contains(&line.digest))?;
+    if report.is_in_doubt {
+        doubt_invalid_keys(run, &review)?;
+    }
+
+    for messages in review.new.chunks(MESSAGES_PER_TURN) {
+        run.job.last_new_ms = Some(clock::wall_ms());
+        insert(run, messages)?;
+        let _ = kill::point("job-after-chunk");
+        OwnOutbox::open(operator)?.run(|outbox| put::put_ingested(outbox, messages))?;
+    }
+    for messages in review.conflicts.chunks(MESSAGES_PER_TURN) {
+        insert(run, messages)?;
+    }
+
+    run.job.is_new &= review.new.is_empty();
+    run.job.oldest_key_ms = review.oldest_key_ms;
+    run.findings = review.findings();
+    run.findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
+
+    let origin = run.origin();
+    for InvalidLine { digest, key, error, .. } in review.invalid_lines {
+        run.invalid.insert(digest, UnusedInput::new(&origin, key.as_deref(), &error.field, &error.problem));
+    }
+    Ok(report)
+}
+
+/// No run sees a key in the last tenth of its retention if the timer has stopped meanwhile, or if retention was shortened.
+fn may_have_lost_keys(job: &Job, operator: &Operator) -> Result<bool, Refusal> {
+    let retention_ms = clock::ms(operator.settings.retention.keys);
+    let is_past_retention =
+        job.oldest_key_ms.is_some_and(|since_ms| clock::wall_ms() - since_ms >= retention_ms);
+    Ok(is_past_retention && lines::may_have_forgotten_keys(&*operator.read()?)?)
+}
+
+fn report(
+    operator: &Operator,
+    review: &Review,
+    is_new_job: bool,
+    is_shown: impl Fn(&&InvalidLine) -> bool,
+) -> Result<LinesReport, Refusal> {
+    let error = |line: &InvalidLine| Refusal { line: Some(line.number), ..line.error.clone().into() };
+    Ok(LinesReport {
+        new: review.new.len() as u32,
+        known: review.known,
+        conflicts: review.conflicts.len() as u32,
+        invalid: review.invalid,
+        is_new_job,
+        is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
+        errors: review.invalid_lines.iter().filter(is_shown).take(SHOWN_MAX).map(error).collect(),
+        damaged_lines: review.damaged.iter().take(DAMAGED_SHOWN_MAX).copied().collect(),
+        previews: Vec::new(),
+    })
+}
+
+/// Stores the record too, so that a job with messages is always watched.
+fn insert(run: &Run<'_>, messages: &[Message]) -> Result<(), Refusal> {
+    check_can_queue(run.operator)?;
+    let lines = Vec::from_iter(messages.iter().map(|message| prepare(message, &run.operator.settings)));
+    let job = run.job.clone();
+
+    run.operator.write(move |turn| {
+        turn.store_job(&job)?;
+        let doubted = jobs::doubted(turn, &job.name)?;
+        lines.iter().try_for_each(|line| {
+            let is_doubted = doubted.contains(&digest_of(&line.message.dedup_key));
+            turn.take_job_line(line, job.is_new.then_some(&job.name), is_doubted)
+        })
+    })
+}
+
+fn doubt_invalid_keys(run: &Run<'_>, review: &Review) -> Result<(), Refusal> {
+    let keys =
+        Vec::from_iter(review.invalid_lines.iter().filter_map(|line| line.key.as_deref()).map(digest_of));
+    let job = run.job.clone();
+    run.operator.write(move |turn| {
+        turn.store_job(&job)?;
+        turn.doubt_keys(&job.name, &keys)
+    })
+}
+
+fn check_can_queue(operator: &Operator) -> Result<(), Refusal> {
+    let state_dir = &operator.settings.agent.state_dir;
+    if disk::is_low(state_dir) {
+        return Err(Refusal::try_again("the disk is nearly full, and nothing is taken until there is room"));
+    }
+
+    let owner = adopt::served_by(&Source { name: OWN.into(), path: own_path(state_dir) })?;
+    if owner != Some(inbox::agent_id(&*operator.read()?)?) {
+        let text =
+            "outbox.db belongs to another agent, which may have sent these keys. Run `onceward adopt` first";
+        return Err(Refusal::new(Kind::Conflict, text));
+    }
+    Ok(())
+}
+
+fn prepare(line: &Message, settings: &Settings) -> JobLine {
+    let named_destination = Some(line.destination.clone()).filter(|name| !name.as_str().is_empty());
+    let mut message = line.clone();
+    route::assign(&mut message, &settings.routes);
+    if message.not_before_ms <= 0 {
+        message.not_before_ms = message.created_at_ms; // as an outbox row without a time has
+    }
+    JobLine { rendered: render::render(settings, &message).ok(), message, named_destination }
+}

@@ -1,0 +1,89 @@
+//! Watched jobs. A command runs the program, and hands its whole output to the agent in one request. `lines.rs` queues the messages of
+//! `enqueue --job`, `list.rs` uploads the list of `send --job`, and `run.rs` keeps the job's record for both.
+
+mod lines;
+mod list;
+pub(crate) mod restore;
+mod review;
+mod run;
+mod session;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
+pub(crate) use self::list::{PreviewListJob, SendJob};
+use self::run::Run;
+use crate::operations::messages::held::unknown_job;
+use crate::operations::text::file::FileBytes;
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox::{By, Did};
+
+/// A run, as its command has seen it.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct JobRun {
+    pub(crate) name: String,
+    pub(crate) overdue_ms: i64,
+    /// The machine's uptime when the program started.
+    pub(crate) started_ms: i64,
+    #[serde(default)]
+    pub(crate) session: Session,
+    #[serde(default)]
+    pub(crate) has_error_output: bool,
+    /// Or why the program has failed, without its arguments or its own words.
+    pub(crate) output: Result<FileBytes, String>,
+}
+
+/// What a query's result depends on, besides the data.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Session {
+    /// The wall clock when the program started, by which its query has selected a period.
+    pub(crate) wall_ms: Option<i64>,
+    /// Only for the messages of a job's file, whose keys may show a time in it.
+    pub(crate) time_zone: Option<String>,
+}
+
+/// The response to a run or a dry run that has succeeded.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Succeeded<T> {
+    pub(crate) report: T,
+    /// The time since the success before it, if that is more than `overdue_ms`.
+    pub(crate) gap_ms: Option<i64>,
+    /// Codes, which [`crate::model::job_warning`] explains.
+    #[serde(default)]
+    pub(crate) warnings: BTreeSet<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RemoveJob {
+    pub(crate) name: String,
+}
+
+impl Request for RemoveJob {
+    const NAME: &'static str = "remove_job";
+    const ACTS: bool = true;
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let _no_run = Run::exclude_others();
+        let (name, by) = (self.name.clone(), By::new(who, Did::RemoveJob, None));
+        let is_removed = operator.write(move |turn| {
+            let is_removed = turn.remove_job(&name)?;
+            if is_removed {
+                turn.audit(&by, &name, None, None)?;
+            }
+            Ok(is_removed)
+        })?;
+
+        if !is_removed {
+            return Err(unknown_job(&self.name));
+        }
+        Ok(format!(
+            "Removed the job {}. Its messages and keys stay, and waiting ones are still sent. If it runs again, it is a new job.",
+            self.name
+        ))
+    }
+}

@@ -1,0 +1,228 @@
+//! Sorts the lines of a job into new, known and invalid ones, and writes nothing. Most lines are known, so a key is looked up first.
+
+use std::collections::HashMap;
+
+use rusqlite::Connection;
+use serde::de::IgnoredAny;
+
+use super::run::{Findings, digest_of};
+use crate::base::clock;
+use crate::base::text::limits;
+use crate::base::text::lines::{Line, LineError, Lines};
+use crate::config::Settings;
+use crate::ingest::new_message::NewMessage;
+use crate::ingest::validate::FieldError;
+use crate::ingest::{self, damage};
+use crate::model::message::Message;
+use crate::model::{fingerprint, first, job_warning};
+use crate::operations::{Kind, Operator, Refusal};
+use crate::policy::route;
+use crate::store::inbox::OWN;
+use crate::store::inbox::jobs::Digest;
+use crate::store::inbox::jobs::lines::{self, KnownKey, LastTenth};
+use crate::store::inbox::queue::keep_first;
+
+/// Further ones are only counted.
+const INVALID_MAX: usize = 10_000;
+
+#[derive(Default)]
+pub(super) struct Review {
+    pub(super) new: Vec<Message>,
+    /// Their keys have other content.
+    pub(super) conflicts: Vec<Message>,
+    pub(super) known: u32,
+    pub(super) invalid: u32,
+    pub(super) invalid_lines: Vec<InvalidLine>,
+    /// The earliest time from which the retention of a selected key counts, or may count.
+    pub(super) oldest_key_ms: Option<i64>,
+    pub(super) has_expiring_key: bool,
+    /// The numbers of the lines whose text seems damaged.
+    pub(super) damaged: Vec<u64>,
+    has_doubtful_text: bool,
+    has_json: bool,
+}
+
+pub(super) struct InvalidLine {
+    pub(super) number: u64,
+    pub(super) digest: Digest,
+    pub(super) key: Option<String>,
+    pub(super) error: FieldError,
+}
+
+struct Reviewer<'a> {
+    settings: &'a Settings,
+    inbox: &'a Connection,
+    now_ms: i64,
+    last_tenth: LastTenth,
+    /// The content of each new key.
+    seen: HashMap<String, String>,
+    /// How often each invalid line without a key has occurred.
+    keyless: HashMap<Digest, u32>,
+    review: Review,
+}
+
+impl Review {
+    pub(super) fn of(operator: &Operator, output: &[u8]) -> Result<Self, Refusal> {
+        let reader = operator.read()?;
+        let snapshot = reader.unchecked_transaction()?;
+        let (settings, now_ms) = (&*operator.settings, clock::wall_ms());
+        let last_tenth = LastTenth::read(&snapshot, &settings.retention, now_ms)?;
+        let mut reviewer = Reviewer {
+            settings,
+            inbox: &snapshot,
+            now_ms,
+            last_tenth,
+            seen: HashMap::new(),
+            keyless: HashMap::new(),
+            review: Self::default(),
+        };
+
+        let unreadable = |error| {
+            Refusal::new(Kind::BadData, format!("the program's output is not readable text: {error}"))
+        };
+        for line in Lines::new(output, limits::UPLOAD).map_err(unreadable)? {
+            reviewer.line(&line.map_err(unreadable)?)?;
+        }
+
+        let review = reviewer.review;
+        if review.has_lines() && !review.has_json {
+            let text = "the program printed text but no JSON. It must print one JSON object in each line. Nothing was queued";
+            return Err(Refusal::new(Kind::No, text));
+        }
+        Ok(review)
+    }
+
+    fn has_lines(&self) -> bool {
+        self.known + self.invalid > 0 || !self.new.is_empty() || !self.conflicts.is_empty()
+    }
+
+    pub(super) fn findings(&self) -> Findings {
+        let mut findings = Findings { has_lines: self.has_lines(), ..Findings::default() };
+        findings.warn_if(!self.damaged.is_empty(), job_warning::DAMAGED_TEXT);
+        findings.warn_if(self.has_doubtful_text, job_warning::DOUBTFUL_TEXT);
+        findings.warn_if(self.invalid > 0, job_warning::INVALID_INPUT);
+        findings
+    }
+
+    pub(super) fn require_period(&self) -> Result<(), Refusal> {
+        if !self.has_expiring_key {
+            return Ok(());
+        }
+        let text = "the query selects keys that will soon expire and be sent again, so narrow the query to a recent period. \
+                    Nothing was queued";
+        Err(Refusal::new(Kind::Conflict, text))
+    }
+}
+
+/// Whether a line is a message that is merely invalid, and not a program's own words.
+fn is_json(line: &Line) -> bool {
+    match &line.text {
+        Ok(text) | Err(LineError::Encoding { lossy: text }) => {
+            text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
+        }
+        Err(LineError::TooLong) => true,
+    }
+}
+
+impl Reviewer<'_> {
+    fn line(&mut self, line: &Line) -> rusqlite::Result<()> {
+        let Some(parsed) = ingest::json::line(line) else { return Ok(()) };
+        self.review.has_json = self.review.has_json || parsed.is_ok() || is_json(line);
+        if parsed.as_ref().is_ok_and(|message| damage::is_in_payload(message.payload.get())) {
+            self.review.damaged.push(line.number);
+        }
+
+        let key = match &parsed {
+            Ok(message) => Some(message.dedup_key.clone()),
+            Err(invalid) => invalid.key.clone(),
+        };
+        let known = match &key {
+            Some(key) => self.look_up(key)?,
+            None => None,
+        };
+
+        match (parsed, known) {
+            (Ok(message), Some(known)) => match self.conflict(&message, &known)? {
+                Some(conflict) => self.review.conflicts.push(conflict),
+                None => self.review.known += 1,
+            },
+            (Err(_), Some(_)) => self.review.known += 1,
+            (Ok(message), None) => match message.accept(self.settings, self.now_ms) {
+                Ok(accepted) => {
+                    self.review.has_doubtful_text |= !accepted.remarks.is_empty();
+                    self.new_key(accepted.message);
+                }
+                Err(error) => self.invalid(line, key, error),
+            },
+            (Err(invalid), None) => self.invalid(line, key, invalid.error),
+        }
+        Ok(())
+    }
+
+    fn look_up(&mut self, key: &str) -> rusqlite::Result<Option<KnownKey>> {
+        let known = lines::look_up(self.inbox, key)?;
+        if let Some(known) = &known {
+            self.review.has_expiring_key |= self.last_tenth.contains(self.inbox, known)?;
+        }
+
+        let since_ms = known.as_ref().and_then(|known| self.last_tenth.retained_since_ms(known));
+        let since_ms = since_ms.unwrap_or(self.now_ms);
+        self.review.oldest_key_ms = Some(self.review.oldest_key_ms.unwrap_or(since_ms).min(since_ms));
+        Ok(known)
+    }
+
+    /// `None` for a repeat. A line that could not be sent, as after its deadline, is one too.
+    fn conflict(&self, line: &NewMessage, known: &KnownKey) -> rusqlite::Result<Option<Message>> {
+        let Some(stored) = &known.fingerprint else { return Ok(None) };
+        if *stored == fingerprint::of_parts(&line.kind, &line.recipient, &line.payload_text()) {
+            return Ok(None);
+        }
+
+        // The stored number has the destination's spelling.
+        let Ok(message) = line.accept(self.settings, self.now_ms).map(|accepted| accepted.message) else {
+            return Ok(None);
+        };
+        if *stored == fingerprint::of(&message) || lines::has_conflict(self.inbox, &message)? {
+            return Ok(None);
+        }
+
+        let is_recomputed = route::keeps_first(self.settings, &message.kind)
+            && keep_first::is_repeat(self.inbox, OWN, &message, false)? == Some(true);
+        Ok((!is_recomputed).then_some(message))
+    }
+
+    fn new_key(&mut self, message: Message) {
+        let digest = if route::keeps_first(self.settings, &message.kind) {
+            first::identity
+        } else {
+            fingerprint::of_parts
+        };
+        let content = digest(&message.kind, &message.recipient, &message.payload);
+
+        match self.seen.get(&message.dedup_key) {
+            Some(first) if *first == content => self.review.known += 1,
+            Some(_) => self.review.conflicts.push(message),
+            None => {
+                self.seen.insert(message.dedup_key.clone(), content);
+                self.review.new.push(Message { message_id: lines::message_id(&message), ..message });
+            }
+        }
+    }
+
+    fn invalid(&mut self, line: &Line, key: Option<String>, error: FieldError) {
+        self.review.invalid += 1;
+        if self.review.invalid_lines.len() < INVALID_MAX {
+            let key = key.filter(|key| !key.is_empty());
+            let digest = match &key {
+                Some(key) => digest_of(&format!("{} {key}", error.field)),
+                None => {
+                    let text = line.text.as_deref().unwrap_or_default();
+                    let count = self.keyless.entry(digest_of(text)).or_default();
+                    *count += 1;
+                    digest_of(&format!("{count} {text}"))
+                }
+            };
+            self.review.invalid_lines.push(InvalidLine { number: line.number, digest, key, error });
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Notices a clock or a time zone under which a query selects old events as if they were new.
+
+use super::Session;
+use crate::base::clock;
+use crate::operations::text::words;
+use crate::operations::{Kind, Refusal};
+use crate::store::inbox::jobs::Job;
+
+/// A clock that is further behind makes a query select a period from long ago.
+const BEHIND_MAX_MS: i64 = 86_400_000;
+/// More than a program and its wait for other runs can take.
+const RUN_MAX_MS: i64 = 3_600_000;
+
+impl Session {
+    /// Under a clock that is far behind, a query for recent events selects all old ones.
+    pub(super) fn check_clock(&self, job: &Job) -> Result<(), Refusal> {
+        let Some(success_ms) = job.last_success_ms() else { return Ok(()) };
+        let now_ms = clock::wall_ms();
+        let queried_ms = self.wall_ms.map_or(now_ms, |started_ms| started_ms.min(now_ms));
+
+        // A confirmation does not cover the time before the clock was corrected.
+        let was_corrected = now_ms - queried_ms > RUN_MAX_MS;
+        if success_ms - queried_ms <= BEHIND_MAX_MS || !was_corrected && clock::is_confirmed() {
+            return Ok(());
+        }
+
+        let text = format!(
+            "the clock is {} behind the job's last success, so its query may select old events. Nothing was queued. Set the clock. \
+             If it is right now and was wrong before, run `onceward source remove --job {}`",
+            words::span(success_ms - queried_ms),
+            job.name
+        );
+        Err(Refusal::new(Kind::Conflict, text))
+    }
+
+    /// If so, the job's events may all have new keys.
+    pub(super) fn has_other_zone_than(&self, job: &Job) -> bool {
+        self.time_zone.is_some() && job.time_zone.is_some() && self.time_zone != job.time_zone
+    }
+}

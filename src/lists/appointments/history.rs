@@ -1,0 +1,83 @@
+//! Rule 1: the reminders and marks of one number. Marks are stored, or are shown by a reminder's state.
+
+use std::collections::BTreeMap;
+
+use super::Place;
+use crate::lists::fallback::{Fallback, Origin};
+use crate::lists::key::RowKey;
+use crate::lists::members::Known;
+use crate::lists::plan::Plan;
+use crate::lists::reading::Entry;
+use crate::model::mark::{Identity, Mark, MarkKind, Time};
+
+pub(super) struct Earlier<'a> {
+    pub(super) key: RowKey,
+    pub(super) known: &'a Known,
+    pub(super) time: Time,
+    pub(super) identity: Identity,
+    /// If it has gone, and its name or time is unknown: a row that it may be about.
+    pub(super) possible_row: Option<u32>,
+}
+
+impl Earlier<'_> {
+    pub(super) fn place_of(&self, row: &Entry) -> Place {
+        if self.time == row.time { Place::Own(self.key) } else { Place::Moved(self.key) }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct History<'a> {
+    pub(super) reminders: Vec<Earlier<'a>>,
+    /// Each with the key under which it was left.
+    pub(super) marks: BTreeMap<Mark, RowKey>,
+}
+
+impl<'a> History<'a> {
+    pub(super) fn read(plan: &Plan<'a>, rows: &[Entry]) -> Self {
+        let (number, fallback) = (rows[0].key.number(), Fallback::new(plan, rows));
+        let mut history = Self::default();
+
+        for (key, marks) in plan.marks.range(number.siblings()) {
+            history
+                .marks
+                .extend(marks.iter().flat_map(|mark| fallback.expand(*mark)).map(|mark| (mark, *key)));
+        }
+
+        for (key, known) in plan.members.range(number.siblings()) {
+            let origin = fallback.origin(*key, known);
+            history.marks.extend(shown_marks(plan, known, &origin).into_iter().map(|mark| (mark, *key)));
+            let Origin { time, identity, possible_row, .. } = origin;
+            history.reminders.push(Earlier { key: *key, known, time, identity, possible_row });
+        }
+
+        history.marks.extend(fallback.closed_slots().map(|mark| (mark, number)));
+        history.marks.retain(|mark, _| plan.calendar.is_ahead(mark.time));
+        history
+    }
+}
+
+fn shown_marks(plan: &Plan<'_>, known: &Known, origin: &Origin) -> Vec<Mark> {
+    // A row that is still in the outbox gets its doubt when it is ingested.
+    let is_in_doubt = known.was_requested || plan.may_lack_rows && known.changed_at_ms.is_none();
+    let is_due = known.timing.not_before_ms <= plan.now_ms;
+    // Without an update, a waiting reminder goes whatever the file says.
+    let will_go = plan.update.is_none() && known.may_still_go();
+
+    let mut marks = Vec::new();
+    for (time, identity) in &origin.possible {
+        if known.has_gone() || is_in_doubt && is_due || will_go {
+            marks.push(Mark::new(MarkKind::Reminded, *time, *identity));
+        }
+        if known.content.is_none() {
+            marks.push(Mark::new(MarkKind::Erased, *time, *identity));
+        }
+    }
+
+    // A reminder stores its stop when it loses its row or its text, so that a release can end it.
+    if known.content.is_some() && (known.has_row || known.may_still_go()) {
+        let stop = |kind| Mark::new(kind, origin.time, origin.identity);
+        marks.extend(known.is_held_by_hand().then(|| stop(MarkKind::Held)));
+        marks.extend(known.is_cancelled_by_hand().then(|| stop(MarkKind::Cancelled)));
+    }
+    marks
+}

@@ -1,0 +1,493 @@
+//! Turns a row into a message. The payload has the finished text instead of a template's name, so neither an edited template nor
+//! another server's settings can change what was previewed.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::DateTime;
+use ring::hmac;
+
+use super::key::RowKey;
+use super::members::Person;
+use super::row_times::RowTimes;
+use super::schedule::{Appointment, Common, Timing};
+use super::{ListError, ListOptions, RowRemark};
+use crate::base::text::normalize;
+use crate::base::text::pattern::captures;
+use crate::base::text::remark::{Remark, remark};
+use crate::config::Settings;
+use crate::ingest::validate;
+use crate::model::content::{Neutral, Number, Template, variables};
+use crate::model::mark::{self, Digest, Identity};
+use crate::model::message::{Class, DestinationName, Message, MessageId};
+use crate::model::recipient::Region;
+use crate::operations::Refusal;
+use crate::policy::route;
+use crate::spreadsheet::list::mailing::{self, Mailing};
+use crate::spreadsheet::table::{Cell, Row};
+use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::lists::sheet_rows::SheetRow;
+use crate::store::outbox::OWN;
+use crate::store::outbox::batches::Definition;
+
+pub(crate) const DEFAULT_KIND: &str = "LIST";
+/// The lowest, so that a list never delays other messages.
+const PRIORITY: u8 = 9;
+/// Of a name or key cell that is kept for the results.
+const KEPT_CHARS_MAX: usize = 100;
+
+pub(super) struct Composer<'a> {
+    pub(super) mailing: Mailing<'a>,
+    pub(super) key_columns: Vec<u32>,
+    pub(super) row_times: Option<RowTimes>,
+    /// Every column that decides whether, when or what a row is sent.
+    pub(super) used: Vec<u32>,
+    name_columns: Vec<u32>,
+    template: Template,
+    /// Each variable with its column.
+    variables: Vec<(String, u32)>,
+    /// The fields that all rows share, with the batch's key.
+    pub(super) blank: Message,
+    secret: hmac::Key,
+    region: Region,
+    first_region: Region,
+    is_shared: bool,
+}
+
+impl<'a> Composer<'a> {
+    pub(super) fn new(
+        mailing: Mailing<'a>,
+        options: &ListOptions,
+        batch: &Definition,
+        times: Common,
+        names: &Names,
+        settings: &Settings,
+    ) -> Result<Self, ListError> {
+        let template =
+            template(options.template.as_ref(), options.text.as_ref(), options.subject.as_ref(), settings)?;
+        let with_column = |name: String| mailing.column_titled(&name).map(|column| (name, column));
+        let kind = options.kind.as_deref().or(batch.kind.as_deref()).unwrap_or(DEFAULT_KIND);
+        validate::name("kind", kind).map_err(Refusal::from)?;
+        let blank = Message {
+            message_id: MessageId::new("ow-000000000000000000000000000"), // the outbox assigns one of this length
+            dedup_key: batch.key(),
+            kind: kind.to_owned(),
+            class: if options.advertising || batch.is_advertising {
+                Class::Advertising
+            } else {
+                template.class
+            },
+            destination: destination(
+                options
+                    .destination
+                    .as_deref()
+                    .or(batch.destination.as_deref().map(|name| names.current(name))),
+                kind,
+                settings,
+            )?,
+            recipient: String::new(),
+            payload: String::new(),
+            ordering_key: None,
+            priority: PRIORITY,
+            not_before_ms: times.not_before_ms.unwrap_or(0),
+            expires_at_ms: times.expires_at_ms,
+            created_at_ms: crate::base::clock::wall_ms(),
+            traceparent: None,
+        };
+        let variables: Vec<_> =
+            template.variable_names().into_iter().map(with_column).collect::<Result<_, _>>()?;
+        let key_columns = key_columns(&mailing, options, batch)?;
+        let row_times = RowTimes::new(options, &mailing, &settings.agent.timezone)?;
+        let mut used = Vec::from_iter(
+            variables
+                .iter()
+                .map(|(_, column)| *column)
+                .chain(key_columns.iter().copied())
+                .chain(mailing.filter.columns()),
+        );
+        used.extend(row_times.iter().flat_map(|times| &times.columns).chain([&mailing.phone_column]));
+        mailing.check_columns(&used)?;
+        Ok(Self {
+            name_columns: mailing.name_columns(),
+            variables,
+            key_columns,
+            row_times,
+            used,
+            secret: batch.digest_key(),
+            region: settings.agent.region,
+            is_shared: batch.source != OWN,
+            first_region: batch.region.parse().unwrap_or_default(),
+            mailing,
+            template,
+            blank,
+        })
+    }
+
+    /// What a column is used for.
+    pub(super) fn roles(&self, column: u32) -> Vec<&'static str> {
+        let roles = [
+            ("recipient", column == self.mailing.phone_column),
+            ("variable", self.variables.iter().any(|(_, used)| *used == column)),
+            ("time", self.is_time(column)),
+            ("key", self.key_columns.contains(&column)),
+            ("filter", self.mailing.filter.columns().any(|used| used == column)),
+            ("name", self.name_columns.contains(&column)),
+        ];
+        let roles = Vec::from_iter(roles.into_iter().filter_map(|(role, applies)| applies.then_some(role)));
+        if roles.is_empty() { vec!["ignored"] } else { roles }
+    }
+
+    pub(super) fn sheet_row(&self, row: &Row<'_>) -> SheetRow {
+        let kept = |text: &str| text.chars().take(KEPT_CHARS_MAX).collect::<String>();
+        let name =
+            Vec::from_iter(self.name_columns.iter().filter_map(|column| mailing::value(row, *column).ok()))
+                .join(" ");
+        let key_cell = self.key_cells(row).join(" ");
+        SheetRow {
+            number: Some(row.number),
+            appointment: None,
+            key_cell: (!key_cell.trim().is_empty()).then(|| kept(&key_cell)),
+            name: (!name.is_empty()).then(|| kept(&name)),
+        }
+    }
+
+    pub(super) fn dedup_key(&self, key: RowKey) -> String {
+        format!("{}:{key}", self.blank.dedup_key)
+    }
+
+    /// The key from a row's number and key cells, whatever its other cells have.
+    pub(super) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
+        Some(RowKey::new(&self.secret, self.number(row).ok()?.e164(), &self.key_cells(row)))
+    }
+
+    pub(super) fn key_of_number(&self, number: &Number) -> RowKey {
+        RowKey::new(&self.secret, number.e164(), &[])
+    }
+
+    /// For the sheet row of an appointment that has no message here.
+    pub(super) fn spare_key(&self, number: &Number, at: DateTime, person: Person) -> RowKey {
+        RowKey::of_appointment(&self.secret, number.e164(), at, person.name.unwrap_or(0) as u32 | 1 << 31)
+    }
+
+    /// A key for a row's appointment. The first choice is made from its key cells, if it has any.
+    ///
+    /// In `outbox.db` it includes the time. Otherwise a visit whose record a restore has lost would share its key and id with the
+    /// customer's next one. A shared outbox has random ids, and its other servers may run release 0.3.0, which knows only the cells.
+    pub(super) fn appointment_key(&self, row: &Row<'_>, at: DateTime, choice: u32) -> RowKey {
+        let number = self.number(row).expect("the row was checked before");
+        match choice.checked_sub(u32::from(!self.key_columns.is_empty())) {
+            None => {
+                let key = RowKey::new(&self.secret, number.e164(), &self.key_cells(row));
+                if self.is_shared { key } else { key.at_time(&self.secret, at) }
+            }
+            Some(choice) => RowKey::of_appointment(&self.secret, number.e164(), at, choice),
+        }
+    }
+
+    pub(super) fn key_cells<'r>(&self, row: &Row<'r>) -> Vec<&'r str> {
+        self.key_columns.iter().map(|column| row.text_in(*column).unwrap_or_default()).collect()
+    }
+
+    pub(super) fn person(&self, row: &Row<'_>) -> Person {
+        Person::of(&self.sheet_row(row))
+    }
+
+    /// A row's name is its name cell, else the other cells that its text quotes, else its key cells.
+    pub(super) fn identity(&self, row: &Row<'_>) -> Identity {
+        let SheetRow { name, key_cell, .. } = self.sheet_row(row);
+        let name = name
+            .or_else(|| Some(self.quoted(row)).filter(|quoted| !quoted.is_empty()))
+            .or_else(|| key_cell.as_deref().map(mark::fold_key_cell));
+        Identity {
+            name: Some(self.digest(&name.unwrap_or_default())),
+            key_cell: key_cell.map(|cell| mark::key_digest(&self.secret, &cell)),
+        }
+    }
+
+    pub(super) fn digest(&self, text: &str) -> Digest {
+        mark::name_digest(&self.secret, text)
+    }
+
+    /// [`Self::other_values`], in an order that does not depend on the text's.
+    pub(super) fn quoted(&self, row: &Row<'_>) -> String {
+        let mut values = Vec::from_iter(self.other_values(row).iter().map(|value| mark::fold_name(value)));
+        values.sort_unstable();
+        values.join("|")
+    }
+
+    /// Whether equal texts are for equal names.
+    pub(super) fn shows_name(&self) -> bool {
+        self.name_columns.iter().all(|column| self.variables.iter().any(|(_, quoted)| quoted == column))
+    }
+
+    /// [`Self::sheet_row`] with its appointment.
+    pub(super) fn booking(&self, row: &Row<'_>) -> SheetRow {
+        let appointment = self.appointment(row).map(|(_, appointment)| appointment.at.to_string());
+        SheetRow { appointment, ..self.sheet_row(row) }
+    }
+
+    pub(super) fn has_appointments(&self) -> bool {
+        self.row_times.as_ref().is_some_and(RowTimes::catches_up)
+    }
+
+    /// Also of a row that is not sent.
+    pub(super) fn appointment(&self, row: &Row<'_>) -> Option<(Timing, Appointment)> {
+        let (timing, appointment) = self.row_times.as_ref()?.of(row).ok()?;
+        Some((timing, appointment?))
+    }
+
+    fn is_time(&self, column: u32) -> bool {
+        self.row_times.as_ref().is_some_and(|times| times.columns.contains(&column))
+    }
+
+    /// Whether the text quotes every cell of the row's time.
+    pub(super) fn shows_time(&self) -> bool {
+        let is_quoted = |column: &u32| self.variables.iter().any(|(_, quoted)| quoted == column);
+        self.row_times.as_ref().is_some_and(|times| times.columns.iter().all(is_quoted))
+    }
+
+    /// What the text says other than the number and the time, which can be spelled in many ways.
+    pub(super) fn other_values(&self, row: &Row<'_>) -> Vec<String> {
+        let columns = self.variables.iter().map(|(_, column)| *column);
+        let columns = columns.filter(|column| *column != self.mailing.phone_column && !self.is_time(*column));
+        columns.map(|column| row.text_in(column).unwrap_or_default().to_owned()).collect()
+    }
+
+    /// The used columns, except those that only leave out some values. They may have another word for the same thing.
+    pub(super) fn decided_columns(&self) -> Vec<u32> {
+        self.used.iter().copied().filter(|column| !self.mailing.filter.passes_any_other(*column)).collect()
+    }
+
+    /// A row of an appointment book without a name and a number. Without a column of names, any cell with letters may be one.
+    pub(super) fn is_free_slot(&self, row: &Row<'_>) -> bool {
+        let may_be_name = |cell: &Cell<'_>| match self.name_columns[..] {
+            [] => {
+                !self.is_time(cell.column) && !cell.is_from_above && cell.text.contains(char::is_alphabetic)
+            }
+            _ => self.name_columns.contains(&cell.column),
+        };
+        self.has_appointments()
+            && row.cell_in(self.mailing.phone_column).is_none()
+            && !row.cells.iter().any(may_be_name)
+            && self.has_cells_in_place(row)
+    }
+
+    /// A long appointment has its name and number merged over several slots of one day.
+    pub(super) fn continues_row_above(&self, row: &Row<'_>) -> bool {
+        let is_merged = |column: &u32| row.cell_in(*column).is_some_and(|cell| cell.is_from_above);
+        if self.name_columns.is_empty()
+            || !is_merged(&self.mailing.phone_column)
+            || !self.name_columns.iter().all(is_merged)
+        {
+            return false;
+        }
+
+        let time = |row: &Row<'_>| self.appointment(row).map(|(_, appointment)| appointment.at);
+        let is_struck = |row: &Row<'_>| {
+            self.used.iter().filter_map(|column| row.cell_in(*column)).any(|cell| cell.is_struck)
+        };
+        let above =
+            self.mailing.sheet().rows_from(row.number - 1).next().filter(|above| above.number < row.number);
+        let above = above.filter(|above| self.mailing.filter.excludes(above).is_none() && !is_struck(above));
+        above
+            .as_ref()
+            .and_then(time)
+            .zip(time(row))
+            .is_some_and(|(first, own)| first.date() == own.date() && first <= own)
+    }
+
+    pub(super) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {
+        self.mailing.check_width(row, &self.used).is_ok() && self.mailing.check_structure(row).is_ok()
+    }
+
+    /// Says which cell and character make a text unfit, if the reason is a character.
+    pub(super) fn locate(&self, row: &Row<'_>, reason: &str) -> RowRemark {
+        let Some(character) = character_in(reason) else {
+            return RowRemark::from_reason(row.number, reason);
+        };
+        let has_it = |column: &u32| {
+            row.text_in(*column).is_some_and(|text| normalize::for_unicode(text).contains(character))
+        };
+        let column = self.variables.iter().map(|(_, column)| *column).find(has_it);
+        RowRemark {
+            row: row.number,
+            name: None,
+            appointment: None,
+            column: column.map(|column| self.mailing.describe(column)),
+            remark: unfit_character(character),
+        }
+    }
+
+    /// The key from the row's cells, its message and its appointment, or all problems in its cells.
+    pub(super) fn compose(
+        &self,
+        row: &Row<'_>,
+    ) -> Result<(RowKey, Message, Option<Appointment>), Vec<RowRemark>> {
+        self.mailing.check_structure(row).map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
+        self.mailing
+            .check_width(row, &self.used)
+            .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
+        let mut problems = std::collections::BTreeMap::new();
+        let number =
+            self.number(row).map_err(|remark| problems.insert(self.mailing.phone_column, remark)).ok();
+        let mut cell = |column| {
+            mailing::value(row, column).map_err(|remark| problems.insert(column, remark)).unwrap_or_default()
+        };
+        let values = self
+            .variables
+            .iter()
+            .map(|(name, column)| {
+                (name.clone(), normalize::for_unicode(mailing::without_text_mark(cell(*column))))
+            })
+            .collect();
+        let key_cells = Vec::from_iter(self.key_columns.iter().copied().map(cell));
+        let (timing, appointment) = self
+            .row_times
+            .as_ref()
+            .and_then(|times| times.of(row).map_err(|problem| problems.extend([problem])).ok())
+            .unzip();
+        for cell in self.mailing.filter.columns().filter_map(|column| row.cell_in(column)) {
+            problems.extend(mailing::check_readable(cell).err().map(|remark| (cell.column, remark)));
+        }
+        let Some(number) = number.filter(|_| problems.is_empty()) else {
+            let in_cell = |(column, remark)| RowRemark {
+                row: row.number,
+                name: None,
+                appointment: None,
+                column: Some(self.mailing.describe(column)),
+                remark,
+            };
+            return Err(problems.into_iter().map(in_cell).collect());
+        };
+        let mut content = self
+            .template
+            .fill(&values)
+            .map_err(|error| vec![RowRemark::from_reason(row.number, &error.reason)])?;
+        // The region keeps the meaning of a national number on every server.
+        content.region = number.is_korean().then(|| Region::KOREA.to_string());
+        let key = RowKey::new(&self.secret, number.e164(), &key_cells);
+        let message = Message {
+            dedup_key: self.dedup_key(key),
+            not_before_ms: timing.map_or(self.blank.not_before_ms, |timing| timing.not_before_ms),
+            expires_at_ms: timing
+                .and_then(|timing| timing.expires_at_ms)
+                .into_iter()
+                .chain(self.blank.expires_at_ms)
+                .min(),
+            recipient: number.for_region(self.region),
+            payload: serde_json::to_string(&content).expect("the content consists of strings"),
+            ..self.blank.clone()
+        };
+        Ok((key, message, appointment.flatten()))
+    }
+
+    pub(super) fn number(&self, row: &Row<'_>) -> Result<Number, Remark> {
+        let (number, first) = (self.mailing.number(row, self.region), self.first_region);
+        if first != self.region && self.mailing.number(row, first).ok().as_ref() != number.as_ref().ok() {
+            return Err(remark!(
+                "REGION_CHANGED",
+                "this list was started with the region {first}, which has changed. Write the number with + and its country code",
+                "이 발송을 시작한 뒤 국가 설정({first})이 바뀌었습니다. +와 국가 번호를 붙여 적어 주세요"
+            ));
+        }
+        number
+    }
+}
+
+/// The character that a reason names as `U+1F600`.
+pub(super) fn character_in(reason: &str) -> Option<char> {
+    char::from_u32(u32::from_str_radix(&captures!(r"U\+([0-9A-F]+)", reason)?[1], 16).ok()?)
+}
+
+pub(super) fn unfit_character(character: char) -> Remark {
+    let (shown, code) = (if character.is_control() { ' ' } else { character }, u32::from(character));
+    remark!(
+        "INVALID_CHARACTER",
+        "the text has {shown} (U+{code:04X}), which a Korean text message cannot carry. Remove it",
+        "문자로 보낼 수 없는 글자 ‘{shown}’(U+{code:04X})이(가) 있습니다. 지워 주세요"
+    )
+}
+
+pub(super) fn template(
+    name: Option<&String>,
+    text: Option<&String>,
+    subject: Option<&String>,
+    settings: &Settings,
+) -> Result<Template, Remark> {
+    match (name, text) {
+        (Some(name), None) if subject.is_none() => {
+            let found =
+                settings.templates.iter().find(|template| template.name == normalize::for_unicode(name));
+            found.cloned().ok_or_else(|| {
+                remark!(
+                    "NO_TEMPLATE",
+                    "the agent's settings have no template {name:?}",
+                    "설정에 {name:?} 템플릿이 없습니다"
+                )
+            })
+        }
+        (None, Some(text)) => {
+            if subject.into_iter().chain([text]).any(|text| variables::names(text).is_err()) {
+                return Err(remark!(
+                    "INVALID_TEXT",
+                    "a placeholder is empty or not closed. Write it as #{{name}}",
+                    "비어 있거나 닫히지 않은 변수가 있습니다. #{{이름}}처럼 적어 주세요"
+                ));
+            }
+            // Browsers send line breaks as CR LF.
+            let text = Some(text.replace("\r\n", "\n"));
+            let content = Neutral { text, subject: subject.cloned(), ..Neutral::default() };
+            Ok(Template { name: String::new(), class: Class::Transactional, content })
+        }
+        _ => Err(remark!(
+            "INVALID_TEXT",
+            "either choose a template, or write a text with an optional subject",
+            "템플릿 선택과 직접 입력(내용, 제목) 중 하나만 사용해 주세요"
+        )),
+    }
+}
+
+pub(super) fn destination(
+    named: Option<&str>,
+    kind: &str,
+    settings: &Settings,
+) -> Result<DestinationName, Remark> {
+    match named.or_else(|| route::destination(&settings.routes, kind)) {
+        Some(name) if settings.neutral_destination(name).is_some() => Ok(DestinationName::new(name)),
+        Some(name) => Err(remark!(
+            "NO_DESTINATION",
+            "{name:?} is not a destination that sends text messages. Choose another destination",
+            "{name:?} 채널로는 문자를 보낼 수 없습니다. 다른 발송 채널을 선택해 주세요"
+        )),
+        None => Err(remark!(
+            "NO_ROUTE",
+            "no [[route]] matches the kind {kind}. Choose a destination",
+            "발송 채널을 선택해 주세요"
+        )),
+    }
+}
+
+/// The batch's key columns. A later upload may omit them, but not name others.
+fn key_columns(
+    mailing: &Mailing<'_>,
+    options: &ListOptions,
+    batch: &Definition,
+) -> Result<Vec<u32>, ListError> {
+    let find =
+        |names: &[String]| names.iter().map(|name| mailing.column(name)).collect::<Result<Vec<_>, _>>();
+    let (names, given) = (batch.key_columns(), BTreeSet::from_iter(find(&options.key_columns)?));
+    if given.is_empty() || find(&names).is_ok_and(|own| BTreeSet::from_iter(own) == given) {
+        return Ok(find(&names)?);
+    }
+    match names.join(", ").as_str() {
+        "" => Err(ListError::Conflict(remark!(
+            "OTHER_KEY_COLUMN",
+            "this list was started without a key column. With one, customers could get a second message",
+            "구분 열 없이 시작한 발송입니다. 같은 고객에게 다시 발송될 수 있어 구분 열을 추가할 수 없습니다"
+        ))),
+        name => Err(ListError::Conflict(remark!(
+            "OTHER_KEY_COLUMN",
+            "this list has the key column {name:?}. With another one, customers could get a second message",
+            "이 발송의 구분 열은 {name:?}입니다. 같은 고객에게 다시 발송될 수 있어 바꿀 수 없습니다"
+        ))),
+    }
+}

@@ -1,0 +1,213 @@
+//! The rows that get no message although their customers may expect one. The preview names them, and the batch keeps them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::RowRemark;
+use super::appointments::Bar;
+use super::key::RowKey;
+use super::members::{Known, Person};
+use super::plan::Plan;
+use crate::base::text::remark::{Remark, remark};
+use crate::ingest::render;
+use crate::model::lifecycle::Status;
+use crate::model::mark::MarkKind;
+use crate::model::message::Message;
+use crate::operations::{Operator, Refusal};
+use crate::spreadsheet::table::Row;
+use crate::store::inbox::lists::left_out::{self, LeftOutRow};
+use crate::store::inbox::lists::sheet_rows::number_of;
+use crate::store::outbox::batches::Definition;
+
+const KEPT_MAX: usize = 2_000;
+
+/// Both maps are by key.
+#[derive(Default)]
+pub(super) struct LeftOut {
+    stored: BTreeMap<String, LeftOutRow>,
+    in_file: BTreeMap<String, LeftOutRow>,
+    /// The reminders whose slots have a listed row.
+    pub(super) calls: BTreeMap<RowKey, Call>,
+}
+
+pub(super) struct Call {
+    pub(super) row: u32,
+    /// No earlier upload has listed the row, so no earlier call was about it.
+    pub(super) is_new: bool,
+}
+
+impl LeftOut {
+    pub(super) fn read(operator: &Operator, batch: &Definition) -> Result<Self, Refusal> {
+        let stored = left_out::with_prefix(&*operator.read()?, &format!("{}:", batch.key()))?;
+        Ok(Self { stored: stored.into_iter().map(|one| (one.key.clone(), one)).collect(), ..Self::default() })
+    }
+}
+
+impl Plan<'_> {
+    pub(super) fn list(&mut self, row: &Row<'_>, bar: Bar, message: &Message) {
+        let remark = why_listed(bar);
+        self.count_changed(row.number, remark.clone());
+
+        let Bar::Replaces(key) = bar else {
+            self.keep_left_out(row, remark, None);
+            return;
+        };
+        let text = render::final_texts(self.settings, message).into_iter().next().map(|first| first.text);
+        let is_new = self.keep_left_out(row, remark, text);
+        if self.members.get(&key).is_some_and(|known| known.content.is_some()) {
+            self.left_out.calls.entry(key).or_insert(Call { row: row.number, is_new }).is_new |= is_new;
+        }
+    }
+
+    pub(super) fn note_invalid(&mut self, row: &Row<'_>, problem: &RowRemark) {
+        let mut remark = problem.remark.clone();
+        if let Some(column) = &problem.column {
+            remark.text = format!("column {column}: {}", remark.text);
+            remark.korean = format!("{column} 열: {}", remark.korean);
+        }
+        self.keep_left_out(row, remark, None);
+    }
+
+    /// Returns whether the batch has yet to store the row. An upload must not undo an erasure.
+    fn keep_left_out(&mut self, cells: &Row<'_>, remark: Remark, text: Option<String>) -> bool {
+        let number = self.composer.key_of(cells).map(RowKey::number);
+        if self.left_out.in_file.len() == KEPT_MAX || number.is_some_and(|number| self.may_be_erased(number))
+        {
+            return false;
+        }
+
+        let row = self.composer.booking(cells);
+        if row.appointment().is_some_and(|at| at.date() < self.calendar.day(self.now_ms)) {
+            return false;
+        }
+
+        // A row's number changes with the rows above it, so it counts only if nothing else tells whose row this is.
+
+        let position = row.number.filter(|_| number.is_none() && row.name.is_none());
+        let who = serde_json::json!([self.composer.identity(cells).name, row.appointment, position]);
+        let number = number.map(|number| number.to_string()).unwrap_or_default();
+        let key = format!(
+            "{}:{number}!{:016x}",
+            self.composer.blank.dedup_key,
+            self.composer.digest(&who.to_string())
+        );
+
+        let is_new = self.left_out.stored.get(&key).is_none_or(|stored| stored.remark.code != remark.code);
+        let name_digest = self.pairing.identities.get(&cells.number).and_then(|identity| identity.name);
+        self.left_out.in_file.insert(key.clone(), LeftOutRow { key, row, remark, text, name_digest });
+        is_new
+    }
+
+    fn may_be_erased(&self, number: RowKey) -> bool {
+        let is_wiped_early = |known: &Known| known.content.is_none() && !self.calendar.is_over(known);
+        self.pairing.erased_numbers.contains(&number)
+            || self.members.range(number.siblings()).next().is_some_and(|(_, known)| is_wiped_early(known))
+    }
+
+    /// The stored rows that are no longer left out. Without an update, the file may be only a part of the list, so it must have them.
+    fn ended_left_out(&self) -> Vec<String> {
+        let LeftOut { stored, in_file, .. } = &self.left_out;
+        let mut ended = Vec::from_iter(stored.values().filter(|one| !in_file.contains_key(&one.key)));
+        if self.update.is_none() && !ended.is_empty() {
+            let names = BTreeSet::from_iter(
+                self.additions.iter().map(|row| self.composer.person(&self.row(row.row)).name),
+            );
+            let rows = BTreeSet::from_iter(self.additions.iter().map(|row| Some(row.row)));
+            let numbers = BTreeSet::from_iter(self.additions.iter().map(|row| Some(row.key.number())));
+            ended.retain(|one| match Person::of(&one.row).name {
+                name @ Some(_) => names.contains(&name),
+                None => {
+                    rows.contains(&one.row.number) || numbers.contains(&RowKey::parse(number_of(&one.key)))
+                }
+            });
+        }
+        ended.into_iter().map(|one| one.key.clone()).collect()
+    }
+
+    /// Counts what the batch has to store although it changes no message.
+    pub(super) fn count_notes(&mut self) {
+        let LeftOut { stored, in_file, .. } = &self.left_out;
+        let is_stored = |one: &&LeftOutRow| {
+            stored
+                .get(&one.key)
+                .is_some_and(|known| (&known.remark.code, &known.text) == (&one.remark.code, &one.text))
+        };
+        let rows = in_file.len() - in_file.values().filter(is_stored).count() + self.ended_left_out().len();
+
+        let mut reassigned = 0;
+        for row in self.in_file.values().filter(|_| self.update.is_some()) {
+            let known = self.members.get(&row.key).filter(|known| known.is_changeable());
+            let both = known.zip(self.pairing.identities.get(&row.row));
+            reassigned += usize::from(both.is_some_and(|(known, identity)| known.identity != *identity));
+        }
+
+        let marks = &self.pairing.new_marks;
+        let doubts = marks.iter().filter(|(_, mark)| mark.kind == MarkKind::InDoubt).count();
+        self.report.new_doubts = doubts as u32;
+        self.report.new_notes = (rows + reassigned + marks.len() - doubts) as u32;
+    }
+
+    pub(super) fn store_left_out(&self, operator: &Operator) -> Result<(), Refusal> {
+        let (ended, rows) = (self.ended_left_out(), Vec::from_iter(self.left_out.in_file.values().cloned()));
+        if ended.is_empty() && rows.is_empty() {
+            return Ok(());
+        }
+
+        operator.write(move |turn| {
+            ended.iter().try_for_each(|key| turn.delete_sheet_rows(key))?;
+            rows.iter().try_for_each(|one| turn.store_left_out(one))
+        })
+    }
+}
+
+fn why_listed(bar: Bar) -> Remark {
+    match bar {
+        Bar::Reminded => remark!(
+            "ALREADY_REMINDED",
+            "this number may have been reminded of this time already. If it is a new booking, tell the customer in another way",
+            "이 번호로 같은 예약 시각의 알림을 이미 보냈을 수 있습니다. 새 예약이면 고객에게 따로 알려 주세요"
+        ),
+        Bar::Replaces(_) => remark!(
+            "ALREADY_REMINDED",
+            "this number may have been reminded of this time under another name. If this is another person, call them or send the text by hand",
+            "이 번호로 같은 예약 시각의 알림을 다른 이름으로 보냈을 수 있습니다. 다른 사람이면 전화하거나 직접 보내 주세요"
+        ),
+        Bar::Cancelled => remark!(
+            "CHANGED",
+            "somebody has cancelled the reminder with this key cell, so it stays cancelled",
+            "같은 구분 값의 알림을 담당자가 취소해 보내지 않습니다"
+        ),
+        Bar::Erased => remark!(
+            "CHANGED",
+            "an earlier reminder to this number was erased. It may have been this row's, so the row is not sent",
+            "이 번호의 이전 알림이 삭제되었습니다. 이 예약의 알림일 수 있어 보내지 않습니다"
+        ),
+    }
+}
+
+/// `None` if the reminder has arrived, may have, or still can.
+pub(super) fn why_unreminded(known: &Known) -> Option<Remark> {
+    match known.status? {
+        Status::Cancelled => Some(remark!(
+            "CANCELLED",
+            "its reminder was cancelled, and is not sent again. If the appointment stands, tell the customer in another way",
+            "취소한 알림이어서 다시 보내지 않습니다. 예약이 유효하면 고객에게 따로 알려 주세요"
+        )),
+        Status::Skipped => Some(blocked()),
+        status if matches!(status, Status::Failed | Status::Expired) || known.is_undelivered => {
+            Some(remark!(
+                "NOT_ARRIVED",
+                "its reminder was refused, was not delivered or has expired",
+                "알림이 거절되었거나, 도착하지 않았거나, 기한이 지났습니다"
+            ))
+        }
+        _ => None,
+    }
+}
+
+pub(super) fn blocked() -> Remark {
+    remark!(
+        "BLOCKED",
+        "the customer has opted out, or the number is blocked",
+        "수신을 거부했거나 차단된 번호입니다"
+    )
+}

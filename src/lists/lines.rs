@@ -1,0 +1,77 @@
+//! An update as a clerk has made it: one line for each customer. A move can be two changes of messages, such as a call and a new reminder.
+
+use super::report::{RowAction, RowChange, UpdateReport};
+use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
+
+pub(crate) struct Line<'a> {
+    /// What becomes of the row in the file, or else of the one that is gone.
+    pub(crate) change: &'a RowChange,
+    /// What becomes of the message that a new one replaces.
+    pub(crate) replaced: Option<&'a RowChange>,
+    pub(crate) call: Option<&'a RowChange>,
+}
+
+impl<'a> Line<'a> {
+    pub(crate) fn old_row(&self) -> Option<&'a SheetRow> {
+        let gone = Some(self.change).filter(|change| change.row.number.is_none());
+        gone.or(self.replaced).map(|change| &change.row).or(self.change.earlier.as_ref())
+    }
+
+    pub(crate) fn new_row(&self) -> Option<&'a SheetRow> {
+        Some(&self.change.row).filter(|row| row.number.is_some())
+    }
+
+    /// Masked. Only if the number has changed.
+    pub(crate) fn old_recipient(&self) -> Option<&'a str> {
+        self.replaced.filter(|old| !has_same_number(old, self.change)).map(|old| old.recipient.as_str())
+    }
+
+    /// Only for showing. It decides nothing.
+    fn continues(&self, gone: &RowChange) -> bool {
+        let (old, new) = (&gone.row, &self.change.row);
+        let is_new =
+            matches!(self.change.action, RowAction::Add | RowAction::Return) && self.replaced.is_none();
+        let has_its_origin =
+            self.change.earlier.as_ref().is_none_or(|origin| origin.appointment == old.appointment);
+        let has_new_number =
+            old.name.is_some() && old.appointment.is_some() && old.appointment == new.appointment;
+        is_new
+            && has_its_origin
+            && old.name == new.name
+            && (has_same_number(gone, self.change) || has_new_number)
+    }
+}
+
+fn has_same_number(one: &RowChange, other: &RowChange) -> bool {
+    number_of(&one.dedup_key) == number_of(&other.dedup_key)
+}
+
+impl UpdateReport {
+    /// The customers to call are first.
+    pub(crate) fn lines(&self) -> Vec<Line<'_>> {
+        let mut lines: Vec<Line<'_>> = Vec::new();
+        // In reverse, new rows come before those that they replace, and calls come last.
+        for change in self.changes.iter().rev() {
+            let call = Some(change).filter(|change| change.action == RowAction::Call);
+            let is_same = |other: &RowChange| {
+                (&other.dedup_key, other.row.number) == (&change.dedup_key, change.row.number)
+            };
+            let is_gone = change.row.number.is_none() && change.action != RowAction::Hold;
+
+            if call.is_some()
+                && let Some(line) =
+                    lines.iter_mut().find(|line| is_same(line.change) || line.replaced.is_some_and(is_same))
+            {
+                line.call = call;
+            } else if is_gone && let Some(line) = lines.iter_mut().find(|line| line.continues(change)) {
+                (line.replaced, line.call) = (Some(change), call);
+            } else {
+                lines.push(Line { change, replaced: None, call });
+            }
+        }
+
+        lines.reverse();
+        lines.sort_by_key(|line| line.call.is_none());
+        lines
+    }
+}

@@ -1,0 +1,43 @@
+//! Refuses an update that would get the agent killed, which would turn its requests in flight into ERROR.
+//! `bench/run updates` measures what the estimate is made of.
+
+use super::compose::Composer;
+use super::identity::Batch;
+use crate::base::memory;
+use crate::base::text::remark::{Remark, remark};
+use crate::spreadsheet::table::Sheet;
+
+/// The agent with full caches, and another list that the file is compared with.
+const AGENT_BYTES: usize = 80 << 20;
+/// A request has the file in base64 and decoded.
+const FILE_COPIES: usize = 3;
+const APPOINTMENT_BYTES: usize = 1_000;
+const PLAIN_ROW_BYTES: usize = 400;
+const MESSAGE_BYTES: usize = 300;
+
+pub(super) fn check(
+    composer: &Composer<'_>,
+    batch: &Batch,
+    sheets: &[Sheet],
+    file: &[u8],
+) -> Result<(), Remark> {
+    let row_bytes = if composer.has_appointments() { APPOINTMENT_BYTES } else { PLAIN_ROW_BYTES };
+    let of_rows = composer.mailing.rows().count() * row_bytes + batch.members.len() * MESSAGE_BYTES;
+    let of_file = FILE_COPIES * file.len() + sheets.iter().map(Sheet::bytes).sum::<usize>();
+    let Some(limit) = memory::limit() else { return Ok(()) };
+
+    // An agent that runs under a low limit is evidently smaller.
+    let needed = (of_rows + of_file) as u64 + (AGENT_BYTES as u64).min(limit / 4 * 3);
+    if needed <= limit {
+        return Ok(());
+    }
+
+    let (needed, limit) = ((of_rows + of_file + AGENT_BYTES).div_ceil(1 << 20), limit >> 20);
+    Err(remark!(
+        "TOO_LARGE",
+        "this update needs about {needed} MiB of memory, and the limit is {limit} MiB. Nothing was changed. \
+         Remove past rows and unused columns, or raise MemoryMax with `systemctl edit onceward`",
+        "이 명단을 반영하려면 메모리가 약 {needed}MiB 필요한데 한도는 {limit}MiB입니다. 아무것도 바꾸지 않았습니다. \
+         지난 행과 쓰지 않는 열을 지우거나 서버 담당자에게 알려 주세요"
+    ))
+}

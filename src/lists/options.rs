@@ -1,0 +1,259 @@
+//! The options of an upload, and what a batch remembers of them.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::BatchName;
+use super::compose::Composer;
+use super::schedule::{self, NO_DEADLINE, SENDING_DAY};
+use crate::base::text::time;
+use crate::spreadsheet::list::filter::Condition;
+use crate::spreadsheet::list::mailing::{Choices, Mailing};
+use crate::spreadsheet::table::exact::Format;
+use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::outbox::batches::{Definition, Written};
+
+#[derive(Clone, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ListOptions {
+    /// Name of this list; uploads under the same name never send a row twice
+    #[arg(long, value_name = "NAME")]
+    pub(crate) batch: String,
+    /// Template from the settings; columns fill its variables
+    #[arg(long, value_name = "NAME", required_unless_present = "text", conflicts_with_all = ["text", "subject"])]
+    pub(crate) template: Option<String>,
+    /// Message text, in which #{heading} stands for a column
+    #[arg(long)]
+    pub(crate) text: Option<String>,
+    /// Subject for --text
+    #[arg(long)]
+    pub(crate) subject: Option<String>,
+    /// Send time, such as 'tomorrow 09:00' (default: that of the list, or now); with --at-column, the time of day
+    #[arg(long, value_name = "TIME")]
+    pub(crate) at: Option<String>,
+    /// Column with each row's appointment or send time; repeat it if the date and the time are two columns
+    #[arg(long = "at-column", value_name = "COLUMN")]
+    pub(crate) at_columns: Vec<String>,
+    /// Send this long before the appointment, such as 1d or 2h; a reminder expires at its appointment
+    #[arg(long, value_name = "SPAN")]
+    pub(crate) before: Option<String>,
+    /// Deadline after which the messages expire unsent; same formats as --at, or sending-day for the end of each one's day
+    #[arg(long, value_name = "TIME")]
+    pub(crate) expires: Option<String>,
+    /// Make the list follow the file: change the waiting messages, and cancel those of removed rows
+    #[arg(long)]
+    pub(crate) update: bool,
+    /// Confirm an update that cancels most of the waiting messages
+    #[arg(long, requires = "update")]
+    pub(crate) cancel_most: bool,
+    /// Also cancel the reminders that other lists have for the appointments that an update removes or moves
+    #[arg(long, requires = "update")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) cancel_related: bool,
+    /// Go on without the invalid rows; an update holds the waiting messages that may be theirs
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) skip_invalid: bool,
+    /// Refuse the file unless it has this many rows below its headings; 0 allows an empty list
+    #[arg(long, value_name = "COUNT")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) expect_rows: Option<u32>,
+    /// The file is the output of a job, so it may be empty.
+    #[arg(skip)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_job: bool,
+    /// The format of that output, if the job has declared it.
+    #[arg(skip)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) format: Option<Format>,
+    /// A person has seen every value of the conditions' columns, and ticked those to send. An update then removes the other rows.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) has_picked_values: bool,
+    /// Only the invalid rows are of interest.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) is_trial: bool,
+    /// Send only to the rows with this value, or with != to those without it; can be repeated
+    #[arg(long = "where", value_name = "COLUMN=VALUE")]
+    pub(crate) conditions: Vec<String>,
+    /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
+    #[arg(long = "ignore-column", value_name = "COLUMN")]
+    pub(crate) ignored: Vec<String>,
+    /// Column that tells apart several rows with the same number, unless they are appointments; can be repeated
+    #[arg(long = "key-column", value_name = "COLUMN")]
+    #[serde(rename = "key_column", with = "one_or_many")]
+    pub(crate) key_columns: Vec<String>,
+    /// Phone column, if it is not certain: a heading, a letter or a position
+    #[arg(long)]
+    pub(crate) column: Option<String>,
+    /// Sheet to read, if several have phone numbers
+    #[arg(long, value_name = "NAME")]
+    pub(crate) sheet: Option<String>,
+    /// Send as advertising, with its marks, hours and opt-outs
+    #[arg(long)]
+    pub(crate) advertising: bool,
+    /// Kind of the messages, for routes and reports (default: that of the list, or LIST)
+    #[arg(long)]
+    pub(crate) kind: Option<String>,
+    /// Destination (default: that of the list, or selected by the routes)
+    #[arg(long = "dest", value_name = "NAME")]
+    pub(crate) destination: Option<String>,
+}
+
+impl ListOptions {
+    /// The options with which the page offers to upload a batch again. A batch with a time for each row usually changes.
+    pub(super) fn of_batch(batch: Definition) -> Self {
+        let key_columns = batch.key_columns();
+        let Written {
+            at_columns,
+            before,
+            expires,
+            text,
+            subject,
+            column,
+            sheet,
+            conditions,
+            ignored,
+            skip_invalid,
+            filtered: _,
+            has_varied: _,
+        } = batch.written;
+        Self {
+            batch: batch.name,
+            template: batch.template,
+            at: batch.at.filter(|_| !at_columns.is_empty()),
+            update: !at_columns.is_empty() && batch.source == crate::store::outbox::OWN,
+            key_columns,
+            expires: expires.filter(|text| [SENDING_DAY, NO_DEADLINE].contains(&text.as_str())),
+            advertising: batch.is_advertising,
+            destination: batch.destination,
+            text,
+            subject,
+            at_columns,
+            before,
+            conditions,
+            ignored,
+            column,
+            sheet,
+            skip_invalid,
+            ..Self::default()
+        }
+    }
+
+    /// Stands for the list among unused input.
+    pub(crate) fn key(&self) -> String {
+        let name = BatchName::parse(&self.batch)
+            .map_or_else(|_| self.batch.clone(), |name| name.as_str().to_owned());
+        format!("{PREFIX}{name}")
+    }
+
+    pub(super) fn choices(&self) -> Choices<'_> {
+        Choices {
+            sheet: self.sheet.as_deref(),
+            column: self.column.as_deref(),
+            conditions: &self.conditions,
+            ignored: &self.ignored,
+            allows_only_headings: self.is_job || self.expect_rows == Some(0),
+            allows_nothing: self.is_job,
+        }
+    }
+
+    /// With the batch's time column. A forgotten option must not send next week's reminders today. An update also has the batch's
+    /// conditions, if the file has their columns and they are not ignored.
+    pub(super) fn continuing(&self, batch: &Definition, mailing: &Mailing<'_>) -> Self {
+        let mut options = self.clone();
+        let has_column = |text: &String| {
+            let column = Condition::parse(text).and_then(|condition| mailing.column(condition.column)).ok();
+            column.is_some() && self.ignored.iter().all(|name| mailing.column(name).ok() != column)
+        };
+        if self.update
+            && self.conditions.is_empty()
+            && !self.has_picked_values
+            && batch.own_conditions().iter().all(has_column)
+        {
+            options.conditions = batch.own_conditions().to_vec();
+        }
+        options.expires =
+            options.expires.or_else(|| batch.written.expires.clone().filter(|text| text == SENDING_DAY));
+        if !batch.written.at_columns.is_empty() {
+            if options.at_columns.is_empty() {
+                options.at_columns.clone_from(&batch.written.at_columns);
+            }
+            if options.before.is_none() {
+                options.before.clone_from(&batch.written.before);
+            }
+            if options.takes_time_of_day() {
+                options.at = options.at.or_else(|| batch.at.clone());
+            }
+        }
+        options
+    }
+
+    /// A time of day goes only with whole days.
+    pub(crate) fn takes_time_of_day(&self) -> bool {
+        self.before.as_deref().and_then(time::lead_time).is_none_or(|span| !schedule::has_hours(span))
+    }
+
+    pub(super) fn has_conditions_of(&self, batch: &Definition) -> bool {
+        self.update && self.has_picked_values
+            || !self.conditions.is_empty()
+                && BTreeSet::from_iter(&self.conditions) == BTreeSet::from_iter(batch.own_conditions())
+    }
+
+    pub(super) fn to_remember(&self, composer: &Composer<'_>, has_several_numbers: bool) -> Written {
+        let is_impersonal = |text: &&String| {
+            let column =
+                Condition::parse(text).and_then(|condition| composer.mailing.column(condition.column));
+            column.is_ok_and(|column| {
+                composer.roles(column).iter().all(|role| ["filter", "variable"].contains(role))
+            })
+        };
+        let text = self
+            .text
+            .clone()
+            .filter(|text| text.contains("#{") || self.before.is_some() && has_several_numbers);
+        Written {
+            at_columns: self.at_columns.clone(),
+            before: self.before.clone(),
+            expires: self.expires.clone(),
+            subject: self.subject.clone().filter(|_| text.is_some()),
+            text,
+            column: self.column.clone(),
+            sheet: self.sheet.clone(),
+            conditions: self.conditions.iter().filter(is_impersonal).cloned().collect(),
+            filtered: self
+                .conditions
+                .iter()
+                .filter_map(|text| Some(Condition::parse(text).ok()?.column.to_owned()))
+                .collect(),
+            ignored: self.ignored.clone(),
+            skip_invalid: self.skip_invalid,
+            has_varied: None,
+        }
+    }
+}
+
+/// A command and an agent of different releases talk to each other during an upgrade, and 0.3.0 has at most one key column.
+mod one_or_many {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Names {
+        One(Option<String>),
+        Many(Vec<String>),
+    }
+
+    pub(super) fn serialize<S: Serializer>(names: &[String], to: S) -> Result<S::Ok, S::Error> {
+        if names.len() > 1 { names.serialize(to) } else { names.first().serialize(to) }
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+        Ok(match Names::deserialize(from)? {
+            Names::One(name) => Vec::from_iter(name),
+            Names::Many(names) => names,
+        })
+    }
+}

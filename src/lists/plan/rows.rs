@@ -1,0 +1,210 @@
+//! Decides about one row of the file: it is skipped, invalid, known or new.
+
+use super::{Checked, Plan};
+use crate::base::text::remark::{Remark, remark};
+use crate::lists::RowRemark;
+use crate::lists::appointments::Place;
+use crate::lists::doubts::Doubt;
+use crate::lists::reading::{Skip, not_a_customer};
+use crate::lists::schedule::Timing;
+use crate::model::mark;
+use crate::model::message::Message;
+use crate::spreadsheet::table::Row;
+use crate::store::outbox::OWN;
+
+impl Plan<'_> {
+    /// Counts a row that is no customer to send to. False for any other.
+    fn skips(&mut self, row: &Row<'_>) -> bool {
+        match self.skip_of(row) {
+            Some(Skip::Struck) => {
+                self.doubts.note(Doubt::Struck, row.number);
+                self.skip(row, remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"));
+            }
+            Some(Skip::FreeSlot) => {
+                let remark = remark!(
+                    "FREE_SLOT",
+                    "the row has neither a name nor a number",
+                    "이름과 번호가 없는 빈 시간입니다"
+                );
+                self.report.skip(row.number, remark);
+            }
+            Some(Skip::Continued) => {
+                let remark = remark!(
+                    "CONTINUED",
+                    "the name and number are merged with the row above, so both are one appointment",
+                    "이름과 번호가 윗행과 병합되어 한 예약으로 봅니다"
+                );
+                self.skip(row, remark);
+            }
+            Some(Skip::Footer) => self.report.skip(row.number, not_a_customer()),
+            Some(Skip::Excluded { column, keeps_message }) => {
+                let name = self.composer.mailing.describe(column);
+                // A value with digits may be a phone number.
+                let value = row.text_in(column).filter(|value| !value.contains(char::is_numeric));
+                let value = value
+                    .map(|value| format!(": {:.40}", value.escape_debug().to_string()))
+                    .unwrap_or_default();
+                let remark = remark!(
+                    "EXCLUDED",
+                    "column {name} does not meet the condition{value}",
+                    "{name} 열이 조건에 맞지 않습니다{value}"
+                );
+                if keeps_message { self.keep(row, remark) } else { self.skip(row, remark) }
+            }
+            None => return false,
+        }
+        true
+    }
+
+    /// A sheet's past rows must not crowd an upcoming one out of the report.
+    fn skip(&mut self, row: &Row<'_>, remark: Remark) {
+        if self.composer.appointment(row).is_some_and(|(_, own)| self.calendar.is_ahead(mark::time(own.at))) {
+            *self.report.skipped.entry(remark.code.clone()).or_default() += 1;
+            self.report.leave_out_upcoming(row.number, remark);
+        } else {
+            self.report.skip(row.number, remark);
+        }
+    }
+
+    pub(super) fn keep(&mut self, row: &Row<'_>, remark: Remark) {
+        self.skip(row, remark);
+        let key = if self.composer.has_appointments() {
+            self.pairing.key_of(row.number)
+        } else {
+            self.composer.key_of(row)
+        };
+        let Some((key, known)) = key.and_then(|key| Some((key, self.members.get(&key)?))) else { return };
+        self.kept.insert(key, row.number);
+        if known.may_still_go() && !self.in_file.contains_key(&key) {
+            self.doubts.note(Doubt::StaysQueued, row.number);
+        }
+    }
+
+    /// Counts a row, or returns it with its rendered message if it is to be queued.
+    pub(super) fn read(&mut self, row: &Row<'_>) -> Option<(Checked, Message)> {
+        if self.skips(row) {
+            return None;
+        }
+        let result = self.check(row);
+        if result.is_err() && self.composer.mailing.is_annotation(row) {
+            self.report.skip(row.number, not_a_customer());
+            return None;
+        }
+        self.report.rows += 1;
+        let (mut checked, outgoing) = result.map_err(|problems| self.reject(row, problems)).ok()?;
+        if self.composer.row_times.is_some() {
+            let Timing { not_before_ms, expires_at_ms } = checked.timing;
+            self.digest.update(
+                format!("{not_before_ms} {expires_at_ms:?} {}", self.is_too_late(&checked)).as_bytes(),
+            );
+        }
+        let key_cell = &self.composer.key_cells(row).join("\0");
+        for part in [
+            &outgoing.recipient,
+            key_cell,
+            &outgoing.payload,
+            outgoing.class.as_str(),
+            outgoing.destination.as_str(),
+        ] {
+            self.digest.update(part.as_bytes());
+            self.digest.update(&[0]);
+        }
+        match self.pairing.places.get(&row.number).copied() {
+            Some(Place::Own(key)) => checked.key = key,
+            Some(Place::Moved(key)) => (checked.key, checked.has_moved) = (key, true),
+            Some(Place::Repeats(first)) => {
+                self.count_repeat(first, row.number);
+                return None;
+            }
+            Some(Place::Listed(bar)) => {
+                self.list(row, bar, &outgoing);
+                return None;
+            }
+            Some(Place::Collides(first)) => {
+                self.reject_collision(first, row);
+                return None;
+            }
+            None => {}
+        }
+        let first = *self.in_file.entry(checked.key).or_insert(checked);
+        match self.members.get(&checked.key) {
+            _ if first.row != checked.row
+                && (first.content, first.timing) == (checked.content, checked.timing) =>
+            {
+                self.count_repeat(first.row, row.number)
+            }
+            _ if first.row != checked.row => self.reject_collision(first.row, row),
+            // A row that a lost upload may have reminded gets a message all the same, to keep that doubt.
+            None if self.is_too_late(&checked) && !self.may_have_lost_reminder(&checked) => {
+                self.count_too_late(&checked)
+            }
+            // Another server may claim the row, and would not hold it.
+            None if self.pairing.to_hold.contains(&row.number) && self.calendar.batch.source != OWN => {
+                let remark = remark!(
+                    "CHANGED",
+                    "an earlier reminder to this customer may have been held or cancelled",
+                    "전에 알림을 보류했거나 취소한 고객일 수 있어 보내지 않습니다"
+                );
+                self.count_changed(row.number, remark);
+            }
+            None => return Some((checked, outgoing)),
+            Some(known) if self.update.is_some() => {
+                return self.follow(checked, known).then_some((checked, outgoing));
+            }
+            Some(known) if known.may_return => {
+                let remark = remark!(
+                    "ROW_REMOVED",
+                    "an update has removed this row, and only another update brings it back",
+                    "전에 명단에서 빼서 취소한 행입니다. 다시 보내려면 ‘바뀐 내용 반영’을 선택해 주세요"
+                );
+                self.count_changed(row.number, remark);
+            }
+            Some(known) if !self.is_outdated(&checked, known) => self.count_known(&checked, known),
+            Some(_) => {
+                let remark = remark!(
+                    "CHANGED",
+                    "the row differs from the earlier upload. Without an update, the earlier message stays as it is",
+                    "전에 올린 내용과 다릅니다. ‘바뀐 내용 반영’을 선택하지 않으면 먼저 등록한 메시지가 그대로 유지됩니다"
+                );
+                self.count_changed(row.number, remark);
+            }
+        }
+        None
+    }
+
+    fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
+        self.digest.update(format!("invalid {}", row.number).as_bytes());
+        self.unreadable.add(self.composer, row);
+        self.note_invalid(row, &problems[0]);
+        self.report.reject(problems);
+    }
+
+    fn count_repeat(&mut self, row: u32, repeat: u32) {
+        self.report.repeated += 1;
+        self.report.leave_out(
+            repeat,
+            remark!("REPEATED", "the row repeats row {row}", "{row}행과 같아 한 번만 보냅니다"),
+        );
+    }
+
+    fn reject_collision(&mut self, row: u32, repeat: &Row<'_>) {
+        let remark = match self.composer.key_columns.first() {
+            _ if self.composer.has_appointments() => remark!(
+                "COLLISION",
+                "row {row} has the same customer and time, and a different text. Remove one",
+                "{row}행과 고객, 예약 시각은 같고 내용이 다릅니다. 한 행을 지워 주세요"
+            ),
+            None => remark!(
+                "COLLISION",
+                "row {row} has the same number and a different text or time. Remove one, or choose a key column that tells them apart",
+                "{row}행과 번호는 같고 내용이나 시각이 다릅니다. 한 행을 지우거나 구분 열을 지정해 주세요"
+            ),
+            Some(_) => remark!(
+                "COLLISION",
+                "row {row} has the same number and key, and a different text or time. Remove one, or correct its key",
+                "{row}행과 번호, 구분 값은 같고 내용이나 시각이 다릅니다. 한 행을 지우거나 구분 값을 고쳐 주세요"
+            ),
+        };
+        self.reject(repeat, vec![RowRemark::new(repeat.number, remark)]);
+    }
+}

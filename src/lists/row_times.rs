@@ -1,0 +1,234 @@
+//! Reads each row's send time or appointment from its cells.
+
+use jiff::civil::{DateTime, Time};
+use jiff::tz::TimeZone;
+use jiff::{Span, ToSpan, ZonedDateTime};
+
+use super::ListOptions;
+use super::schedule::{Appointment, SENDING_DAY, Timing, end_of_day, has_hours, send_time};
+use super::survey::COLUMNS_MAX;
+use crate::base::clock;
+use crate::base::text::pattern::is_match;
+use crate::base::text::remark::{Remark, remark};
+use crate::base::text::time::{self, DateOrder};
+use crate::spreadsheet::list::mailing::{self, Mailing};
+use crate::spreadsheet::table::Row;
+
+/// The columns of appointments are proposed from this many rows.
+const SAMPLE_ROWS: usize = 50;
+
+/// `--at-column`: a time for each row.
+pub(super) struct RowTimes {
+    /// The date, and the time of day if it is apart.
+    pub(super) columns: Vec<u32>,
+    /// With it the cell is an appointment, and without it the send time.
+    before: Option<Span>,
+    time_of_day: Option<Time>,
+    ends_with_day: bool,
+    order: Option<DateOrder>,
+    now: ZonedDateTime,
+}
+
+impl RowTimes {
+    pub(super) fn new(
+        options: &ListOptions,
+        mailing: &Mailing<'_>,
+        zone: &TimeZone,
+    ) -> Result<Option<Self>, Remark> {
+        let columns = Self::columns(options, mailing)?;
+        if columns.is_empty() && options.before.is_none() {
+            return Ok(None);
+        }
+        if !(1..=2).contains(&columns.len()) {
+            return Err(remark!(
+                "INVALID_TIME",
+                "a time for each row needs one time column, or a date column and a time column",
+                "예약 날짜가 있는 열을 골라 주세요. 시각이 따로 있으면 시각 열도 고릅니다"
+            ));
+        }
+        let before = options.before.as_deref().map(|text| {
+            time::lead_time(text).ok_or_else(|| {
+                remark!(
+                    "INVALID_TIME",
+                    "{text:?} is not a time before the appointment, such as 1d or 2h",
+                    "{text:?}을(를) 읽을 수 없습니다. ‘1일 전’이나 ‘2시간 전’처럼 적어 주세요"
+                )
+            })
+        });
+        let time_of_day = options.at.as_deref().map(|text| {
+            time::time_of_day(text).ok_or_else(|| {
+                remark!(
+                    "INVALID_TIME",
+                    "with a time column, the send time is a time of day such as 10:00, and {text:?} is none",
+                    "예약 일시 열을 쓸 때는 발송 시각을 ‘10:00’처럼 시각만 적어 주세요: {text:?}"
+                )
+            })
+        });
+        let (before, time_of_day) = (before.transpose()?, time_of_day.transpose()?);
+        if time_of_day.is_some() && before.is_some_and(has_hours) {
+            return Err(remark!(
+                "INVALID_TIME",
+                "a time of day goes only with whole days before the appointment, such as 1d",
+                "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
+            ));
+        }
+        let (order, ends_with_day) =
+            (date_order(mailing.rows(), columns[0]), options.expires.as_deref() == Some(SENDING_DAY));
+        Ok(Some(Self {
+            columns,
+            before,
+            time_of_day,
+            ends_with_day,
+            order,
+            now: clock::local(clock::wall_ms(), zone),
+        }))
+    }
+
+    /// Reads appointments from one or two columns, before a lead time is chosen.
+    pub(super) fn of_appointments(columns: &[u32], mailing: &Mailing<'_>, zone: &TimeZone) -> Option<Self> {
+        let order = date_order(mailing.rows(), *columns.first()?);
+        let now = clock::local(clock::wall_ms(), zone);
+        Some(Self {
+            columns: columns.to_vec(),
+            before: Some(Span::new()),
+            time_of_day: None,
+            ends_with_day: false,
+            order,
+            now,
+        })
+    }
+
+    pub(super) fn appointment(&self, row: &Row<'_>) -> Option<DateTime> {
+        Some(self.of(row).ok()?.1?.at)
+    }
+
+    pub(super) fn is_upcoming(&self, row: &Row<'_>) -> bool {
+        self.appointment(row).is_some_and(|at| at > self.now.datetime())
+    }
+
+    pub(super) fn columns(options: &ListOptions, mailing: &Mailing<'_>) -> Result<Vec<u32>, Remark> {
+        match &options.at_columns[..] {
+            [both] if mailing.column(both).is_err() => {
+                both.split([',', '+']).map(|name| mailing.column(name.trim())).collect()
+            }
+            names => names.iter().map(|name| mailing.column(name)).collect(),
+        }
+    }
+
+    /// The first column that has mostly dates, some of them ahead. If they have no time of day, also the nearest column that has one.
+    pub(super) fn propose(mailing: &Mailing<'_>, zone: &TimeZone) -> Vec<u32> {
+        let rows = Vec::from_iter(mailing.rows_with_phone().take(SAMPLE_ROWS));
+        let now = clock::local(clock::wall_ms(), zone);
+        let read = |columns: Vec<u32>| {
+            let (order, before) =
+                (date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]), Some(Span::new()));
+            let times =
+                Self { columns, before, time_of_day: None, ends_with_day: false, order, now: now.clone() };
+            let found = Vec::from_iter(rows.iter().filter_map(|row| times.appointment(row)));
+            Some(found).filter(|found| 2 * found.len() > rows.len())
+        };
+        let has_hours = |found: &[DateTime]| found.iter().any(|at| at.time() != Time::MIN);
+        let upcoming = |column| {
+            Some((column, read(vec![column]).filter(|found| found.iter().any(|at| *at > now.datetime()))?))
+        };
+        let Some((day, found)) = mailing.columns().take(COLUMNS_MAX).find_map(upcoming) else {
+            return Vec::new();
+        };
+        let is_time = |column: &u32| {
+            let is_count =
+                |row: &Row<'_>| row.text_in(*column).is_some_and(|text| text.parse::<u32>().is_ok());
+            *column != day
+                && !rows.iter().any(is_count)
+                && read(vec![day, *column]).is_some_and(|found| has_hours(&found))
+        };
+        let time = mailing
+            .columns()
+            .take(COLUMNS_MAX)
+            .filter(|_| !has_hours(&found))
+            .filter(is_time)
+            .min_by_key(|column| (*column < day, column.abs_diff(day)));
+        [day].into_iter().chain(time).collect()
+    }
+
+    /// A column that has a part of the appointments' time, but is not read: their time of day, or AM and PM.
+    pub(super) fn unread_column(&self, mailing: &Mailing<'_>) -> Option<u32> {
+        let rows = mailing.rows_with_phone().take(SAMPLE_ROWS);
+        let rows = Vec::from_iter(rows.filter_map(|row| Some((self.of(&row).ok()?.1?, row))));
+        let is_unread = |column: u32, appointment: &Appointment, row: &Row<'_>| {
+            let Some(cell) = row.cell_in(column) else { return false };
+            // A reminder on an earlier day cannot be late.
+            if appointment.ends_ms > appointment.starts_ms {
+                let time = Some(cell.time.unwrap_or(cell.text));
+                return time::in_cell("2000-01-01", time, None, &self.now).is_ok()
+                    && !cell.text.bytes().all(|byte| byte.is_ascii_digit());
+            }
+            (1..12).contains(&appointment.at.hour()) && is_match!(r"(?i)^(p\.?m\.?|오후)$", cell.text)
+        };
+
+        let dismissed = Vec::from_iter(mailing.ignored_columns().chain(self.columns.iter().copied()));
+        let mut others = mailing.columns().take(COLUMNS_MAX).filter(|column| !dismissed.contains(column));
+        others.find(|column| rows.iter().any(|(appointment, row)| is_unread(*column, appointment, row)))
+    }
+
+    pub(super) fn has_other_zone(&self, row: &Row<'_>) -> bool {
+        row.text_in(self.columns[0]).is_some_and(|text| time::has_other_zone(text, &self.now))
+    }
+
+    /// The row's times, or the column that is wrong.
+    pub(super) fn of(&self, row: &Row<'_>) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
+        let cell = |column: &u32| {
+            let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
+            Ok(row.cell_in(*column).and_then(|cell| cell.time).unwrap_or(mailing::without_text_mark(text)))
+        };
+        let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
+        let invalid = |column: u32, error: &dyn std::fmt::Display| {
+            let remark = remark!(
+                "INVALID_TIME",
+                "the cell {error}",
+                "날짜나 시각을 읽을 수 없습니다. ‘2027-01-05 14:30’처럼 적고, 요일이 맞는지 확인해 주세요"
+            );
+            (column, remark)
+        };
+        time::in_cell(texts[0], None, self.order, &self.now)
+            .map_err(|error| invalid(self.columns[0], &error))?;
+        let last = self.columns[texts.len() - 1];
+        let (day, time) = time::in_cell(texts[0], texts.get(1).copied(), self.order, &self.now)
+            .map_err(|error| invalid(last, &error))?;
+        self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
+            .map_err(|_| invalid(last, &"is out of range"))
+    }
+
+    fn timing(
+        &self,
+        written: DateTime,
+        has_time: bool,
+    ) -> Result<(Timing, Option<Appointment>), jiff::Error> {
+        let zone = self.now.time_zone();
+        let ms = |time: DateTime| {
+            Ok::<_, jiff::Error>(time.to_zoned_datetime(zone.clone())?.timestamp().as_millisecond())
+        };
+        let send_time = send_time(written, self.before.unwrap_or_default(), self.time_of_day)?;
+        // An appointment without a time may begin at any hour, so only a reminder that is meant for its day may go on that day.
+        let is_open_all_day = !has_time && send_time.date() == written.date();
+        let deadline = if is_open_all_day { written.checked_add(1.day())? } else { written };
+        let (not_before_ms, starts_ms, ends_ms) = (ms(send_time)?, ms(written)?, ms(deadline)?);
+        let appointment = self.before.map(|_| Appointment { at: written, starts_ms, ends_ms });
+        let deadlines = appointment
+            .map(|_| ends_ms)
+            .into_iter()
+            .chain(self.ends_with_day.then(|| end_of_day(not_before_ms, zone)));
+        Ok((Timing { not_before_ms, expires_at_ms: deadlines.min() }, appointment))
+    }
+
+    /// Whether a send time in the past still means "as soon as possible". Without an appointment, nothing says until when.
+    pub(super) fn catches_up(&self) -> bool {
+        self.before.is_some()
+    }
+}
+
+/// A workbook's dates have their own formats, and say nothing about a date that is typed as text.
+fn date_order<'a>(rows: impl Iterator<Item = Row<'a>>, column: u32) -> Option<DateOrder> {
+    let typed =
+        rows.filter_map(|row| row.cell_in(column).filter(|cell| cell.time.is_none()).map(|cell| cell.text));
+    DateOrder::of_column(typed.map(mailing::without_text_mark))
+}

@@ -1,0 +1,174 @@
+//! What a file has, before anybody has said what its columns mean. The page offers it in lists, with proposals that a person confirms.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::PoisonError;
+
+use serde::Serialize;
+
+use super::key::RowKey;
+use super::report::ValueCount;
+use super::row_times::RowTimes;
+use super::send::read_sheets;
+use super::{ListError, ListOptions, identity};
+use crate::base::clock;
+use crate::base::text::remark::Remark;
+use crate::operations::upload_lock::UPLOAD;
+use crate::operations::{Operator, Refusal};
+use crate::spreadsheet::list::mailing::{Mailing, Topic, is_booked, is_void};
+use crate::spreadsheet::list::statuses;
+use crate::spreadsheet::table::Row;
+use crate::store::inbox::lists::sheet_rows;
+use crate::store::outbox::OWN;
+
+const FIRST_ROWS: usize = 5;
+const SAMPLE_ROWS: usize = 200;
+const ROWS_MAX: usize = 30;
+pub(super) const COLUMNS_MAX: usize = 40;
+const CELL_CHARS_MAX: usize = 60;
+
+#[derive(Serialize)]
+pub(crate) struct Survey {
+    /// Those with phone numbers.
+    pub(crate) sheets: Vec<String>,
+    pub(crate) sheet: String,
+    pub(crate) columns: Vec<Column>,
+    pub(crate) total: usize,
+    /// The first ones, and those that were asked for.
+    pub(crate) rows: Vec<(u32, Vec<String>)>,
+    /// The chosen one, or the only one that is certain.
+    pub(crate) phone_column: Option<String>,
+    /// The chosen ones, if the file has them all.
+    pub(crate) time_columns: Option<Vec<String>>,
+    /// A column of upcoming dates, and one of their times.
+    pub(crate) proposed_time_columns: Vec<String>,
+}
+
+#[derive(Serialize)]
+pub(crate) struct Column {
+    /// What an option calls it.
+    pub(crate) name: String,
+    /// What a problem calls it.
+    pub(crate) label: String,
+    /// If it may be a status.
+    pub(crate) values: Vec<ValueCount>,
+    pub(crate) is_consent: bool,
+    #[serde(skip)]
+    pub(crate) topic: Topic,
+    /// Of the upcoming rows: a word for "booked", or else the most frequent value that is no word for "cancelled". In a tie, the first one.
+    pub(crate) usual_value: Option<String>,
+}
+
+impl ListOptions {
+    pub(crate) fn survey(
+        &self,
+        operator: &Operator,
+        file: &[u8],
+        wanted_rows: &BTreeSet<u32>,
+    ) -> Result<Survey, Remark> {
+        let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
+        let agent = &operator.settings.agent;
+        let all = read_sheets(file, agent.region)?;
+        let (mailing, sheets, is_certain) = Mailing::to_survey(&all, &self.choices(), agent.region)?;
+        let name = |column: u32| mailing.unique_name(column);
+        let chosen = RowTimes::columns(self, &mailing).ok().filter(|columns| !columns.is_empty());
+        let proposed = RowTimes::propose(&mailing, &agent.timezone);
+        let used = Vec::from_iter(
+            chosen.as_ref().unwrap_or(&proposed).iter().copied().chain([mailing.phone_column]),
+        );
+        let mut values = statuses::of(&mailing, &used, |row| row.cell_in(mailing.phone_column).is_some());
+        let consent = mailing.consent_columns();
+        let times =
+            RowTimes::of_appointments(chosen.as_ref().unwrap_or(&proposed), &mailing, &agent.timezone);
+        let is_upcoming = |row: &Row<'_>| times.as_ref().is_none_or(|times| times.is_upcoming(row));
+        let upcoming = Vec::from_iter(mailing.rows_with_phone().filter(is_upcoming).take(SAMPLE_ROWS));
+
+        let shown = Vec::from_iter(mailing.columns().take(COLUMNS_MAX));
+        let cells = |row: Row<'_>| {
+            let cell = |column: &u32| {
+                row.text_in(*column).unwrap_or_default().chars().take(CELL_CHARS_MAX).collect()
+            };
+            (row.number, shown.iter().map(cell).collect())
+        };
+        let rows = mailing
+            .rows()
+            .enumerate()
+            .filter(|(index, row)| *index < FIRST_ROWS || wanted_rows.contains(&row.number));
+        let column = |index: &u32| Column {
+            name: name(*index),
+            label: mailing.describe(*index),
+            values: values.remove(index).into_iter().flatten().map(ValueCount::from).collect(),
+            is_consent: consent.contains(index),
+            topic: mailing.topic(*index),
+            usual_value: usual_value(&upcoming, *index),
+        };
+        Ok(Survey {
+            sheet: mailing.sheet().name.clone(),
+            columns: shown.iter().map(column).collect(),
+            total: mailing.rows().chain(mailing.sheet().hidden_rows()).count(),
+            rows: rows.take(ROWS_MAX).map(|(_, row)| cells(row)).collect(),
+            phone_column: is_certain.then(|| name(mailing.phone_column)),
+            time_columns: chosen.map(|columns| columns.into_iter().map(name).collect()),
+            proposed_time_columns: proposed.into_iter().map(name).collect(),
+            sheets,
+        })
+    }
+}
+
+fn usual_value(rows: &[Row<'_>], column: u32) -> Option<String> {
+    let mut counts = BTreeMap::new();
+    for row in rows {
+        counts.entry(row.text_in(column).unwrap_or_default()).or_insert((0, Reverse(row.number))).0 += 1;
+    }
+    counts
+        .into_iter()
+        .filter(|(value, _)| !is_void(value))
+        .max_by_key(|(value, rank)| (is_booked(value), *rank))
+        .map(|(value, _)| value.to_owned())
+}
+
+impl Survey {
+    /// The current list that has most of the file's appointments, by number and time, if it has over half. In a tie, the newest.
+    pub(crate) fn matching_list(operator: &Operator, file: &[u8]) -> Result<Option<String>, ListError> {
+        let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
+        let agent = &operator.settings.agent;
+        let sheets = read_sheets(file, agent.region)?;
+        let today = clock::local(clock::wall_ms(), &agent.timezone).date();
+
+        let mut best = None;
+        for batch in identity::latest_definitions(operator)?.into_iter().filter(|batch| batch.source == OWN) {
+            let mut slots = BTreeSet::new();
+            sheet_rows::visit(&*operator.read()?, &batch.key(), |key, row, _| {
+                slots.extend(RowKey::parse(sheet_rows::number_of(key)).zip(row.appointment()));
+            })
+            .map_err(Refusal::from)?;
+            if slots.iter().all(|(_, at)| at.date() < today) {
+                continue;
+            }
+
+            let options = ListOptions::of_batch(batch.clone());
+            let (mailing, ..) = Mailing::to_survey(&sheets, &options.choices(), agent.region)?;
+            let columns = RowTimes::columns(&options, &mailing)
+                .unwrap_or_else(|_| RowTimes::propose(&mailing, &agent.timezone));
+            let Some(times) = RowTimes::of_appointments(&columns, &mailing, &agent.timezone) else {
+                continue;
+            };
+
+            // A past row that the list has never had says nothing.
+            let (secret, mut matching, mut others) = (batch.digest_key(), 0, 0);
+            for row in mailing.rows_with_phone() {
+                let Some((number, at)) = mailing.number(&row, agent.region).ok().zip(times.appointment(&row))
+                else {
+                    continue;
+                };
+                if slots.contains(&(RowKey::new(&secret, number.e164(), &[]), at)) {
+                    matching += 1;
+                } else if at.date() >= today {
+                    others += 1;
+                }
+            }
+            best = best.max((matching > others).then_some((matching, batch.created_at_ms, batch.name)));
+        }
+        Ok(best.map(|(.., name)| name))
+    }
+}

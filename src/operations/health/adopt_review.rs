@@ -1,0 +1,176 @@
+//! What is left to do after `adopt`, as numbered steps.
+
+use std::fmt;
+
+use rusqlite::Connection;
+
+use crate::base::clock;
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::operations::messages::held::is_scheduled;
+use crate::operations::messages::vendor_check::can_be_verified;
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal};
+use crate::store::inbox;
+use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::recovery::unadopted;
+
+/// `status` reads no more held messages than this.
+const STATUS_LIMIT: usize = 1_000;
+
+#[derive(Default)]
+pub(crate) struct Review {
+    /// The missing period, in words.
+    period: Option<String>,
+    unadopted: Vec<String>,
+    /// Not all held messages were read.
+    is_cut: bool,
+    /// Only the restore holds these two groups. Without a trusted clock, all count as due.
+    scheduled: u32,
+    due: u32,
+    /// Some seem not to be due, but the clock is not trusted.
+    awaits_clock: bool,
+    /// How many of both groups may have been sent, and for how many of those a vendor cannot be asked.
+    in_doubt: u32,
+    unverifiable: u32,
+    other_holds: u32,
+    unknown: u32,
+}
+
+/// The lines that `status` repeats for as long as a restore needs a person.
+pub(crate) fn unfinished_steps(operator: &Operator, reader: &Connection) -> Result<Vec<String>, Refusal> {
+    if inbox::needs_adopt(reader)?.is_some()
+        || !inbox::has_restore_holds(reader)?
+            && MissingPeriod::read(reader)?.is_none()
+            && unadopted::all(reader)?.is_empty()
+    {
+        return Ok(Vec::new());
+    }
+    let review = Review::read(operator, reader, STATUS_LIMIT)?;
+    let is_done = review.period.is_none()
+        && review.unadopted.is_empty()
+        && review.scheduled + review.due == 0
+        && !review.is_cut;
+    Ok(if is_done { Vec::new() } else { review.steps() })
+}
+
+impl Review {
+    pub(crate) fn of_all(operator: &Operator) -> Result<Self, Refusal> {
+        Self::read(operator, &*operator.read()?, usize::MAX)
+    }
+
+    fn read(operator: &Operator, reader: &Connection, limit: usize) -> Result<Self, Refusal> {
+        let period =
+            MissingPeriod::read(reader)?.map(|period| period.in_words(&operator.settings.agent.timezone));
+        let mut review = Self { period, unadopted: unadopted::all(reader)?, ..Self::default() };
+        let (now, mut after, mut shared, mut count) = (clock::now(), 0, 0, 0);
+        while let Some(records) = inbox::held_for(reader, ReasonCode::Adopted, &mut after)? {
+            review.is_cut = count >= limit;
+            if review.is_cut {
+                break;
+            }
+            count += records.len();
+            for record in
+                records.iter().filter(|record| record.holds().without(ReasonCode::Adopted).is_empty())
+            {
+                if operator.is_shared(&record.source) {
+                    shared += 1; // they stay with the former agent
+                    continue;
+                }
+                let seems_scheduled = is_scheduled(record, now.ms);
+                review.scheduled += u32::from(seems_scheduled && now.trusted);
+                review.due += u32::from(!(seems_scheduled && now.trusted));
+                review.awaits_clock |= seems_scheduled && !now.trusted;
+                if record.doubt.is_some() {
+                    review.in_doubt += 1;
+                    review.unverifiable += u32::from(!can_be_verified(&operator.settings, reader, record));
+                }
+            }
+        }
+        review.other_holds = inbox::on_hold(reader)?.saturating_sub(review.scheduled + review.due + shared);
+        review.unknown = inbox::count(reader, Status::Error)?.iter().map(|(_, count)| count).sum();
+        Ok(review)
+    }
+
+    /// A heading and the steps, or nothing.
+    fn steps(&self) -> Vec<String> {
+        let messages = |count: u32| {
+            let count = words::count(count, "message that is", "messages that are");
+            if self.is_cut { format!("at least {count}") } else { count }
+        };
+        let many = |count: u32| if self.is_cut { format!("at least {count}") } else { count.to_string() };
+        let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
+            format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
+        }));
+        if let Some(period) = &self.period {
+            steps.push(format!("Repeat the opt-outs and the list uploads of the missing period, {period}, in their order. Run every job once, also one that is newer than the backup. New rows of lists and jobs are held."));
+            steps.push("Only then repeat that period's cancellations and erasures, because a job or an upload would bring their messages back.".into());
+        }
+        if self.unverifiable > 0 {
+            steps.push(format!(
+                "A lookup cannot rule out a send for {}: compare with the vendor's history, using `onceward settle --from FILE`, and settle what that proposes.",
+                many(self.unverifiable)
+            ));
+        }
+        let due = if self.awaits_clock || self.is_cut { "due or scheduled" } else { "due" };
+        for (count, text) in [
+            (
+                self.scheduled,
+                format!(
+                    "Release {} not yet due: `onceward release --restored --scheduled`",
+                    messages(self.scheduled)
+                ),
+            ),
+            (
+                self.due + u32::from(self.is_cut),
+                format!("Release {} {due}: `onceward release --restored`", messages(self.due)),
+            ),
+            (
+                self.other_holds * u32::from(!self.is_cut),
+                format!(
+                    "Review {} on hold with other reasons: `onceward queue --state HELD`",
+                    self.other_holds
+                ),
+            ),
+            (
+                self.unknown,
+                format!("Settle {} with an unknown outcome: `onceward queue --state ERROR`", self.unknown),
+            ),
+        ] {
+            steps.extend((count > 0).then_some(text));
+        }
+        if self.period.is_some() {
+            steps.push("When nothing of that period is left to repeat, stop holding new rows of lists: `onceward adopt --accounted`".into());
+        }
+        let heading = (!steps.is_empty()).then(|| "Next steps:".to_owned());
+        heading
+            .into_iter()
+            .chain(steps.iter().zip(1..).map(|(step, number)| format!("  {number}. {step}")))
+            .collect()
+    }
+}
+
+/// Each line begins with a line break. Empty if nothing is left.
+impl fmt::Display for Review {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let restored = self.scheduled + self.due;
+        if restored > 0 {
+            write!(
+                f,
+                "\n{} on hold only because of the restore.",
+                words::count(restored, "message is", "messages are")
+            )?;
+            match self.in_doubt {
+                0 => f.write_str(" The replaced databases show that none of them was sent.")?,
+                count => write!(f, " {count} may have been sent before.")?,
+            }
+        }
+        if self.in_doubt > self.unverifiable {
+            f.write_str(" The running agent now asks the vendor, and settles those that it finds.")?;
+        }
+        if self.awaits_clock {
+            f.write_str(" Some seem to be scheduled, but the clock is not synchronised. Run `onceward adopt` again when it is, to list them separately.")?;
+        }
+        self.steps().iter().try_for_each(|line| write!(f, "\n{line}"))
+    }
+}

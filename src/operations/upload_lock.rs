@@ -1,0 +1,36 @@
+//! What uploads and other commands wait for.
+
+use std::sync::{Condvar, Mutex, PoisonError};
+
+/// One file at a time bounds the agent's memory, and lets a double click see the result of the first.
+pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
+
+/// The key of the batch whose confirmed upload is in progress.
+static WRITING: Mutex<Option<String>> = Mutex::new(None);
+static FINISHED: Condvar = Condvar::new();
+
+/// A confirmed upload has this while it holds [`UPLOAD`].
+pub(crate) struct Writing;
+
+impl Writing {
+    pub(crate) fn begin(batch_key: String) -> Self {
+        *WRITING.lock().unwrap_or_else(PoisonError::into_inner) = Some(batch_key + ":");
+        Self
+    }
+}
+
+impl Drop for Writing {
+    fn drop(&mut self) {
+        *WRITING.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        FINISHED.notify_all();
+    }
+}
+
+/// Waits while a confirmed upload may add messages whose keys match `pattern`. It never waits for a preview.
+pub(crate) fn wait_for_upload(pattern: &str) {
+    let start = pattern.split(['*', '?', '[']).next().unwrap_or_default();
+    let may_match = |key: &mut Option<String>| {
+        key.as_ref().is_some_and(|key| key.starts_with(start) || start.starts_with(key))
+    };
+    drop(FINISHED.wait_while(WRITING.lock().unwrap_or_else(PoisonError::into_inner), may_match));
+}

@@ -1,0 +1,86 @@
+//! `adopt --moved`: continues from a final backup as the same agent, so that nothing needs a review.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Adopted, take_all};
+use crate::lists::witness;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::recovery::moving::FinalMark;
+use crate::store::inbox::{self, By, Did, Witness};
+use crate::store::outbox::Source;
+use crate::store::outbox::sqlite::{adopt, waiting};
+
+/// The operator states that no server has run from this backup.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AdoptMoved {}
+
+impl Request for AdoptMoved {
+    const NAME: &'static str = "adopt_moved";
+    const ACTS: bool = true;
+    type Answer = Adopted;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Adopted, Refusal> {
+        if inbox::needs_adopt(&*operator.read()?)?.is_none() {
+            return super::Adopt {}.answer(operator, who);
+        }
+        super::check_restore_is_complete(operator)?;
+        let mark = FinalMark::read(&*operator.read()?)?;
+        let mark = mark.ok_or_else(|| refuse("this data is not from an unused `onceward backup --final`"))?;
+        check_unused(operator, &mark)?;
+        let by = By::new(who, Did::Move, None);
+
+        let files =
+            Vec::from_iter(operator.sources(&*operator.read()?)?.into_iter().map(|source| source.name));
+        operator.write(move |turn| turn.mark_unadopted(&files))?;
+        let mut adopted = take_all(operator, &by)?;
+        // A file that is missing may have cancelled any of its messages.
+        for (name, _) in &adopted.left {
+            super::hold(operator, Some(name), false)?;
+        }
+
+        witness::import(operator, &mark)?;
+        let agent = mark.retirement.agent;
+        operator.write(move |turn| {
+            turn.complete_move()?;
+            turn.audit(&by, &agent, None, None)
+        })?;
+        adopted.held = inbox::on_hold(&*operator.read()?)?;
+        adopted.text = adopted.in_words(operator, "The move is complete. Queued messages")?;
+        Ok(adopted)
+    }
+}
+
+fn refuse(why: &str) -> Refusal {
+    Refusal::new(
+        Kind::Conflict,
+        format!("{why}. Run `onceward adopt` without --moved, which puts the waiting messages on hold"),
+    )
+}
+
+/// Fails if there is evidence against the operator's statement.
+fn check_unused(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
+    let (reader, retired) = (operator.read()?, &mark.retirement);
+    if inbox::agent_id(&reader)? != retired.agent {
+        return Err(refuse("a plain `adopt` has been started already"));
+    }
+    let witness = Witness::open_to_read(&operator.settings.agent.state_dir)?;
+    if witness.saw_later_turn(&retired.agent, retired.turn) {
+        return Err(refuse("this server has run since that backup was made"));
+    }
+    for source in operator.sources(&reader)?.into_iter().filter(|source| mark.sources.contains(&source.name))
+    {
+        let source = Source { name: source.name, path: source.path.into() };
+        // An outbox that cannot be read is reported afterwards.
+        let (Ok(owner), Ok(page)) = (adopt::served_by(&source), waiting::page(&source.path, 0, 0)) else {
+            continue;
+        };
+        if owner.as_ref() != Some(&retired.agent) || page.last_change > mark.last_change {
+            return Err(refuse(&format!(
+                "another server has used the outbox {} since that backup was made",
+                source.name
+            )));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,139 @@
+//! `backup`: copies both databases and the mirrors into a folder as plain SQLite files. It bypasses the agent, so that root can save anywhere.
+
+use std::fs::{File, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use jiff::tz::TimeZone;
+use rusqlite::Connection;
+
+use super::original::Original;
+use crate::base::{clock, user};
+use crate::operations::maintenance::init::{cannot, make_folder};
+use crate::operations::{Kind, Refusal};
+use crate::service::last_backup;
+use crate::store::db::migrate::{INBOX, OUTBOX, Store};
+use crate::store::db::{self, DbError, Use};
+use crate::store::inbox::recovery::missing;
+use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
+use crate::store::inbox::{self, Witnessed};
+use crate::store::outbox::follow::files;
+use crate::store::outbox::sqlite;
+
+/// Copies both databases and the mirrors into a new folder, at any time.
+pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    copy_both(state_dir, zone, folder)?;
+    record_time(state_dir)
+}
+
+pub(super) fn record_time(state_dir: &Path) -> Result<(), Refusal> {
+    user::as_owner_of(state_dir, || {
+        last_backup::record(state_dir);
+        Ok(())
+    })
+}
+
+pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    copy_all(state_dir, zone, folder, Original::copy_rows)
+}
+
+pub(super) fn copy_all(
+    state_dir: &Path,
+    zone: &TimeZone,
+    folder: &Path,
+    copy_database: fn(&Original, &Path) -> Result<(), Refusal>,
+) -> Result<(), Refusal> {
+    let began_ms = clock::wall_ms();
+    let (mirrors, own) = user::as_owner_of(state_dir, || -> Result<_, Refusal> {
+        let own = databases(state_dir);
+        for Database { path, store, .. } in &own {
+            store.open(path, Use::Reading)?;
+        }
+        Ok((mirrors(state_dir, &files::folder(state_dir))?, own))
+    })?;
+    make_empty_folder(folder)?;
+
+    // Outboxes first: any message ingested by then is in the inbox, which is copied later.
+    for Database { path, name, .. } in mirrors.iter().chain(&own) {
+        let copy = folder.join(name);
+        user::as_owner_of(state_dir, || {
+            let original = Original::open(path)?;
+            user::as_caller(|| copy_database(&original, &copy))
+        })?;
+        std::fs::set_permissions(&copy, Permissions::from_mode(0o600))
+            .map_err(|error| cannot(&copy, &error))?;
+    }
+    let (outbox, inbox) = (folder.join("outbox.db"), folder.join("inbox.db"));
+    missing::note_copy(&db::open(&inbox, Use::Application)?, Some(began_ms))
+        .map_err(|error| DbError::new(&inbox, error))?;
+    let time = clock::local(began_ms, zone);
+    let why = format!("inbox.db was restored from a backup of {}", time.strftime("%Y-%m-%d %H:%M"));
+    mark_as_backup(&outbox, &inbox, &why)?;
+    FinalMark::remove(&db::open(&inbox, Use::Application)?).map_err(|error| DbError::new(&inbox, error))?;
+    mirrors
+        .iter()
+        .map(|mirror| folder.join(&mirror.name))
+        .chain([outbox, inbox, folder.to_owned()])
+        .try_for_each(|path| {
+            File::open(&path).and_then(|file| file.sync_all()).map_err(|error| cannot(&path, &error))
+        })
+}
+
+pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {
+    make_folder(folder, 0o700)?;
+    let mut files = std::fs::read_dir(folder).map_err(|error| cannot(folder, &error))?;
+    if files.next().is_some() {
+        let text = format!(
+            "{} is not empty. Name a new directory, or add --keep N for dated backups inside it",
+            folder.display()
+        );
+        return Err(Refusal::new(Kind::CannotCreate, text));
+    }
+    Ok(())
+}
+
+pub(super) struct Database {
+    pub(super) path: PathBuf,
+    pub(super) name: String,
+    pub(super) mode: u32,
+    pub(super) store: Store,
+}
+
+pub(super) fn databases(state_dir: &Path) -> [Database; 2] {
+    [
+        Database { path: sqlite::own_path(state_dir), name: "outbox.db".into(), mode: 0o660, store: OUTBOX },
+        Database {
+            path: inbox::path(state_dir),
+            name: "inbox.db".into(),
+            mode: if inbox::is_readable_by_group(state_dir) { 0o640 } else { 0o600 },
+            store: INBOX,
+        },
+    ]
+}
+
+/// The places in the state directory of the mirrors that are in `folder`.
+pub(super) fn mirrors(state_dir: &Path, folder: &Path) -> Result<Vec<Database>, Refusal> {
+    let sources = files::sources_in(folder).map_err(|error| Refusal::unreadable(folder, &error))?;
+    let database = |source: &String| Database {
+        path: files::of(state_dir, source).path,
+        name: files::file_name(source),
+        mode: files::MODE,
+        store: OUTBOX,
+    };
+    Ok(sources.iter().map(database).collect())
+}
+
+/// Makes two copies wait for `adopt`, and removes what applied only to the files that they were copied from.
+pub(super) fn mark_as_backup(outbox: &Path, inbox: &Path, why: &str) -> Result<(), DbError> {
+    sqlite::retirement::lift(&db::open(outbox, Use::Application)?)
+        .map_err(|error| DbError::new(outbox, error))?;
+    let mark = |connection: &mut Connection| {
+        let tx = connection.transaction()?;
+        inbox::mark_as_copy(&tx, why)?;
+        Witnessed::revoke(&tx)?;
+        Retirement::remove(&tx)?;
+        inbox::logins::remove_all(&tx)?;
+        tx.commit()
+    };
+    mark(&mut db::open(inbox, Use::Application)?).map_err(|error| DbError::new(inbox, error))
+}

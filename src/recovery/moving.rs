@@ -1,0 +1,102 @@
+//! `backup --final`: the old server's half of a planned move. [`crate::store::inbox::recovery::moving`] has the two marks.
+
+use std::path::Path;
+
+use jiff::tz::TimeZone;
+
+use super::backup;
+use crate::base::{clock, kill, user};
+use crate::lists::witness;
+use crate::operations::{Kind, Refusal};
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{self, DbError, Use};
+use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
+use crate::store::inbox::{self, Inbox, SourceKind, Witness};
+use crate::store::lock::{Lock, LockError};
+use crate::store::outbox::Source;
+use crate::store::outbox::sqlite::{self, adopt, retirement};
+
+/// Retires the state folder and backs it up. On a folder that is retired already, it only makes another final backup.
+pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    user::as_owner_of(state_dir, || retire_and_copy(state_dir, zone, folder))
+}
+
+fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    let _lock = Lock::take(state_dir).map_err(|error| match error {
+        LockError::InUse { holder, .. } => Refusal::try_again(format!(
+            "{} is in use by {holder}. Stop the agent before a final backup",
+            state_dir.display()
+        )),
+        error => error.into(),
+    })?;
+    let (inbox_path, outbox_path) = (inbox::path(state_dir), sqlite::own_path(state_dir));
+    let mut outbox = OUTBOX.open(&outbox_path, Use::Own)?;
+    let mut inbox = Inbox::open(&inbox_path)?;
+    OUTBOX.migrate(&mut outbox, &outbox_path)?;
+    // The retirement must not follow a commit whose sync has failed.
+    inbox.reconnect()?;
+    user::as_caller(|| backup::make_empty_folder(folder))?;
+
+    let last_turn = inbox.last_turn();
+    let turn = inbox.begin(clock::wall_ms(), "")?;
+    let earlier = Retirement::read(&turn)?;
+    let agent = inbox::agent_id(&turn)?;
+    let is_confirmed =
+        Witness::open_to_read(state_dir).is_ok_and(|witness| witness.confirms(&agent, last_turn));
+    if !is_confirmed || inbox::needs_adopt(&turn)?.is_some() {
+        let text =
+            "these databases are restored or copied, so they may lack sends. Run `onceward adopt` first";
+        return Err(Refusal::new(Kind::Conflict, text));
+    }
+    let mark = FinalMark {
+        retirement: earlier.clone().map_or_else(|| turn.retire(), Ok)?,
+        last_change: inbox::last_change(&turn)?,
+        sources: own_sources(&turn, state_dir, &agent)?,
+        machine: inbox::machine(),
+        batch_witnesses: witness::export(state_dir)?,
+    };
+    turn.commit()?;
+    let _ = kill::point("move-after-retiring");
+
+    let copied = retirement::impose(&mut outbox)
+        .map_err(|error| DbError::new(&outbox_path, error).into())
+        .and_then(|()| user::as_caller(|| backup::copy_both(state_dir, zone, folder)));
+    if copied.is_err() && earlier.is_none() {
+        // No final backup exists, so this server may continue.
+        retirement::lift(&outbox).map_err(|error| DbError::new(&outbox_path, error))?;
+        let turn = inbox.begin(clock::wall_ms(), "")?;
+        Retirement::remove(&turn).and_then(|()| turn.commit())?;
+    }
+    copied?;
+    let _ = kill::point("move-before-final-mark");
+    let copy = folder.join("inbox.db");
+    user::as_caller(|| {
+        Ok(mark.store(&db::open(&copy, Use::Application)?).map_err(|error| DbError::new(&copy, error))?)
+    })
+}
+
+/// The outbox files that are not known to belong to another agent.
+fn own_sources(inbox: &rusqlite::Connection, state_dir: &Path, agent: &str) -> rusqlite::Result<Vec<String>> {
+    let files = inbox::sources(inbox)?.into_iter().filter(|source| source.kind() == SourceKind::File);
+    let files = files.map(|source| Source { name: source.name, path: state_dir.join(source.path) });
+    let is_foreign =
+        |source: &Source| adopt::served_by(source).is_ok_and(|owner| owner.as_deref() != Some(agent));
+    Ok(files.filter(|source| !is_foreign(source)).map(|source| source.name).collect())
+}
+
+/// A final backup is being restored on the server that it retired, so it must not start another one. Returns what to tell the operator.
+pub(super) fn call_off(folder: &Path) -> String {
+    let path = folder.join("inbox.db");
+    let remove_mark =
+        || -> Result<(), Refusal> { Ok(FinalMark::remove(&db::open(&path, Use::Application)?)?) };
+    match user::as_caller(remove_mark).is_ok() {
+        true => format!(
+            "The move is called off, and {} is an ordinary backup now. Delete every copy of it.",
+            folder.display()
+        ),
+        false => format!(
+            "The move is called off. {} is read-only and still marked as final: delete it and every copy.",
+            folder.display()
+        ),
+    }
+}

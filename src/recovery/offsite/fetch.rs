@@ -1,0 +1,185 @@
+//! `restore --offsite`: rebuilds a branch from its repository. It writes nothing there, so it also serves for a drill.
+
+use std::path::Path;
+
+use jiff::tz::TimeZone;
+
+use super::environment::Environment;
+use super::restic::{Cache, Locking, Restic};
+use super::snapshots::{Snapshot, Snapshots};
+use super::{state, store};
+use crate::base::{clock, user};
+use crate::config::{Settings, SettingsError};
+use crate::operations::maintenance::init;
+use crate::operations::{Kind, Refusal};
+use crate::recovery::restore;
+use crate::service::offsite::RunningTime;
+use crate::store::inbox;
+use crate::store::lock::Lock;
+use crate::store::outbox::sqlite;
+
+/// Earlier snapshots that an error names.
+const EARLIER_SHOWN: usize = 5;
+
+pub(crate) struct Repository {
+    restic: Restic,
+    snapshots: Snapshots,
+}
+
+impl Repository {
+    pub(crate) fn open(settings_file: &Path) -> Result<Self, Refusal> {
+        let restic = Restic(Environment::load(settings_file)?);
+        let snapshots = restic.open(Cache::Bypass)?;
+        if snapshots.newest_of_each().next().is_none() {
+            return Err(Refusal::not_found("the repository has no snapshot of Onceward"));
+        }
+        Ok(Self { restic, snapshots })
+    }
+
+    /// The name of each branch, and the time of its newest snapshot.
+    pub(crate) fn branches(&self) -> Vec<(String, String)> {
+        self.snapshots.newest_of_each().map(|newest| (newest.branch.clone(), time(newest))).collect()
+    }
+
+    /// `name` is a branch, or the id of a snapshot. `confirm` gets a warning, and fails unless the operator accepts it. Returns the
+    /// settings that are in place afterwards.
+    pub(crate) fn restore(
+        &self,
+        name: &str,
+        settings_file: &Path,
+        say: &dyn Fn(String),
+        confirm: &dyn Fn(String) -> Result<(), Refusal>,
+    ) -> Result<Settings, Refusal> {
+        let snapshot = self.choose(name)?;
+        let present = match Settings::load_despite_mistakes(settings_file) {
+            Ok((settings, _)) => Some(settings.agent.state_dir),
+            Err(SettingsError::Missing(_)) => None,
+            Err(error) => return Err(error.into()),
+        };
+        let mut is_sample = false;
+        if let Some(state_dir) = &present {
+            let usage = usage(state_dir)?;
+            // Only the samples of `init` give way. Settings without databases were written by a person, or have survived the data disk.
+            is_sample = usage == Usage::Initialised;
+            if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
+                confirm(format!(
+                    "This server has messages of its own, and did not store the branch {}. A restore merges the two for good, which is right if this server replaces that one.",
+                    snapshot.branch
+                ))?;
+            }
+        }
+        super::Workspace::remove_abandoned();
+        let (workspace, setup) = super::read_back(&self.restic, snapshot, Locking::None)
+            .map_err(|refusal| self.with_earlier(snapshot, refusal))?;
+        say(format!(
+            "Snapshot {} of the branch {}, from {}, is intact.",
+            snapshot.short_id(),
+            snapshot.branch,
+            time(snapshot)
+        ));
+
+        setup.put_back(settings_file, is_sample)?.into_iter().for_each(say);
+        if !setup.left_out.is_empty() {
+            say(format!(
+                "The snapshot does not contain {}. Provide that before you start the agent.",
+                setup.left_out.join(", ")
+            ));
+        }
+        let (settings, _) = Settings::load_despite_mistakes(settings_file)?;
+        let state_dir = &settings.agent.state_dir;
+        if present.as_ref() != Some(state_dir) && matches!(usage(state_dir), Ok(Usage::HasHistory) | Err(_)) {
+            let text = format!(
+                "the restored settings name {}, which has databases. For a drill, set another state_dir and socket in {}. Then repeat this command, which otherwise restores over them",
+                state_dir.display(),
+                settings_file.display()
+            );
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
+        init::make_folders_for_restore(&settings)?;
+        let restored = restore::run(state_dir, &workspace.databases())?;
+        let mut record = super::read_record(state_dir)?;
+        let newest = &self.snapshots.of(&snapshot.branch)[0];
+        if record.branch.as_ref() != Some(&newest.branch) {
+            record.time = RunningTime::from_ms(newest.label.running_ms);
+            if record.namesakes.contains(&newest.branch) && restored.has_read_all() {
+                record.merged = record.continues(state_dir).map(str::to_owned);
+            }
+            record.namesakes = Vec::from_iter(
+                snapshot.label.lacks.clone().filter(|name| !self.snapshots.of(name).is_empty()),
+            );
+        }
+        record.continue_from(&newest.id, &newest.branch, store::location(&self.restic), state_dir);
+        super::write_record(&record, state_dir)?;
+        say(restored.in_words(&settings.agent.timezone));
+        if let Some(name) = record.namesakes.first() {
+            say(format!(
+                "This branch was begun without the opt-outs and keys of {name}. Before `adopt`, also run `sudo onceward restore --offsite {name}`."
+            ));
+        }
+        Ok(settings)
+    }
+
+    /// Whether this server has stored the branch, or was restored from it.
+    fn is_own(&self, branch: &str, state_dir: &Path) -> Result<bool, Refusal> {
+        let has_stored = |agent| self.snapshots.of(branch).iter().any(|one| one.label.agent == agent);
+        Ok(super::read_record(state_dir)?.branch.as_deref() == Some(branch)
+            || user::as_owner_of(state_dir, || state::agent(state_dir)).is_ok_and(has_stored))
+    }
+
+    fn choose(&self, name: &str) -> Result<&Snapshot, Refusal> {
+        let Some(snapshot) = self.snapshots.find(name) else {
+            let branches = Vec::from_iter(self.branches().into_iter().map(|(name, _)| name)).join(", ");
+            return Err(Refusal::not_found(format!(
+                "the repository has no branch or snapshot {name:?}. Its branches are: {branches}"
+            )));
+        };
+        if !self.snapshots.unreadable.is_empty() && snapshot.branch == name {
+            let text = format!(
+                "some snapshots in the repository are unreadable, and may be newer. To restore the one from {}, run `onceward restore --offsite {}`",
+                time(snapshot),
+                snapshot.short_id()
+            );
+            return Err(Refusal::new(Kind::BadData, text));
+        }
+        Ok(snapshot)
+    }
+
+    /// Falling back by itself would take a broken link for damage, and lose what the newest snapshot has.
+    fn with_earlier(&self, failed: &Snapshot, refusal: Refusal) -> Refusal {
+        let earlier = self.snapshots.of(&failed.branch).iter().skip_while(|one| one.id != failed.id).skip(1);
+        let earlier = Vec::from_iter(
+            earlier.take(EARLIER_SHOWN).map(|one| format!("  {}  {}", one.short_id(), time(one))),
+        );
+        if earlier.is_empty() {
+            return refusal;
+        }
+        let advice = "If that happens again, add the id of an earlier snapshot to the command";
+        Refusal { text: format!("{}.\n{advice}:\n{}", refusal.text, earlier.join("\n")), ..refusal }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Usage {
+    NoDatabases,
+    Initialised,
+    /// The server has been in use, so its own settings are at least as new as a snapshot's.
+    HasHistory,
+}
+
+/// Fails while the server's agent runs.
+fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
+    user::as_owner_of(state_dir, || {
+        let has_inbox = inbox::path(state_dir).exists();
+        if !has_inbox && !sqlite::own_path(state_dir).exists() {
+            return Ok(Usage::NoDatabases);
+        }
+
+        let _lock = has_inbox.then(|| Lock::take(state_dir)).transpose()?;
+        Ok(if state::is_fresh(state_dir).unwrap_or(false) { Usage::Initialised } else { Usage::HasHistory })
+    })
+}
+
+/// The settings, which have the time zone, are not restored yet.
+fn time(snapshot: &Snapshot) -> String {
+    clock::local(snapshot.at_ms, &TimeZone::UTC).strftime("%Y-%m-%d %H:%M UTC").to_string()
+}

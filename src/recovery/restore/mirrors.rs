@@ -1,0 +1,36 @@
+//! Restores the mirrors of a backup. A mirror that the backup lacks stays as it is, and `adopt` takes it over.
+
+use std::path::{Path, PathBuf};
+
+use super::merge::{self, Replaced};
+use super::{Restored, copy_file, rules};
+use crate::operations::Refusal;
+use crate::operations::maintenance::init::make_folder;
+use crate::recovery::backup::Database;
+use crate::store::db;
+use crate::store::outbox::follow::files;
+
+/// Copies each mirror of the backup beside its place, in the current format.
+pub(super) fn copy_backup(
+    state_dir: &Path,
+    backup: &Path,
+    mirrors: Vec<Database>,
+) -> Result<Vec<(Database, PathBuf)>, Refusal> {
+    let mut copies = Vec::new();
+    for mirror in mirrors {
+        let new = db::beside(&mirror.path, ".new");
+        make_folder(&files::folder(state_dir), files::FOLDER_MODE)?;
+        copy_file(backup, &mirror, &new)?;
+        copies.push((mirror, new));
+    }
+    Ok(copies)
+}
+
+pub(super) fn merge(mirror: &Database, new: &Path, report: &mut Restored) -> Result<(), Refusal> {
+    if !mirror.path.exists() {
+        return Ok(());
+    }
+    let Some(old) = Replaced::read(mirror, new, report)? else { return Ok(()) };
+    let tables = Vec::from_iter(rules::OUTBOX.iter().chain(rules::MIRROR.iter().filter(|_| old.is_intact)));
+    Ok(merge::outbox(new, &old, &tables, report)?)
+}

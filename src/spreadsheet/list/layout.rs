@@ -1,0 +1,240 @@
+//! Finds the heading row of a sheet and the columns that hold recipients.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::cell::{Content, has_words, is_date};
+use super::heading::{Heading, comparable};
+use crate::base::text::pattern::is_match;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::recipient::{Confidence, Region};
+use crate::spreadsheet::table::{Row, Sheet, column_name};
+
+/// The heading row is among this many non-empty rows.
+const TOP_ROWS: usize = 30;
+
+pub(super) struct Layout<'a> {
+    pub(super) sheet: &'a Sheet,
+    /// The number of the heading row, or zero. Rows above it are titles.
+    pub(super) heading_row: u32,
+    pub(super) columns: BTreeMap<u32, Column<'a>>,
+    /// Columns that the user has dismissed.
+    pub(super) ignored: BTreeSet<u32>,
+}
+
+/// A column's heading, and how many cells of each kind are below it.
+#[derive(Default)]
+pub(super) struct Column<'a> {
+    pub(super) title: Option<&'a str>,
+    pub(super) heading: Option<Heading>,
+    pub(super) cells: usize,
+    /// Anything that may be meant as a phone number.
+    pub(super) numbers: usize,
+    pub(super) phones: usize,
+    pub(super) phones_without_words: usize,
+    /// Written as phone numbers, and not as bare digits that could be ids.
+    pub(super) certain_phones: usize,
+    emails: usize,
+    identifiers: usize,
+}
+
+/// Evidence that a column holds the recipients.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Evidence {
+    Weak,
+    Moderate,
+    Strong,
+}
+
+impl Column<'_> {
+    /// Whether a number in this column is a phone number rather than an id.
+    pub(super) fn is_phone(&self, confidence: Confidence) -> bool {
+        let is_other = self.heading == Some(Heading::OtherNumber);
+        confidence >= if is_other { Confidence::Certain } else { Confidence::Likely }
+    }
+
+    fn count(&mut self, text: &str, region: Region) {
+        let content = Content::of(text, region);
+        self.cells += 1;
+        self.numbers += usize::from(content.is_number());
+        match content {
+            Content::Phones { confidence, .. } if self.is_phone(confidence) => {
+                self.phones += 1;
+                self.certain_phones += usize::from(confidence == Confidence::Certain);
+                let is_quantity = is_match!(r"^\d{1,3}(,\d{3})+$|^[1-9]\d*\.\d*[1-9]\d*$|\d:\d\d", text);
+                self.phones_without_words += usize::from(!has_words(text) && !is_quantity);
+            }
+            Content::Email => self.emails += 1,
+            Content::Identifier => self.identifiers += 1,
+            _ => {}
+        }
+    }
+
+    /// Release 0.1.0 read the first column, so recipients of other kinds count for more there.
+    fn evidence(&self, is_first: bool, accepts_ids: bool) -> Option<Evidence> {
+        let is_majority = |count: usize| count > 0 && 2 * count >= self.cells;
+        let has_emails = accepts_ids && is_majority(self.emails);
+        match self.heading {
+            Some(Heading::Phone | Heading::Recipient) if self.numbers > 0 => Some(Evidence::Strong),
+            _ if is_majority(self.phones_without_words) || (is_first && has_emails) => Some(Evidence::Strong),
+            _ if self.phones > 0 || has_emails => Some(Evidence::Moderate),
+            Some(Heading::OtherNumber) => None,
+            _ => (self.numbers > 0).then_some(Evidence::Weak),
+        }
+    }
+}
+
+impl<'a> Layout<'a> {
+    pub(super) fn of(sheet: &'a Sheet, region: Region) -> Self {
+        Self::of_first_rows(sheet, region, usize::MAX)
+    }
+
+    pub(super) fn of_first_rows(sheet: &'a Sheet, region: Region, count: usize) -> Self {
+        Self::with_headings(
+            sheet,
+            heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region)),
+            region,
+            count,
+        )
+    }
+
+    pub(super) fn with_headings(
+        sheet: &'a Sheet,
+        headings: Option<Row<'a>>,
+        region: Region,
+        count: usize,
+    ) -> Self {
+        let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new(), ignored: BTreeSet::new() };
+        if let Some(row) = headings {
+            layout.heading_row = row.number;
+            for cell in row.cells {
+                let column =
+                    Column { title: Some(cell.text), heading: Heading::of(cell.text), ..Column::default() };
+                layout.columns.insert(cell.column, column);
+            }
+        }
+        for row in sheet.rows().take(count) {
+            for cell in row.cells {
+                let column = layout.columns.entry(cell.column).or_default();
+                if row.number > layout.heading_row {
+                    column.count(cell.text, region);
+                }
+            }
+        }
+        layout
+    }
+
+    /// The columns with the best evidence. More than one means that the sheet is ambiguous.
+    pub(super) fn candidates(&self, accepts_ids: bool) -> Vec<u32> {
+        let evidence = |index: &u32| {
+            self.columns[index].evidence(*index == 0, accepts_ids).filter(|_| !self.ignored.contains(index))
+        };
+        let Some(best) = self.columns.keys().filter_map(evidence).max() else { return Vec::new() };
+        let starts_with_ids = accepts_ids
+            && !self.ignored.contains(&0)
+            && self.columns.get(&0).is_some_and(|first| first.identifiers > 0);
+        let is_candidate = |index: &u32| evidence(index) == Some(best) || (*index == 0 && starts_with_ids);
+        self.columns.keys().copied().filter(is_candidate).collect()
+    }
+
+    /// The columns that a heading, a letter, a position from 1 or `all` refers to.
+    pub(super) fn resolve(&self, name: &str) -> Vec<u32> {
+        let name = comparable(name);
+        let select = |wanted: &dyn Fn(u32, &Column<'_>) -> bool| -> Vec<u32> {
+            self.columns.keys().copied().filter(|index| wanted(*index, &self.columns[index])).collect()
+        };
+        match select(&|_, column| column.title.is_some_and(|title| comparable(title) == name)) {
+            by_title if !by_title.is_empty() => by_title,
+            _ if name == "all" => select(&|_, column| column.evidence(false, false) > Some(Evidence::Weak)),
+            _ => select(&|index, _| {
+                column_name(index).eq_ignore_ascii_case(&name) || name.parse() == Ok(index + 1)
+            }),
+        }
+    }
+
+    pub(super) fn only_column(&self, name: &str, found: &[u32]) -> Result<u32, Remark> {
+        match found {
+            [only] => Ok(*only),
+            // A blank sheet has no row that could lack the column.
+            [] if self.columns.is_empty() => Ok(0),
+            [] => {
+                let names = self.describe_all(&Vec::from_iter(self.columns.keys().copied()));
+                Err(remark!(
+                    "MISSING_COLUMN",
+                    "the file needs a column called {name:?}. Its columns are {names}",
+                    "파일에 {name:?} 열이 필요합니다. 지금 있는 열: {names}"
+                ))
+            }
+            _ => Err(remark!(
+                "REPEATED_COLUMN",
+                "several columns are called {name:?}. Rename all but one",
+                "{name:?} 열이 여러 개입니다. 하나만 남기고 제목을 바꿔 주세요"
+            )),
+        }
+    }
+
+    pub(super) fn describe_all(&self, columns: &[u32]) -> String {
+        columns.iter().take(30).map(|column| self.describe(*column)).collect::<Vec<_>>().join(", ")
+    }
+
+    pub(super) fn describe(&self, index: u32) -> String {
+        match self.columns.get(&index).and_then(|column| column.title) {
+            Some(title) => format!("{} ({:.40})", column_name(index), title.replace('\n', " ")),
+            None => column_name(index),
+        }
+    }
+
+    /// `sheet "May", row 3`, or `row 3` in a text file.
+    pub(super) fn locate(&self, place: &str) -> String {
+        match self.sheet.name.as_str() {
+            "" => place.to_owned(),
+            name => format!("sheet \"{name}\", {place}"),
+        }
+    }
+}
+
+/// The last row with a known heading before the data starts.
+fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
+    let (mut known, mut has_data_above) = (None, false);
+    for row in sheet.rows().take(TOP_ROWS) {
+        let is_data = |text: &&str| !matches!(Content::of(text, region), Content::Text | Content::Identifier);
+        let data: Vec<&str> = row.cells.iter().map(|cell| cell.text).filter(is_data).collect();
+        if !data.is_empty() {
+            // A title may mention the shop's own number, so a number among words does not end the search.
+            if known.is_some() || data.iter().any(|text| text.contains('@') || !has_words(text)) {
+                return known;
+            }
+            has_data_above = true;
+        } else if heading_columns(&row).next().is_some()
+            && !known.as_ref().is_some_and(|above| is_entry_below(&row, above))
+        {
+            known = Some(row);
+        }
+    }
+    known.filter(|_| !has_data_above)
+}
+
+fn heading_columns(row: &Row<'_>) -> impl Iterator<Item = u32> {
+    row.cells.iter().filter(|cell| Heading::of(cell.text).is_some()).map(|cell| cell.column)
+}
+
+/// Whether a row such as `Kim, no phone` fills the columns of a better heading row.
+fn is_entry_below(row: &Row<'_>, above: &Row<'_>) -> bool {
+    heading_columns(row).count() < heading_columns(above).count()
+        && row.cells.len() <= above.cells.len()
+        && heading_columns(above).all(|column| row.text_in(column).is_some())
+}
+
+/// Without a known heading: the last of the rows of plain words or dates that precede the first phone number.
+fn guess_heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
+    let has_number = |row: &Row<'_>| row.cells.iter().any(|cell| Content::of(cell.text, region).is_number());
+    let first_data_row = sheet.rows().take(TOP_ROWS).position(|row| has_number(&row))?;
+    let is_label = |text| {
+        matches!(Content::of(text, region), Content::Text)
+            && (has_words(text) || is_date(text) || !text.contains(char::is_numeric))
+    };
+    sheet
+        .rows()
+        .take(first_data_row)
+        .take_while(|row| row.cells.iter().all(|cell| is_label(cell.text)))
+        .last()
+}

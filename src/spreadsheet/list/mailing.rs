@@ -1,0 +1,370 @@
+//! A list to send to: one sheet, one phone column, and columns that fill variables. Unlike a list of opt-outs, it is read
+//! narrowly, because a wrong guess would send a message to a stranger.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use super::cell::Content;
+use super::filter::{Condition, RowFilter};
+use super::heading::{self, Heading, comparable, is_annotation};
+pub(crate) use super::heading::{Topic, is_booked, is_void};
+use super::layout::Layout;
+use super::phone_column;
+pub(crate) use super::value::{check_readable, value, without_text_mark};
+use crate::base::text::remark::{Remark, remark};
+use crate::model::content::Number;
+use crate::model::recipient::{Recipient, RecipientError, Region};
+use crate::spreadsheet::table::{Row, Sheet, column_name};
+
+/// What the user says about the file.
+pub(crate) struct Choices<'a> {
+    pub(crate) sheet: Option<&'a str>,
+    pub(crate) column: Option<&'a str>,
+    pub(crate) conditions: &'a [String],
+    pub(crate) ignored: &'a [String],
+    pub(crate) allows_only_headings: bool,
+    /// Many programs print no headings for an empty result.
+    pub(crate) allows_nothing: bool,
+}
+
+pub(crate) struct Mailing<'a> {
+    layout: Layout<'a>,
+    pub(crate) phone_column: u32,
+    pub(crate) filter: RowFilter,
+    region: Region,
+    customers: OnceCell<Customers>,
+}
+
+/// What the rows with a phone number are like. It tells a footer from a customer whose number is missing.
+#[derive(Default)]
+struct Customers {
+    /// Of those that begin like a footer or a comment, such as `contact` or `#`.
+    first_words: BTreeSet<String>,
+    /// The last one that does not begin like a footer.
+    last_row: u32,
+}
+
+impl<'a> Mailing<'a> {
+    pub(crate) fn new(sheets: &'a [Sheet], choices: &Choices<'_>, region: Region) -> Result<Self, Remark> {
+        let blank = sheets.first().filter(|_| {
+            choices.allows_nothing
+                && sheets.iter().all(|sheet| sheet.rows().chain(sheet.hidden_rows()).next().is_none())
+        });
+        if let Some(sheet) = blank {
+            let layout = Layout::of(sheet, region);
+            return Ok(Self {
+                layout,
+                phone_column: 0,
+                filter: RowFilter::default(),
+                region,
+                customers: OnceCell::new(),
+            });
+        }
+
+        let chosen = phone_column::choose_sheet(sheets, choices.sheet, region);
+        let (mut layout, only_heading) = match chosen {
+            Ok(layout) => (layout, None),
+            Err(remark) => {
+                let is_empty =
+                    choices.allows_only_headings && (remark.code == "NO_NUMBERS" || choices.sheet.is_some());
+                let found = phone_column::only_headings(sheets, choices, region).filter(|_| is_empty);
+                found.map(|(layout, column)| (layout, Some(column))).ok_or(remark)?
+            }
+        };
+        let named = |layout: &Layout<'_>, name: &str| layout.only_column(name, &layout.resolve(name));
+        layout.ignored = choices.ignored.iter().map(|name| named(&layout, name)).collect::<Result<_, _>>()?;
+        let mut filter = RowFilter::default();
+        for condition in choices.conditions {
+            let condition = Condition::parse(condition)?;
+            filter.add(named(&layout, condition.column)?, &condition);
+        }
+        let phone_column = match (only_heading, choices.column) {
+            (Some(column), _) => column,
+            (None, Some(name)) => named(&layout, name)?,
+            (None, None) => phone_column::detect(&layout)?,
+        };
+        Ok(Self { layout, phone_column, filter, region, customers: OnceCell::new() })
+    }
+
+    /// For a person who has yet to choose, so that a choice which does not fit the file is no error. Also returns the sheets with phone
+    /// numbers, and whether the phone column is chosen or certain.
+    pub(crate) fn to_survey(
+        sheets: &'a [Sheet],
+        choices: &Choices<'_>,
+        region: Region,
+    ) -> Result<(Self, Vec<String>, bool), Remark> {
+        let mut layouts = phone_column::sheets_with_recipients(sheets, region)?;
+        let names = Vec::from_iter(layouts.iter().map(|layout| layout.sheet.name.clone()));
+        let chosen = names.iter().position(|name| choices.sheet.map(comparable) == Some(comparable(name)));
+        let layout = layouts.swap_remove(chosen.unwrap_or(0));
+        let named = choices.column.and_then(|name| layout.only_column(name, &layout.resolve(name)).ok());
+        let certain = named.or_else(|| phone_column::detect(&layout).ok());
+        let phone_column = certain.or_else(|| layout.candidates(false).first().copied()).unwrap_or(0);
+        Ok((
+            Self { layout, phone_column, filter: RowFilter::default(), region, customers: OnceCell::new() },
+            names,
+            certain.is_some(),
+        ))
+    }
+
+    /// Those that look like consent, and that are neither in a condition nor dismissed.
+    pub(crate) fn consent_columns(&self) -> Vec<u32> {
+        self.filter.unused_consent(&self.layout)
+    }
+
+    pub(crate) fn ignored_columns(&self) -> impl Iterator<Item = u32> {
+        self.layout.ignored.iter().copied()
+    }
+
+    /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
+    pub(crate) fn check_columns(&self, used: &[u32]) -> Result<(), Remark> {
+        if let Some(column) = used.iter().find(|column| self.layout.ignored.contains(column)) {
+            let name = self.describe(*column);
+            return Err(remark!(
+                "IGNORED_COLUMN",
+                "column {name} is needed, so it cannot be ignored",
+                "{name} 열은 발송에 쓰이므로 무시할 수 없습니다"
+            ));
+        }
+        let Some(column) = self.consent_columns().into_iter().find(|column| !used.contains(column)) else {
+            return Ok(());
+        };
+        let (name, title) = (self.describe(column), self.name_of(column));
+        Err(remark!(
+            "CONSENT_COLUMN",
+            "column {name} seems to say who wants messages. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",
+            "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
+        ))
+    }
+
+    pub(crate) fn filter_warnings(&self, has_seen_values: bool) -> Vec<Remark> {
+        self.filter.warnings(&self.layout, has_seen_values)
+    }
+
+    /// The columns with a heading, or with content in the first rows.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = u32> {
+        self.layout.columns.keys().copied()
+    }
+
+    /// More than one if first and last names are apart.
+    pub(crate) fn name_columns(&self) -> Vec<u32> {
+        let is_name = |column: &u32| {
+            self.title(*column).is_some_and(heading::is_name) && self.layout.columns[column].numbers == 0
+        };
+        self.columns()
+            .filter(is_name)
+            .filter(|column| !self.layout.ignored.contains(column))
+            .take(2)
+            .collect()
+    }
+
+    /// Whether a cell such as `cancelled` is in a column about which the user has said nothing.
+    pub(crate) fn says_void(&self, row: &Row<'_>, used: &[u32]) -> bool {
+        let is_open = |column| !used.contains(column) && !self.layout.ignored.contains(column);
+        row.cells.iter().any(|cell| is_open(&cell.column) && heading::is_void(cell.text))
+    }
+
+    /// Only a guess, because `Contact` can also be a type of customer.
+    pub(crate) fn begins_like_footer(&self, row: &Row<'_>) -> bool {
+        row.cells.iter().find(|cell| cell.column != self.phone_column).is_some_and(|first| {
+            heading::is_footer(first.text)
+                && (first.column == row.cells[0].column
+                    || self.phone_column == 0 && first.text.starts_with('※'))
+        })
+    }
+
+    /// Whether a row begins like a footer, and nothing suggests that it is a customer's.
+    pub(crate) fn is_footer(&self, row: &Row<'_>) -> bool {
+        self.begins_like_footer(row)
+            && !self.has_number(row)
+            && row.number > self.customers().last_row
+            && !self.begins_like_a_customer(row)
+    }
+
+    fn begins_like_a_customer(&self, row: &Row<'_>) -> bool {
+        first_word(row)
+            .is_some_and(|word| !word.starts_with('※') && self.customers().first_words.contains(&word))
+    }
+
+    fn customers(&self) -> &Customers {
+        self.customers.get_or_init(|| {
+            let mut customers = Customers::default();
+            for row in self.rows().filter(|row| self.has_number(row)) {
+                let is_labelled = self.begins_like_footer(&row);
+                if is_labelled || is_annotation(row.cells[0].text) {
+                    customers.first_words.extend(first_word(&row));
+                }
+                if !is_labelled {
+                    customers.last_row = row.number;
+                }
+            }
+            customers
+        })
+    }
+
+    /// Whether the phone cell is meant as a phone number, even as a wrong one.
+    fn has_number(&self, row: &Row<'_>) -> bool {
+        row.text_in(self.phone_column).is_some_and(|text| Content::of(text, self.region).is_number())
+            || self.number(row, self.region).is_ok()
+    }
+
+    /// Whether a CSV row has fewer fields than there are headings. The missing one may be any of them.
+    pub(crate) fn is_short(&self, row: &Row<'_>) -> bool {
+        self.last_heading().zip(self.sheet().width(row.number)).is_some_and(|(last, fields)| fields <= last)
+    }
+
+    fn last_heading(&self) -> Option<u32> {
+        self.layout.columns.keys().copied().rfind(|column| self.title(*column).is_some())
+    }
+
+    pub(crate) fn sheet(&self) -> &'a Sheet {
+        self.layout.sheet
+    }
+
+    /// The column with this heading, letter or position.
+    pub(crate) fn column(&self, name: &str) -> Result<u32, Remark> {
+        self.layout.only_column(name, &self.layout.resolve(name))
+    }
+
+    /// The column with this heading, ignoring case, spaces and punctuation.
+    pub(crate) fn column_titled(&self, name: &str) -> Result<u32, Remark> {
+        let mut found = self.layout.resolve(name);
+        found.retain(|column| self.title(*column).is_some_and(|title| comparable(title) == comparable(name)));
+        self.layout.only_column(name, &found)
+    }
+
+    fn title(&self, column: u32) -> Option<&'a str> {
+        self.layout.columns.get(&column)?.title
+    }
+
+    pub(crate) fn topic(&self, column: u32) -> Topic {
+        self.title(column).map_or(Topic::Unknown, heading::topic)
+    }
+
+    /// A name that finds the column again in a later version of the file.
+    pub(crate) fn name_of(&self, column: u32) -> String {
+        self.title(column).map_or_else(|| column_name(column), str::to_owned)
+    }
+
+    /// Its letter, if its heading would also find another column or none.
+    pub(crate) fn unique_name(&self, column: u32) -> String {
+        let name = self.name_of(column).replace(['\r', '\n'], " ");
+        if self.column(&name).is_ok_and(|found| found == column) { name } else { column_name(column) }
+    }
+
+    pub(crate) fn describe(&self, column: u32) -> String {
+        self.layout.describe(column)
+    }
+
+    pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'a>> {
+        self.sheet().rows_from(self.layout.heading_row + 1)
+    }
+
+    /// Without the free slots of an appointment book.
+    pub(crate) fn rows_with_phone(&self) -> impl Iterator<Item = Row<'a>> {
+        self.rows().filter(|row| row.cell_in(self.phone_column).is_some())
+    }
+
+    /// The rows above the headings. Hidden ones are not among them.
+    pub(crate) fn titles(&self) -> impl Iterator<Item = Row<'a>> {
+        self.sheet().rows().take_while(|row| row.number < self.layout.heading_row)
+    }
+
+    /// Whether a row is a total, a comment or a repeated heading.
+    pub(crate) fn is_annotation(&self, row: &Row<'_>) -> bool {
+        (self.repeats_headings(row) || is_annotation(row.cells[0].text) && !self.begins_like_a_customer(row))
+            && !row.cells.iter().any(|cell| Content::of(cell.text, self.region).is_number())
+    }
+
+    fn repeats_headings(&self, row: &Row<'_>) -> bool {
+        row.text_in(self.phone_column).is_some()
+            && row.cells.iter().all(|cell| self.title(cell.column) == Some(cell.text))
+    }
+
+    /// Refuses a row that is really several rows, or that begins another table.
+    pub(crate) fn check_structure(&self, row: &Row<'_>) -> Result<(), Remark> {
+        if self.sheet().joined_rows.binary_search(&row.number).is_ok() {
+            return Err(remark!(
+                "JOINED_ROWS",
+                "a quotation mark joins the following rows into one cell. Remove it, or save the file as xlsx if the cell is correct",
+                "따옴표 때문에 다음 행들이 한 칸으로 합쳐졌습니다. 따옴표를 지우거나, 내용이 맞다면 xlsx로 저장해 주세요"
+            ));
+        }
+        if self.title(self.phone_column).is_some_and(|title| row.text_in(self.phone_column) == Some(title)) {
+            return Err(remark!(
+                "OTHER_HEADINGS",
+                "the row begins another table. Give it the same columns as the first, or upload it separately",
+                "열 구성이 다른 표가 시작됩니다. 첫 표와 열을 맞추거나 따로 올려 주세요"
+            ));
+        }
+        Ok(())
+    }
+
+    /// An unquoted separator, as in `12,000`, or a missing one moves the rest of a CSV row into the wrong columns. The columns up to
+    /// the phone column are in place if the number is valid.
+    pub(crate) fn check_width(&self, row: &Row<'_>, used: &[u32]) -> Result<(), Remark> {
+        if self.is_short(row) && used.iter().any(|column| *column > self.phone_column) {
+            return Err(remark!(
+                "MISSING_CELLS",
+                "the row has fewer cells than there are headings, so its values may be in the wrong columns. Add the missing separators",
+                "열 제목보다 칸이 적어 값이 다른 열로 밀렸을 수 있습니다. 빠진 칸을 채워 주세요"
+            ));
+        }
+        let has_more_fields = self.sheet().width(row.number) > self.sheet().width(self.layout.heading_row);
+        let is_wider = self
+            .last_heading()
+            .is_some_and(|last| has_more_fields || row.cells.iter().any(|cell| cell.column > last));
+        if is_wider && used.iter().any(|column| *column != self.phone_column) && self.sheet().name.is_empty()
+        {
+            return Err(remark!(
+                "EXTRA_CELLS",
+                "the row has more cells than there are headings. Quote values that contain a comma, or add a heading",
+                "열 제목보다 칸이 많습니다. 쉼표가 든 값을 따옴표로 묶거나 열 제목을 추가해 주세요"
+            ));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn number(&self, row: &Row<'_>, region: Region) -> Result<Number, Remark> {
+        let text = match value(row, self.phone_column) {
+            Err(remark) if remark.code == "DIGITS_LOST" => row.text_in(self.phone_column).unwrap_or_default(),
+            text => text?,
+        };
+        let number = Number::parse(text, region).map_err(|_| explain_number(text, region))?;
+        let columns =
+            self.layout.columns.iter().filter(|(_, column)| column.heading == Some(Heading::CountryCode));
+        let mut codes = columns.filter_map(|(column, _)| row.text_in(*column)?.parse::<u16>().ok());
+        if codes.any(|code| code.to_string() != number.country()) {
+            return Err(remark!(
+                "INVALID_NUMBER",
+                "the country code is in another cell. Write the number with + and its country code",
+                "국가 번호가 다른 칸에 있습니다. +와 국가 번호를 붙여 한 칸에 적어 주세요"
+            ));
+        }
+        Ok(number)
+    }
+}
+
+fn first_word(row: &Row<'_>) -> Option<String> {
+    row.cells[0].text.split_whitespace().next().map(str::to_lowercase)
+}
+
+fn explain_number(text: &str, region: Region) -> Remark {
+    match Recipient::parse(text, region) {
+        Err(RecipientError::DigitsLost) => remark!(
+            "INVALID_NUMBER",
+            "the spreadsheet has cut digits off the number. Format the column as text and enter it again",
+            "엑셀에서 번호 뒷자리가 잘렸습니다. 열을 텍스트 형식으로 바꾸고 다시 입력해 주세요"
+        ),
+        Err(RecipientError::SeveralNumbers) => remark!(
+            "INVALID_NUMBER",
+            "the cell has several phone numbers. Keep one",
+            "전화번호가 여러 개입니다. 하나만 남겨 주세요"
+        ),
+        _ => remark!(
+            "INVALID_NUMBER",
+            "the cell is not a valid phone number. Check the digits, and remove any other text",
+            "올바른 전화번호가 아닙니다. 자릿수를 확인하고 번호만 적어 주세요"
+        ),
+    }
+}

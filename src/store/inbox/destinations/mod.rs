@@ -1,0 +1,50 @@
+//! The state of each destination, which the dispatcher stores for `status` and the page.
+
+pub(crate) mod failover;
+pub(crate) mod named;
+pub(crate) mod names;
+
+use rusqlite::params;
+
+use crate::model::condition::DestinationCondition;
+use crate::store::inbox::Turn;
+
+/// A destination's state, as shown to operators.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct DestinationState {
+    /// OPEN, WAITING or CLOSED.
+    pub state: &'static str,
+    /// The reason for the state.
+    pub reason: Option<String>,
+    /// When the agent will next try the destination, UTC milliseconds.
+    pub until_ms: Option<i64>,
+    /// Why its reports cannot be fetched.
+    pub reports: Option<String>,
+}
+
+impl Turn<'_> {
+    /// Stores a destination's state.
+    pub fn show_destination(&self, name: &str, state: &DestinationState) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "INSERT INTO destination (name, state, reason, since_ms, until_ms, reports) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+             ON CONFLICT (name) DO UPDATE SET since_ms = CASE WHEN state = ?2 THEN since_ms ELSE ?4 END,
+                                              state = ?2, reason = ?3, until_ms = ?5, reports = ?6",
+        )?
+        .execute(params![name, state.state, state.reason, self.now_ms, state.until_ms, state.reports])?;
+        Ok(())
+    }
+
+    /// The destinations whose stored state is CLOSED.
+    pub fn closed(&self) -> rusqlite::Result<Vec<String>> {
+        self.prepare_cached("SELECT name FROM destination WHERE state = ?1")?
+            .query_map([DestinationCondition::Closed.as_str()], |row| row.get(0))?
+            .collect()
+    }
+
+    /// The paused destinations. `ALL` means every one.
+    pub fn paused(&self) -> rusqlite::Result<Vec<String>> {
+        self.prepare_cached("SELECT name FROM destination WHERE paused_at_ms IS NOT NULL")?
+            .query_map([], |row| row.get(0))?
+            .collect()
+    }
+}

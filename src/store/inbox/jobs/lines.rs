@@ -1,0 +1,159 @@
+//! The messages of `enqueue --job`. They enter the inbox directly, so that each commits together with its holds.
+
+use rusqlite::{Connection, OptionalExtension, Result};
+
+use crate::base::clock::ms;
+use crate::config::RetentionSettings;
+use crate::model::content::Rendered;
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::{DestinationName, Message, MessageId};
+use crate::model::reason::{Holds, ReasonCode};
+use crate::store::db::Lossy;
+use crate::store::inbox::actions::relation::{conflict_key, derived_id};
+use crate::store::inbox::jobs;
+use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, meta};
+
+const DAY_MS: i64 = 86_400_000;
+
+/// A key that has a message.
+pub(crate) struct KnownKey {
+    id: i64,
+    change: i64,
+    /// `None` once the message is wiped.
+    pub(crate) fingerprint: Option<String>,
+    /// When its retention began. `None` while it waits, or needs a person.
+    ended_ms: Option<i64>,
+}
+
+pub(crate) fn look_up(inbox: &Connection, key: &str) -> Result<Option<KnownKey>> {
+    let mut select = inbox.prepare_cached(
+        "SELECT id, ifnull(change, 0) AS change, status, updated_at_ms, kind, recipient, payload, fingerprint IS NOT NULL AS is_wiped
+           FROM inbox WHERE source = ?1 AND dedup_key = ?2",
+    )?;
+    let read = |row: &rusqlite::Row<'_>| {
+        let text = |column: &str| row.lossy::<String>(column);
+        let fingerprint = match row.get("is_wiped")? {
+            true => None,
+            false => Some(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?)),
+        };
+        let status: Status = row.lossy("status")?;
+        let ended_ms =
+            (status.is_finished() && !status.needs_a_person()).then_some(row.lossy("updated_at_ms")?);
+        Ok(KnownKey { id: row.get("id")?, change: row.lossy("change")?, fingerprint, ended_ms })
+    };
+    select.query_row([OWN, key], read).optional()
+}
+
+/// Whether this content is stored as a key conflict already.
+pub(crate) fn has_conflict(inbox: &Connection, message: &Message) -> Result<bool> {
+    has_key(inbox, OWN, &conflict_key(&message.dedup_key, &fingerprint::of(message)))
+}
+
+/// The last tenth of the retention of keys. Retention counts days and `purge` reads the clock, so a key can enter it in either way.
+pub(crate) struct LastTenth {
+    ended_before_ms: i64,
+    wiped_up_to_change: Option<i64>,
+    /// The last change before each counted day, and when that day began, in their order.
+    days: Vec<(i64, i64)>,
+    now_ms: i64,
+}
+
+impl LastTenth {
+    pub(crate) fn read(inbox: &Connection, retention: &RetentionSettings, now_ms: i64) -> Result<Self> {
+        let days: Vec<(i64, i64)> = inbox
+            .prepare_cached("SELECT change, began_ms FROM day ORDER BY change, began_ms")?
+            .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+            .collect::<Result<_>>()?;
+
+        let safe_ms = ms(retention.keys) / 10 * 9;
+        let safe_days = (safe_ms - ms(retention.bodies)).max(0) / DAY_MS;
+        let wiped_up_to_change = days.iter().rev().nth(safe_days as usize).map(|(change, _)| *change);
+        Ok(Self { ended_before_ms: now_ms - safe_ms, wiped_up_to_change, days, now_ms })
+    }
+
+    /// When the retention of a key began. `None` while its message waits, or needs a person.
+    ///
+    /// A message that ended under an old clock has a time that is too early. Retention goes by the counted days, which need a trusted
+    /// clock, so the result is no earlier than they allow.
+    pub(crate) fn retained_since_ms(&self, key: &KnownKey) -> Option<i64> {
+        // The change of a wiped message is its wiping, which does not tell when it had ended.
+        let is_wiped = key.fingerprint.is_none();
+        let days_before =
+            if is_wiped { 0 } else { self.days.partition_point(|(change, _)| *change < key.change) };
+
+        let day = self.days.get(days_before.saturating_sub(1));
+        let earliest_ms = day.map_or(self.now_ms, |(_, began_ms)| *began_ms);
+        Some(key.ended_ms?.max(earliest_ms))
+    }
+
+    pub(crate) fn contains(&self, inbox: &Connection, key: &KnownKey) -> Result<bool> {
+        let Some(since_ms) = self.retained_since_ms(key) else { return Ok(false) };
+        if since_ms <= self.ended_before_ms {
+            return Ok(true);
+        }
+
+        let was_wiped_long_ago = key.fingerprint.is_none() && Some(key.change) <= self.wiped_up_to_change;
+        Ok(was_wiped_long_ago && meta(inbox, Meta::ErasedEarly.of(key.id))?.is_none())
+    }
+}
+
+/// Whether retention has ever reached the point of deleting keys that jobs share.
+pub(crate) fn may_have_forgotten_keys(inbox: &Connection) -> Result<bool> {
+    Ok(meta(inbox, Meta::ForgottenUpTo.of(OWN))?.is_some())
+}
+
+/// Derived from the line, so that a lookup finds the message after the agent has lost its record.
+pub(crate) fn message_id(message: &Message) -> MessageId {
+    derived_id("ow-j", &format!("{} {}", fingerprint::of(message), message.dedup_key))
+}
+
+pub(crate) struct JobLine {
+    /// With its destination.
+    pub(crate) message: Message,
+    pub(crate) rendered: Option<Rendered>,
+    pub(crate) named_destination: Option<DestinationName>,
+}
+
+impl Turn<'_> {
+    /// `new_job` is the name of the job, if it holds its messages. A key conflict has a hold of its own instead.
+    pub(crate) fn take_job_line(
+        &self,
+        line: &JobLine,
+        new_job: Option<&str>,
+        is_doubted: bool,
+    ) -> Result<()> {
+        let is_known = has_key(self, OWN, &line.message.dedup_key)?;
+        let new_job = new_job.filter(|_| !is_known);
+        let review = new_job.map(jobs::new_job_hold);
+        let doubt = (is_doubted && !is_known || MissingPeriod::read(self)?.is_some()).then(|| {
+            ReasonCode::Adopted.with("its job may have sent it in a period that a restore has lost")
+        });
+        let holds = Holds::parse(doubt.as_deref()).with(&Holds::parse(review.as_deref()));
+        let initial =
+            if holds.is_empty() { InitialStatus::Wait } else { InitialStatus::Hold(holds.to_string()) };
+
+        let last_known = self.last_row()?;
+        let arrival = Arrival { message: line.message.clone(), initial };
+        let message_id = self.take_over_rendered(OWN, &arrival, line.rendered.as_ref())?;
+        let id = self.last_row()?;
+        if id == last_known {
+            return Ok(());
+        }
+
+        if let Some(name) = new_job {
+            self.establish(Fact::HeldByJob, message_id.as_str(), name)?;
+        }
+        if let Some(name) = &line.named_destination {
+            self.note_named_destination(&message_id, name)?;
+        }
+        if doubt.is_some() {
+            // The lost history may have had other content, and so another id. It may also have resent the message.
+            self.lose_trace(id)?;
+            self.note_lost_history()?;
+            self.recover_copies_of(id)?;
+        }
+        Ok(())
+    }
+}
