@@ -27,11 +27,18 @@ struct Cost {
 fn cost(inbox: &Connection, query: &str) -> Cost {
     let run = || {
         let mut statement = inbox.prepare(query).expect("valid");
-        let rows = statement.query_map([], |_| Ok(())).expect("it runs").count();
+        let rows = statement
+            .query_map([], |_| Ok(()))
+            .expect("it runs")
+            .count();
         (rows, statement.get_status(StatementStatus::VmStep))
     };
     let (rows, steps) = run();
-    Cost { rows, steps: steps.into(), ms: median((0..15).map(|_| ms(run)).collect()) }
+    Cost {
+        rows,
+        steps: steps.into(),
+        ms: median((0..15).map(|_| ms(run)).collect()),
+    }
 }
 
 pub fn compare(short: &Folder, long: &Folder) {
@@ -46,12 +53,21 @@ pub fn compare(short: &Folder, long: &Folder) {
     println!(
         "| cookbook, 5,000,000 relative to 50,000 messages (goal 3) | rows | steps | time | ms |\n|---|---|---|---|---|"
     );
-    for query in MANUAL.split("```").filter_map(|block| block.strip_prefix("sql\n")) {
-        let view =
-            query.split("FROM ").nth(1).and_then(|rest| rest.split([' ', ';', '\n']).next()).expect("a view");
+    for query in MANUAL
+        .split("```")
+        .filter_map(|block| block.strip_prefix("sql\n"))
+    {
+        let view = query
+            .split("FROM ")
+            .nth(1)
+            .and_then(|rest| rest.split([' ', ';', '\n']).next())
+            .expect("a view");
         let [short, long] = inboxes.each_ref().map(|inbox| cost(inbox, query));
         let (steps, time) = (long.steps / short.steps, long.ms / short.ms);
-        println!("| `{view}` | {} and {} | {steps:.2} | {time:.2} | {:.1} |", short.rows, long.rows, long.ms);
+        println!(
+            "| `{view}` | {} and {} | {steps:.2} | {time:.2} | {:.1} |",
+            short.rows, long.rows, long.ms
+        );
     }
     inboxes[1].execute_batch(WITHOUT_OPT_OUT).expect("changed");
 }

@@ -1,4 +1,5 @@
-//! CPU time and speed, relative to release 0.4.0. The two programs run alternately, so that a busy machine affects both.
+//! CPU time and speed, relative to release 0.4.0. The two programs run alternately, so that a busy
+//! machine affects both.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -39,15 +40,23 @@ fn of_trickle(program: &str) -> f64 {
     (after - before) * 10_000.0 / COUNT as f64
 }
 
-/// CPU seconds per 10,000 idle seconds, with a followed source, and the median milliseconds from a commit there to its request.
+/// CPU seconds per 10,000 idle seconds, with a followed source, and the median milliseconds from a
+/// commit there to its request.
 fn of_idle(program: &str) -> [f64; 2] {
     const TIME: Duration = Duration::from_secs(20);
     let (vendor, sink) = sink(Duration::ZERO);
     let folder = Folder::with_program(program, vendor, 16);
     let shop = folder.open("../shop.db");
     let schema = folder.command(&["schema", "--follow"]);
-    shop.execute_batch(&format!("PRAGMA journal_mode = WAL; {schema}")).expect("created");
-    folder.command(&["source", "add", "shop", shop.path().expect("a file"), "--follow"]);
+    shop.execute_batch(&format!("PRAGMA journal_mode = WAL; {schema}"))
+        .expect("created");
+    folder.command(&[
+        "source",
+        "add",
+        "shop",
+        shop.path().expect("a file"),
+        "--follow",
+    ]);
 
     let agent = folder.agent();
     sleep(Duration::from_secs(3));
@@ -61,8 +70,19 @@ fn of_idle(program: &str) -> [f64; 2] {
         crate::insert(&shop, &insert, [&format!("wake:{number}"), PAYLOAD]).expect("inserted");
         let committed = Instant::now();
         wait_total(&sink, number);
-        let arrived = sink.0.lock().expect("sound").by_id.values().map(|(_, at)| *at).max();
-        arrived.expect("a request").saturating_duration_since(committed).as_secs_f64() * 1_000.0
+        let arrived = sink
+            .0
+            .lock()
+            .expect("sound")
+            .by_id
+            .values()
+            .map(|(_, at)| *at)
+            .max();
+        arrived
+            .expect("a request")
+            .saturating_duration_since(committed)
+            .as_secs_f64()
+            * 1_000.0
     };
     let wake_up_ms = median((1..=7).map(wake_up).collect());
 
@@ -71,29 +91,49 @@ fn of_idle(program: &str) -> [f64; 2] {
 }
 
 pub fn trickle() {
-    println!("a trickle of 20 a second: {:.1} CPU s per 10,000 messages", of_trickle(&program()));
+    println!(
+        "a trickle of 20 a second: {:.1} CPU s per 10,000 messages",
+        of_trickle(&program())
+    );
 }
 
 pub fn compare() {
     println!("| against release 0.4.0 | now | then | ratio | goal |\n|---|---|---|---|---|");
     compare_with_baseline(
         of_drain,
-        [("drain, CPU s per 10,000", "at most 1"), ("drain, messages/s", "at least 1")],
+        [
+            ("drain, CPU s per 10,000", "at most 1"),
+            ("drain, messages/s", "at least 1"),
+        ],
     );
-    compare_with_baseline(|program| [of_trickle(program)], [("trickle, CPU s per 10,000", "at most 0.8")]);
+    compare_with_baseline(
+        |program| [of_trickle(program)],
+        [("trickle, CPU s per 10,000", "at most 0.8")],
+    );
     compare_with_baseline(
         of_idle,
-        [("idle, CPU s per 10,000 s", "at most 0.5"), ("wake-up, ms", "at most 1")],
+        [
+            ("idle, CPU s per 10,000 s", "at most 0.5"),
+            ("wake-up, ms", "at most 1"),
+        ],
     );
 }
 
 /// `figures` has the name and the goal of each result of `measure`.
-fn compare_with_baseline<const N: usize>(measure: fn(&str) -> [f64; N], figures: [(&str, &str); N]) {
+fn compare_with_baseline<const N: usize>(
+    measure: fn(&str) -> [f64; N],
+    figures: [(&str, &str); N],
+) {
     let baseline = baseline();
-    let (old, new): (Vec<_>, Vec<_>) = (0..3).map(|_| (measure(&baseline), measure(&program()))).unzip();
+    let (old, new): (Vec<_>, Vec<_>) = (0..3)
+        .map(|_| (measure(&baseline), measure(&program())))
+        .unzip();
 
     for (at, (name, goal)) in figures.into_iter().enumerate() {
         let [old, new] = [&old, &new].map(|runs| median(runs.iter().map(|run| run[at]).collect()));
-        println!("| {name} | {new:.2} | {old:.2} | {:.2} | {goal} |", new / old);
+        println!(
+            "| {name} | {new:.2} | {old:.2} | {:.2} | {goal} |",
+            new / old
+        );
     }
 }

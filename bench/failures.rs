@@ -16,7 +16,10 @@ pub fn run() {
         folder.fill_history_failing(MESSAGES, period);
         let agent = folder.agent();
         let status = folder.command(&["status", "--json"]);
-        assert!(status.contains("\"REJECTED\"") && status.contains("\"UNDELIVERED\""), "{status}");
+        assert!(
+            status.contains("\"REJECTED\"") && status.contains("\"UNDELIVERED\""),
+            "{status}"
+        );
         (2 * MESSAGES / period, agent, folder)
     });
     // In turns, so that a busy machine slows all.

@@ -11,10 +11,10 @@ use rusqlite::Connection;
 
 /// About 300 bytes, like a real message.
 pub const PAYLOAD: &str = r#"{"text":"aaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccdddd"}"#;
-pub const INSERT: &str =
-    "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (?1, 'BENCH', '01000000001', ?2)";
+pub const INSERT: &str = "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (?1, 'BENCH', '01000000001', ?2)";
 
-/// The program under test. `BENCH_PROGRAM` names another build, such as one with symbols for a profiler.
+/// The program under test. `BENCH_PROGRAM` names another build, such as one with symbols for a
+/// profiler.
 pub fn program() -> String {
     std::env::var("BENCH_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_onceward").into())
 }
@@ -30,7 +30,10 @@ pub fn baseline() -> String {
         .output()
         .expect("runs");
     assert!(built.status.success(), "cannot build release 0.4.0");
-    String::from_utf8(built.stdout).expect("a path").trim().to_owned()
+    String::from_utf8(built.stdout)
+        .expect("a path")
+        .trim()
+        .to_owned()
 }
 
 pub struct Folder {
@@ -47,13 +50,25 @@ impl Folder {
     pub fn with_program(program: &str, vendor: SocketAddr, threads: usize) -> Self {
         let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".into()))
             .expect("a folder");
-        let this = Self { dir, program: program.to_owned() };
+        let this = Self {
+            dir,
+            program: program.to_owned(),
+        };
         this.command(&["init"]);
-        let state = this.dir.path().canonicalize().expect("exists").join("state");
+        let state = this
+            .dir
+            .path()
+            .canonicalize()
+            .expect("exists")
+            .join("state");
         let text = format!(
             "[agent]\nstate_dir = {state:?}\n[[destination]]\nname = \"gateway\"\ntype = \"http\"\nurl = \"http://{vendor}/send\"\n\
              threads = {threads}\n[[route]]\nkind = \"*\"\ndestination = \"gateway\"\n[listen]\nhttp = \"127.0.0.1:0\"\nsocket = {:?}\n",
-            this.dir.path().canonicalize().expect("exists").join("socket")
+            this.dir
+                .path()
+                .canonicalize()
+                .expect("exists")
+                .join("socket")
         );
         std::fs::write(this.dir.path().join("onceward.toml"), text).expect("written");
         this
@@ -68,14 +83,22 @@ impl Folder {
             _ => command.env("ONCEWARD_CONFIG", self.dir.path().join("onceward.toml")),
         };
         let done = command.output().expect("runs");
-        assert!(done.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&done.stderr));
+        assert!(
+            done.status.success(),
+            "{arguments:?}: {}",
+            String::from_utf8_lossy(&done.stderr)
+        );
         String::from_utf8(done.stdout).expect("text")
     }
 
     pub fn open(&self, name: &str) -> Connection {
         let connection = Connection::open(self.dir.path().join("state").join(name)).expect("opens");
-        connection.busy_timeout(Duration::from_secs(60)).expect("set");
-        connection.execute_batch("PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY").expect("set");
+        connection
+            .busy_timeout(Duration::from_secs(60))
+            .expect("set");
+        connection
+            .execute_batch("PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY")
+            .expect("set");
         connection
     }
     pub fn outbox(&self) -> Connection {
@@ -84,16 +107,22 @@ impl Folder {
 
     pub fn fill(&self, prefix: &str, count: usize) {
         let mut outbox = self.outbox();
-        outbox.execute_batch("PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0").expect("set");
+        outbox
+            .execute_batch("PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0")
+            .expect("set");
         let tx = outbox.transaction().expect("begins");
         let mut insert = tx.prepare(INSERT).expect("sound");
         for i in 0..count {
-            insert.execute([&format!("{prefix}:{i:09}"), PAYLOAD]).expect("inserted");
+            insert
+                .execute([&format!("{prefix}:{i:09}"), PAYLOAD])
+                .expect("inserted");
         }
         drop(insert);
         tx.commit().expect("committed");
         // Otherwise the next sync by anybody would pay for writing all these rows to disk.
-        outbox.execute_batch("PRAGMA synchronous = FULL").expect("set");
+        outbox
+            .execute_batch("PRAGMA synchronous = FULL")
+            .expect("set");
         let _ = outbox.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()));
     }
 
@@ -108,8 +137,8 @@ impl Folder {
         }
     }
 
-    /// Messages that have ended, until now: one every 1.5 seconds, and the last 50,000 one every 5 seconds, so that they span a whole day.
-    /// Those of the last 30 days still have their texts.
+    /// Messages that have ended, until now: one every 1.5 seconds, and the last 50,000 one every 5
+    /// seconds, so that they span a whole day. Those of the last 30 days still have their texts.
     pub fn fill_history(&self, count: u32) {
         self.fill_history_failing(count, 100);
     }
@@ -120,8 +149,9 @@ impl Folder {
         let indexes =
             "SELECT group_concat(sql, ';'), group_concat('DROP INDEX ' || name, ';') FROM sqlite_schema
                         WHERE type = 'index' AND sql IS NOT NULL";
-        let (make, drop): (String, String) =
-            inbox.query_row(indexes, [], |row| Ok((row.get(0)?, row.get(1)?))).expect("there");
+        let (make, drop): (String, String) = inbox
+            .query_row(indexes, [], |row| Ok((row.get(0)?, row.get(1)?)))
+            .expect("there");
         let fill = format!(
             "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA temp_store = FILE; PRAGMA cache_size = -200000; {drop};
              WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count}),
@@ -140,7 +170,12 @@ impl Folder {
              UPDATE turn SET change = {count}; {make}; PRAGMA journal_mode = WAL;"
         );
         inbox.execute_batch(&fill).expect("filled");
-        self.outbox().execute("UPDATE outbox_meta SET value = ?1 WHERE key = 'told'", [count]).expect("set");
+        self.outbox()
+            .execute(
+                "UPDATE outbox_meta SET value = ?1 WHERE key = 'told'",
+                [count],
+            )
+            .expect("set");
     }
 
     /// Asks the agent over its socket, and tells the whole answer.
@@ -161,7 +196,10 @@ impl Folder {
         let link = self.command(&["page", "--send-lists"]);
         let path = link.trim().splitn(4, '/').nth(3).expect("a path");
         let answer = self.get(&format!("/{path}"), "");
-        let cookie = answer.split("Set-Cookie: ").nth(1).and_then(|rest| rest.split(';').next());
+        let cookie = answer
+            .split("Set-Cookie: ")
+            .nth(1)
+            .and_then(|rest| rest.split(';').next());
         cookie.expect("a cookie").to_owned()
     }
 
@@ -186,9 +224,24 @@ impl Folder {
     /// Under Valgrind, which writes its count of instructions to `report` when the agent stops.
     pub fn counted_agent(&self, report: &Path) -> Agent {
         let report = format!("--cachegrind-out-file={}", report.display());
-        // Valgrind 3.19 does not emulate prctl(PR_GET_AUXV), so rustix would read a vDSO that is not mapped. If the call fails, it reads /proc.
-        let strace = ["-D", "-o", "/dev/null", "-e", "trace=prctl", "-e", "inject=prctl:error=EINVAL"];
-        let valgrind = ["valgrind", "--tool=cachegrind", "--cache-sim=no", &report, &self.program];
+        // Valgrind 3.19 does not emulate prctl(PR_GET_AUXV), so rustix would read a vDSO that is
+        // not mapped. If the call fails, it reads /proc.
+        let strace = [
+            "-D",
+            "-o",
+            "/dev/null",
+            "-e",
+            "trace=prctl",
+            "-e",
+            "inject=prctl:error=EINVAL",
+        ];
+        let valgrind = [
+            "valgrind",
+            "--tool=cachegrind",
+            "--cache-sim=no",
+            &report,
+            &self.program,
+        ];
         self.start(Command::new("strace").args(strace).args(valgrind))
     }
 
@@ -206,7 +259,10 @@ impl Folder {
         let mut lines = BufReader::new(child.stderr.take().expect("piped"));
         let mut log = String::new();
         while !log.contains("ready") {
-            assert!(lines.read_line(&mut log).expect("reads") > 0, "the agent ended: {log}");
+            assert!(
+                lines.read_line(&mut log).expect("reads") > 0,
+                "the agent ended: {log}"
+            );
         }
         std::thread::spawn(move || std::io::copy(&mut lines, &mut std::io::sink()));
         Agent(child)
@@ -218,8 +274,9 @@ pub struct Agent(Child);
 impl Agent {
     /// Processor seconds so far, and the most memory so far in MB.
     pub fn usage(&self) -> (f64, f64) {
-        let read =
-            |name: &str| std::fs::read_to_string(format!("/proc/{}/{name}", self.0.id())).expect("alive");
+        let read = |name: &str| {
+            std::fs::read_to_string(format!("/proc/{}/{name}", self.0.id())).expect("alive")
+        };
         let stat = read("stat");
         let fields: Vec<f64> = stat
             .rsplit(')')
@@ -231,32 +288,48 @@ impl Agent {
         ((fields[11] + fields[12]) / 100.0, self.megabytes("VmHWM:"))
     }
 
-    /// The processor seconds of its living threads. Unlike [`Self::usage`], this is exact enough for an idle agent.
+    /// The processor seconds of its living threads. Unlike [`Self::usage`], this is exact enough
+    /// for an idle agent.
     pub fn thread_seconds(&self) -> f64 {
         let tasks = std::fs::read_dir(format!("/proc/{}/task", self.0.id())).expect("alive");
-        let lines =
-            tasks.flatten().filter_map(|task| std::fs::read_to_string(task.path().join("schedstat")).ok());
-        lines.filter_map(|line| line.split(' ').next()?.parse::<f64>().ok()).sum::<f64>() / 1e9
+        let lines = tasks
+            .flatten()
+            .filter_map(|task| std::fs::read_to_string(task.path().join("schedstat")).ok());
+        lines
+            .filter_map(|line| line.split(' ').next()?.parse::<f64>().ok())
+            .sum::<f64>()
+            / 1e9
     }
 
     /// A line of `/proc/PID/status`.
     pub fn megabytes(&self, name: &str) -> f64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.0.id())).expect("alive");
-        let line = status.lines().find_map(|line| line.strip_prefix(name)).expect("memory");
-        line.trim().trim_end_matches(" kB").parse::<f64>().expect("a number") / 1024.0
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/status", self.0.id())).expect("alive");
+        let line = status
+            .lines()
+            .find_map(|line| line.strip_prefix(name))
+            .expect("memory");
+        line.trim()
+            .trim_end_matches(" kB")
+            .parse::<f64>()
+            .expect("a number")
+            / 1024.0
     }
 
     pub fn descriptors(&self) -> usize {
-        std::fs::read_dir(format!("/proc/{}/fd", self.0.id())).expect("alive").count()
+        std::fs::read_dir(format!("/proc/{}/fd", self.0.id()))
+            .expect("alive")
+            .count()
     }
 
     /// How often its threads went to sleep.
     pub fn sleeps(&self) -> f64 {
         let tasks = std::fs::read_dir(format!("/proc/{}/task", self.0.id())).expect("alive");
         let of_task = |status: String| {
-            let line = status
-                .lines()
-                .find_map(|line| line.strip_prefix("voluntary_ctxt_switches:").map(str::to_owned));
+            let line = status.lines().find_map(|line| {
+                line.strip_prefix("voluntary_ctxt_switches:")
+                    .map(str::to_owned)
+            });
             line.and_then(|count| count.trim().parse::<f64>().ok())
         };
         tasks

@@ -1,4 +1,5 @@
-//! A followed source: what it costs the application, and how it compares with an outbox that the agent writes.
+//! A followed source: what it costs the application, and how it compares with an outbox that the
+//! agent writes.
 
 use std::path::PathBuf;
 use std::thread::sleep;
@@ -23,7 +24,8 @@ struct Shop {
 }
 
 impl Shop {
-    /// The table has `old_rows` when it is added as a source. With the table `None`, the application's file is no source.
+    /// The table has `old_rows` when it is added as a source. With the table `None`, the
+    /// application's file is no source.
     fn new(table: Option<&'static str>, journal_mode: &str, old_rows: usize) -> Self {
         let (vendor, sink) = sink(Duration::ZERO);
         let folder = Folder::new(vendor, 16);
@@ -35,14 +37,30 @@ impl Shop {
                 "PRAGMA journal_mode = {journal_mode}; CREATE TABLE orders (id INTEGER PRIMARY KEY)"
             ))
             .expect("made");
-        let shop = Self { folder, sink, database, table: table.unwrap_or(FOLLOWED) };
-        let add = ["source", "add", "shop", path.to_str().expect("UTF-8"), "--follow", "--existing", "skip"];
+        let shop = Self {
+            folder,
+            sink,
+            database,
+            table: table.unwrap_or(FOLLOWED),
+        };
+        let add = [
+            "source",
+            "add",
+            "shop",
+            path.to_str().expect("UTF-8"),
+            "--follow",
+            "--existing",
+            "skip",
+        ];
         if shop.table == FOLLOWED {
-            shop.database.execute_batch(&shop.folder.command(&["schema", "--follow"])).expect("made");
+            shop.database
+                .execute_batch(&shop.folder.command(&["schema", "--follow"]))
+                .expect("made");
             shop.fill("old", old_rows);
         }
         if table.is_some() {
-            shop.folder.command(&add[..if shop.table == FOLLOWED { 7 } else { 4 }]);
+            shop.folder
+                .command(&add[..if shop.table == FOLLOWED { 7 } else { 4 }]);
         }
         shop
     }
@@ -112,17 +130,23 @@ impl Shop {
 
 /// Measures both in turns, so that a busy machine slows both.
 fn in_turns<T>(measure: impl Fn(usize, usize) -> T) -> [Vec<T>; 2] {
-    let (first, second) = (0..ROUNDS).map(|round| (measure(0, round), measure(1, round))).unzip();
+    let (first, second) = (0..ROUNDS)
+        .map(|round| (measure(0, round), measure(1, round)))
+        .unzip();
     [first, second]
 }
 
 pub fn run() {
     println!("| followed source | followed | yardstick | ratio | goal |\n|---|---|---|---|---|");
     let tell = |what: &str, [ours, theirs]: [f64; 2], goal: &str| {
-        println!("| {what} | {ours:.2} | {theirs:.2} | {:.2} | {goal} |", ours / theirs)
+        println!(
+            "| {what} | {ours:.2} | {theirs:.2} | {:.2} | {goal} |",
+            ours / theirs
+        )
     };
     let latency = |shops: [&Shop; 2]| {
-        in_turns(|which, round| shops[which].commit_to_request(round)).map(|waits| median(waits.concat()))
+        in_turns(|which, round| shops[which].commit_to_request(round))
+            .map(|waits| median(waits.concat()))
     };
     for mode in ["WAL", "DELETE"] {
         let commits = in_turns(|which, _| {
@@ -144,7 +168,9 @@ pub fn run() {
 
         let rates = in_turns(|which, _| new(which).drain());
         for (at, from) in ["first request", "start"].into_iter().enumerate() {
-            let rates = rates.each_ref().map(|rates| median(rates.iter().map(|rate| rate[at]).collect()));
+            let rates = rates
+                .each_ref()
+                .map(|rates| median(rates.iter().map(|rate| rate[at]).collect()));
             tell(
                 &format!("{mode}: drain from the {from}, against a written outbox, messages/s"),
                 rates,
@@ -153,5 +179,9 @@ pub fn run() {
         }
     }
     let [old, empty] = [1_000_000, 0].map(|old_rows| Shop::new(Some(FOLLOWED), "WAL", old_rows));
-    tell("commit to request with 1,000,000 old rows, against none, ms", latency([&old, &empty]), "1");
+    tell(
+        "commit to request with 1,000,000 old rows, against none, ms",
+        latency([&old, &empty]),
+        "1",
+    );
 }

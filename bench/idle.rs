@@ -1,4 +1,5 @@
-//! What an idle agent costs with each kind of SQLite source, and how soon it notices the next commit.
+//! What an idle agent costs with each kind of SQLite source, and how soon it notices the next
+//! commit.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -30,20 +31,26 @@ enum Application {
 pub fn run() {
     without_a_source();
 
-    println!("| idle source | journal | application | % of a core (goal {PERCENT_MAX}) | wake-up, ms |");
+    println!(
+        "| idle source | journal | application | % of a core (goal {PERCENT_MAX}) | wake-up, ms |"
+    );
     println!("|---|---|---|---|---|");
     let mut highest_percent = 0.0_f64;
     for source in [Source::Written, Source::Followed] {
         for journal_mode in ["WAL", "DELETE"] {
             for application in [Application::Open, Application::Closed] {
-                highest_percent = highest_percent.max(with_source(source, journal_mode, application));
+                highest_percent =
+                    highest_percent.max(with_source(source, journal_mode, application));
             }
         }
     }
 
     let megabytes = std::fs::metadata(program()).expect("there").len() as f64 / 1e6;
     println!("release binary: {megabytes:.1} MB (at most 15)");
-    assert!(highest_percent <= PERCENT_MAX, "an idle agent has used {highest_percent:.2} % of a core");
+    assert!(
+        highest_percent <= PERCENT_MAX,
+        "an idle agent has used {highest_percent:.2} % of a core"
+    );
 }
 
 fn without_a_source() {
@@ -61,7 +68,9 @@ fn without_a_source() {
     let percent = percent_of_a_core(agent.thread_seconds() - seconds_before);
 
     let (_, megabytes) = agent.usage();
-    println!("idle: {wake_ups:.1} wake-ups a second (goal 5), {percent:.2} % of a core, {megabytes:.0} MB");
+    println!(
+        "idle: {wake_ups:.1} wake-ups a second (goal 5), {percent:.2} % of a core, {megabytes:.0} MB"
+    );
     agent.stop();
 }
 
@@ -80,16 +89,23 @@ fn with_source(source: Source, journal_mode: &str, application: Application) -> 
         insert = INSERT.replace("outbox", "onceward_log");
         schema = folder.command(&["schema", "--follow"]);
     }
-    connect().execute_batch(&format!("PRAGMA journal_mode = {journal_mode}; {schema}")).expect("created");
+    connect()
+        .execute_batch(&format!("PRAGMA journal_mode = {journal_mode}; {schema}"))
+        .expect("created");
     folder.command(&add);
 
     let kept = (application == Application::Open).then(connect);
     let agent = folder.agent();
     let wake_up_ms = |number: usize| {
         let id = format!("wake-{number}");
-        let sql = insert.replace("(dedup_key,", "(message_id, dedup_key,").replace("(?1,", "(?1, ?1,");
+        let sql = insert
+            .replace("(dedup_key,", "(message_id, dedup_key,")
+            .replace("(?1,", "(?1, ?1,");
         let commit = |shop: &Connection| shop.execute(&sql, [&id, PAYLOAD]).map(|_| Instant::now());
-        let committed = kept.as_ref().map_or_else(|| commit(&connect()), commit).expect("inserted");
+        let committed = kept
+            .as_ref()
+            .map_or_else(|| commit(&connect()), commit)
+            .expect("inserted");
 
         let waited = arrival(&sink, &id).saturating_duration_since(committed);
         sleep(SETTLING);

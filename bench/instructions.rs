@@ -1,4 +1,5 @@
-//! The agent's instructions for each message, counted with Valgrind. This compares builds better than CPU time does.
+//! The agent's instructions for each message, counted with Valgrind. This compares builds better
+//! than CPU time does.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -17,7 +18,10 @@ fn of_backlog(count: usize) -> f64 {
     sleep(Duration::from_secs(1)); // the last statuses are written back
     agent.stop();
     let report = std::fs::read_to_string(report).expect("Valgrind's report");
-    report.lines().find_map(|line| line.strip_prefix("summary: ")?.parse().ok()).expect("a total")
+    report
+        .lines()
+        .find_map(|line| line.strip_prefix("summary: ")?.parse().ok())
+        .expect("a total")
 }
 
 pub fn run() {

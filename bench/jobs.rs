@@ -21,7 +21,16 @@ pub fn run() {
         )
     };
     std::fs::write(&file, Vec::from_iter((0..LINES).map(line)).join("\n")).expect("written");
-    let job = ["enqueue", "--job", "shipped", "--overdue", "15m", "--", "cat", file.to_str().expect("UTF-8")];
+    let job = [
+        "enqueue",
+        "--job",
+        "shipped",
+        "--overdue",
+        "15m",
+        "--",
+        "cat",
+        file.to_str().expect("UTF-8"),
+    ];
 
     let agent = folder.agent();
     folder.command(&job);
@@ -33,12 +42,19 @@ pub fn run() {
     let cpu_seconds = || agent.usage().0 + cpu_seconds_of_commands();
     let start = cpu_seconds();
     for _ in 0..RUNS {
-        assert!(folder.command(&job).contains(&format!("0 new, {LINES} already known")));
+        assert!(
+            folder
+                .command(&job)
+                .contains(&format!("0 new, {LINES} already known"))
+        );
     }
     let seconds = (cpu_seconds() - start) / f64::from(RUNS);
 
     let changed = Vec::from_iter(
-        tables(&folder).into_iter().filter(|(name, hash)| before[name] != *hash).map(|(name, _)| name),
+        tables(&folder)
+            .into_iter()
+            .filter(|(name, hash)| before[name] != *hash)
+            .map(|(name, _)| name),
     );
     println!(
         "a job of {LINES} known lines: {seconds:.2} CPU s (goal 1), peak {:.0} MB; changed: {}",
@@ -52,8 +68,17 @@ pub fn run() {
 /// Of the children that have ended.
 fn cpu_seconds_of_commands() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").expect("readable");
-    let ticks = stat.rsplit(')').next().expect("fields").split_whitespace().skip(13).take(2);
-    ticks.map(|ticks| ticks.parse::<f64>().expect("a number")).sum::<f64>() / 100.0
+    let ticks = stat
+        .rsplit(')')
+        .next()
+        .expect("fields")
+        .split_whitespace()
+        .skip(13)
+        .take(2);
+    ticks
+        .map(|ticks| ticks.parse::<f64>().expect("a number"))
+        .sum::<f64>()
+        / 100.0
 }
 
 /// A hash of each table, without what an idle agent changes too.
@@ -63,10 +88,16 @@ fn tables(folder: &Folder) -> BTreeMap<String, u64> {
         let mut names = database
             .prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name <> 'problem'")
             .expect("valid");
-        for name in names.query_map([], |row| row.get::<_, String>(0)).expect("read").flatten() {
+        for name in names
+            .query_map([], |row| row.get::<_, String>(0))
+            .expect("read")
+            .flatten()
+        {
             let sql = match name.as_str() {
                 "turn" => "SELECT change FROM turn".to_owned(),
-                "meta" => "SELECT * FROM meta WHERE key <> 'seen' AND key NOT GLOB 'alerts *'".to_owned(),
+                "meta" => {
+                    "SELECT * FROM meta WHERE key <> 'seen' AND key NOT GLOB 'alerts *'".to_owned()
+                }
                 _ => format!("SELECT * FROM {name}"),
             };
             let mut select = database.prepare(&sql).expect("valid");
@@ -74,7 +105,9 @@ fn tables(folder: &Folder) -> BTreeMap<String, u64> {
 
             let (mut rows, mut hasher) = (select.query([]).expect("read"), DefaultHasher::new());
             while let Some(row) = rows.next().expect("read") {
-                (0..columns).for_each(|at| hasher.write(format!("{:?}", row.get_ref_unwrap(at)).as_bytes()));
+                (0..columns).for_each(|at| {
+                    hasher.write(format!("{:?}", row.get_ref_unwrap(at)).as_bytes())
+                });
             }
             hashes.insert(name, hasher.finish());
         }

@@ -17,8 +17,11 @@ fn insert_sql(id: &str, priority: u8) -> String {
 /// When the vendor received this message.
 pub fn arrival(sink: &Sink, id: &str) -> Instant {
     let seen = sink.0.lock().expect("not poisoned");
-    let waited =
-        sink.1.wait_timeout_while(seen, Duration::from_secs(300), |seen| !seen.by_id.contains_key(id));
+    let waited = sink
+        .1
+        .wait_timeout_while(seen, Duration::from_secs(300), |seen| {
+            !seen.by_id.contains_key(id)
+        });
     waited.expect("not poisoned").0.by_id[id].1
 }
 
@@ -28,7 +31,10 @@ pub fn priority() {
     folder.fill("backlog", 300_000);
     let agent = folder.agent();
     let begun = Instant::now();
-    folder.outbox().execute_batch(&insert_sql("urgent", 0)).expect("inserted");
+    folder
+        .outbox()
+        .execute_batch(&insert_sql("urgent", 0))
+        .expect("inserted");
     let urgent = (arrival(&sink, "urgent") - begun).as_secs_f64();
     folder.wait_for_ingestion();
     let all = begun.elapsed().as_secs_f64();
@@ -64,7 +70,12 @@ pub fn slow_sync() {
             .status();
         assert!(status.expect("strace is installed").success());
         let committed = Instant::now();
-        waits.push(arrival(&sink, &id).saturating_duration_since(committed).as_secs_f64() * 1000.0);
+        waits.push(
+            arrival(&sink, &id)
+                .saturating_duration_since(committed)
+                .as_secs_f64()
+                * 1000.0,
+        );
     }
     let (median, longest) = (percentile(&mut waits, 0.5), percentile(&mut waits, 1.0));
     println!(

@@ -1,4 +1,5 @@
-//! Time and memory of `send`, and the latency of other messages meanwhile. `BENCH_ROWS` sets the length of the list.
+//! Time and memory of `send`, and the latency of other messages meanwhile. `BENCH_ROWS` sets the
+//! length of the list.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -13,23 +14,32 @@ pub const NEUTRAL: &str =
     "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\n[[route]]";
 
 pub fn run() {
-    let rows: usize = std::env::var("BENCH_ROWS").map_or(100_000, |text| text.parse().expect("a number"));
+    let rows: usize =
+        std::env::var("BENCH_ROWS").map_or(100_000, |text| text.parse().expect("a number"));
     println!(
         "| rows | s | peak MB (limit 256) | other messages, ms: median before | median meanwhile | p99 meanwhile |"
     );
     println!("|---|---|---|---|---|---|");
     let (short_ms, long_ms) = (send(rows / 10), send(rows));
-    println!("{rows} rows take {:.1} times as long as a tenth (goal 12)", long_ms / short_ms);
+    println!(
+        "{rows} rows take {:.1} times as long as a tenth (goal 12)",
+        long_ms / short_ms
+    );
 }
 
 /// Returns the milliseconds that the command takes while the agent is sending.
 fn send(rows: usize) -> f64 {
     let (vendor, _sink) = sink(Duration::from_millis(10));
     let folder = Folder::new(vendor, 4);
-    let (settings, file) = (folder.dir.path().join("onceward.toml"), folder.dir.path().join("list.csv"));
+    let (settings, file) = (
+        folder.dir.path().join("onceward.toml"),
+        folder.dir.path().join("list.csv"),
+    );
     let text = std::fs::read_to_string(&settings).expect("read");
     std::fs::write(settings, text.replace("[[route]]", NEUTRAL)).expect("written");
-    let lines: String = (0..rows).map(|row| format!("고객{row},0102{row:07},2027-01-05 14:30\n")).collect();
+    let lines: String = (0..rows)
+        .map(|row| format!("고객{row},0102{row:07},2027-01-05 14:30\n"))
+        .collect();
     std::fs::write(&file, format!("name,phone,time\n{lines}")).expect("written");
 
     let agent = folder.agent();
@@ -47,7 +57,10 @@ fn send(rows: usize) -> f64 {
     ];
     let (mut meanwhile, total_ms) = std::thread::scope(|scope| {
         let upload = scope.spawn(|| ms(|| folder.command(&command)));
-        let mut latencies: Vec<f64> = probes.by_ref().take_while(|_| !upload.is_finished()).collect();
+        let mut latencies: Vec<f64> = probes
+            .by_ref()
+            .take_while(|_| !upload.is_finished())
+            .collect();
         // The agent is still ingesting and sending the list.
         latencies.extend(probes.take(20));
         (latencies, upload.join().expect("uploaded"))
@@ -66,7 +79,9 @@ fn send(rows: usize) -> f64 {
 fn latency_ms(outbox: &Connection, inbox: &Connection, key: &str) -> f64 {
     sleep(PROBE_EVERY);
     let mut is_sent = inbox
-        .prepare("SELECT 1 FROM inbox WHERE source = 'outbox' AND dedup_key = ?1 AND status = 'SENT'")
+        .prepare(
+            "SELECT 1 FROM inbox WHERE source = 'outbox' AND dedup_key = ?1 AND status = 'SENT'",
+        )
         .expect("valid");
     ms(|| {
         outbox.execute(INSERT, [key, PAYLOAD]).expect("inserted");

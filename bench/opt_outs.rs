@@ -33,14 +33,23 @@ pub fn run() {
     );
     // A foreign number makes the agent load the numbering plans.
     long.command(&["suppress", "add", "+1 212 555 0100"]);
-    println!("peak memory with {count} opt-outs: {:.0} MB (goal 48)", agents[1].usage().1);
+    println!(
+        "peak memory with {count} opt-outs: {:.0} MB (goal 48)",
+        agents[1].usage().1
+    );
     agents.into_iter().for_each(|agent| agent.stop());
 }
 
 /// Returns the milliseconds that the command takes.
 fn import(folder: &Folder, count: usize) -> f64 {
     let file = folder.dir.path().join("opt-outs.csv");
-    std::fs::write(&file, (0..count).map(|i| format!("0101{i:07}\n")).collect::<String>()).expect("written");
+    std::fs::write(
+        &file,
+        (0..count)
+            .map(|i| format!("0101{i:07}\n"))
+            .collect::<String>(),
+    )
+    .expect("written");
     ms(|| folder.command(&["suppress", "import", file.to_str().expect("UTF-8")]))
 }
 

@@ -30,7 +30,10 @@ fn measure(program: &str, rows: u32) -> [f64; 2] {
     let (vendor, _sink) = sink(Duration::ZERO);
     let folder = Folder::with_program(program, vendor, 5);
     folder.fill_history_failing(rows, rows);
-    folder.outbox().execute(FINISHED, (rows, PAYLOAD)).expect("inserted");
+    folder
+        .outbox()
+        .execute(FINISHED, (rows, PAYLOAD))
+        .expect("inserted");
     let finish = "INSERT INTO outbox_meta VALUES ('writing', 1); UPDATE outbox SET status = 'SENT';
                   DELETE FROM outbox_meta WHERE key = 'writing'";
     folder.outbox().execute_batch(finish).expect("finished");
@@ -38,7 +41,11 @@ fn measure(program: &str, rows: u32) -> [f64; 2] {
     let agent = folder.agent();
     let cookie = folder.log_in();
     let queue = median((0..31).map(|_| ms(|| folder.command(&["queue"]))).collect());
-    let page = median((0..31).map(|_| ms(|| folder.get("/list", &cookie))).collect());
+    let page = median(
+        (0..31)
+            .map(|_| ms(|| folder.get("/list", &cookie)))
+            .collect(),
+    );
     agent.stop();
     [queue, page]
 }

@@ -47,7 +47,14 @@ fn measure(agents: usize) -> f64 {
     ));
     wait_total(&sink, total);
     let per_second = rate(&sink);
-    let twice = sink.0.lock().expect("sound").by_id.values().filter(|(count, _)| *count > 1).count();
+    let twice = sink
+        .0
+        .lock()
+        .expect("sound")
+        .by_id
+        .values()
+        .filter(|(count, _)| *count > 1)
+        .count();
     assert_eq!(twice, 0, "sent twice");
     running.into_iter().for_each(crate::folder::Agent::stop);
     per_second

@@ -29,17 +29,22 @@ pub struct Certificate {
 
 impl Certificate {
     pub fn generate() -> Self {
-        let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+        let made =
+            rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
         let file = NamedTempFile::new().expect("a file");
         std::fs::write(file.path(), made.cert.pem()).expect("written");
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-        let server = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .expect("supported")
-            .with_no_client_auth()
-            .with_single_cert(vec![made.cert.der().clone()], key.into())
-            .expect("the key fits");
-        Self { file, server: Arc::new(server) }
+        let server =
+            ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+                .with_safe_default_protocol_versions()
+                .expect("supported")
+                .with_no_client_auth()
+                .with_single_cert(vec![made.cert.der().clone()], key.into())
+                .expect("the key fits");
+        Self {
+            file,
+            server: Arc::new(server),
+        }
     }
 }
 
@@ -83,7 +88,9 @@ fn serve(mut stream: impl Read + Write, delay: Duration, sink: &Sink) {
                         .find_map(|line| line.strip_prefix(name))
                         .map(|value| value.trim().to_owned())
                 };
-                let body: usize = field("content-length:").and_then(|value| value.parse().ok()).unwrap_or(0);
+                let body: usize = field("content-length:")
+                    .and_then(|value| value.parse().ok())
+                    .unwrap_or(0);
                 if length >= head + 4 + body {
                     break (head + 4 + body, field("x-reference:").unwrap_or_default());
                 }
@@ -108,7 +115,10 @@ fn serve(mut stream: impl Read + Write, delay: Duration, sink: &Sink) {
         if !delay.is_zero() {
             std::thread::sleep(delay);
         }
-        if stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}").is_err() {
+        if stream
+            .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
+            .is_err()
+        {
             return;
         }
     }
@@ -120,7 +130,11 @@ pub fn wait_total(sink: &Sink, total: usize) {
         .1
         .wait_timeout_while(guard, Duration::from_secs(120), |seen| seen.total < total)
         .expect("not poisoned");
-    assert!(!late.timed_out(), "only {} of {total} arrived", _guard.total);
+    assert!(
+        !late.timed_out(),
+        "only {} of {total} arrived",
+        _guard.total
+    );
 }
 
 pub fn rate(sink: &Sink) -> f64 {

@@ -1,4 +1,5 @@
-//! More than a year of ordinary days, to see whether memory and files level off. It needs the simulated clock of a debug build.
+//! More than a year of ordinary days, to see whether memory and files level off. It needs the
+//! simulated clock of a debug build.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -44,7 +45,10 @@ impl Clock<'_> {
     /// Lets time pass quickly until the query returns true.
     fn wait_for(&mut self, inbox: &Connection, sql: &str) {
         let end = Instant::now() + Duration::from_secs(120);
-        while !inbox.query_row(sql, [], |row| row.get::<_, bool>(0)).expect("the query runs") {
+        while !inbox
+            .query_row(sql, [], |row| row.get::<_, bool>(0))
+            .expect("the query runs")
+        {
             assert!(Instant::now() < end, "it did not happen: {sql}");
             self.skip(1_000);
             std::thread::sleep(Duration::from_millis(25));
@@ -56,8 +60,11 @@ pub fn run() {
     if !cfg!(debug_assertions) {
         return println!("the soak needs a debug build: bench/run soak");
     }
-    let vendor =
-        Sandbox::start(Options { report_delay: Duration::ZERO, ..Options::default() }).expect("started");
+    let vendor = Sandbox::start(Options {
+        report_delay: Duration::ZERO,
+        ..Options::default()
+    })
+    .expect("started");
     let folder = Folder::new(vendor.address(), 5);
     let path = folder.dir.path().canonicalize().expect("exists");
     configure(&path, &vendor);
@@ -67,7 +74,10 @@ pub fn run() {
         ("ONCEWARD_CLOCK_STEADY_FILE", path.join("steady")),
     ]);
     let (outbox, inbox) = (folder.outbox(), folder.open("inbox/inbox.db"));
-    let mut clock = Clock { folder: &path, skipped_ms: 0 };
+    let mut clock = Clock {
+        folder: &path,
+        skipped_ms: 0,
+    };
 
     println!(
         "| day | heap MB | mapped MB | descriptors | inbox.db MB | outbox.db MB | WALs MB | messages kept |"
@@ -76,7 +86,9 @@ pub fn run() {
     let days = std::env::var("SOAK_DAYS").map_or(DAYS, |days| days.parse().expect("a number"));
     for day in 1..=days {
         let now_ms = onceward::clock::wall_ms() + clock.skipped_ms as i64;
-        outbox.execute(INSERT_DAY, (day, PER_DAY, now_ms)).expect("inserted");
+        outbox
+            .execute(INSERT_DAY, (day, PER_DAY, now_ms))
+            .expect("inserted");
         if day % 7 == 0 {
             outbox.execute(INSERT_UNDECIDED, []).expect("inserted");
         }
@@ -90,22 +102,30 @@ pub fn run() {
         clock.wait_for(&inbox, &is_within_retention(now_ms));
         clock.skip(DAY_MS - clock.skipped_ms % DAY_MS);
         if [1, 10, 30].contains(&day) || day % 50 == 0 || day > 400 && day % 20 == 0 {
-            std::thread::sleep(Duration::from_secs(10)); // retention, and the rebuild that follows it
+            // retention, and the rebuild that follows it
+            std::thread::sleep(Duration::from_secs(10));
             print_row(day, &agent, &path, &inbox);
         }
     }
     agent.stop();
     let totals = vendor.ledger().totals();
-    assert!(totals.accepted >= u64::from(days * PER_DAY + days.saturating_sub(3) * APPOINTMENTS_PER_DAY));
+    assert!(
+        totals.accepted
+            >= u64::from(days * PER_DAY + days.saturating_sub(3) * APPOINTMENTS_PER_DAY)
+    );
     assert_eq!(totals.repeated, 0);
 
     let age = "SELECT ((SELECT max(created_at_ms) FROM outbox) - min(created_at_ms)) / 86400000 FROM outbox WHERE recipient <> '' OR ordering_key NOT NULL";
     let oldest: u32 = outbox.query_row(age, [], |row| row.get(0)).expect("read");
-    println!("{} sent, none twice. The oldest text in outbox.db has {oldest} days", totals.accepted);
+    println!(
+        "{} sent, none twice. The oldest text in outbox.db has {oldest} days",
+        totals.accepted
+    );
     assert!(oldest <= 125);
 }
 
-/// A query. Each step of retention may take a day longer than its period: 90 days undecided, 30 finished, and 400 for a key.
+/// A query. Each step of retention may take a day longer than its period: 90 days undecided, 30
+/// finished, and 400 for a key.
 fn is_within_retention(now_ms: i64) -> String {
     // A text may be wiped on day 34, and its key is deleted 371 days later.
     let [finished, undecided, key] = [33, 124, 405].map(|days| now_ms - days * DAY_MS as i64);
@@ -121,8 +141,9 @@ fn is_within_retention(now_ms: i64) -> String {
 fn update_reminders(folder: &Folder, now_ms: i64) {
     let mut csv = "Name,Phone,Visit\n".to_owned();
     for days in 2..5 {
-        let date =
-            jiff::Timestamp::from_millisecond(now_ms + days * DAY_MS as i64).expect("valid").strftime("%F");
+        let date = jiff::Timestamp::from_millisecond(now_ms + days * DAY_MS as i64)
+            .expect("valid")
+            .strftime("%F");
         for patient in 0..APPOINTMENTS_PER_DAY {
             csv += &format!("Patient {patient},0106666000{patient},{date} 20:00\n");
         }
@@ -137,14 +158,32 @@ fn update_reminders(folder: &Folder, now_ms: i64) {
             ("ONCEWARD_SKIPPED_FILE", "skipped"),
             ("ONCEWARD_CLOCK_STEADY_FILE", "steady"),
         ])
-        .args(["send", "book.csv", "--batch", "book", "--text", "#{Name}: #{Visit}", "--at-column", "Visit"])
-        .args(["--before", "3d", "--at", "9:00", "--update", "--cancel-most", "--yes"])
+        .args([
+            "send",
+            "book.csv",
+            "--batch",
+            "book",
+            "--text",
+            "#{Name}: #{Visit}",
+            "--at-column",
+            "Visit",
+        ])
+        .args([
+            "--before",
+            "3d",
+            "--at",
+            "9:00",
+            "--update",
+            "--cancel-most",
+            "--yes",
+        ])
         .output()
         .expect("it runs");
     assert!(done.status.success(), "{done:?}");
 }
 
-/// The settings of `init` with the safe branch's retention, this vendor, and neither a rate limit nor quiet hours.
+/// The settings of `init` with the safe branch's retention, this vendor, and neither a rate limit
+/// nor quiet hours.
 fn configure(folder: &Path, vendor: &Sandbox) {
     let settings = onceward::config::sample(&folder.join("state"), &folder.join("socket"))
         .replace("127.0.0.1:7790", &vendor.address().to_string())
@@ -160,9 +199,12 @@ fn configure(folder: &Path, vendor: &Sandbox) {
 
 fn print_row(day: u32, agent: &Agent, folder: &Path, inbox: &Connection) {
     let file = |name: &str| {
-        std::fs::metadata(folder.join("state").join(name)).map_or(0.0, |file| file.len() as f64 / 1e6)
+        std::fs::metadata(folder.join("state").join(name))
+            .map_or(0.0, |file| file.len() as f64 / 1e6)
     };
-    let kept: u32 = inbox.query_row("SELECT count(*) FROM inbox", [], |row| row.get(0)).expect("counted");
+    let kept: u32 = inbox
+        .query_row("SELECT count(*) FROM inbox", [], |row| row.get(0))
+        .expect("counted");
     println!(
         "| {day} | {:.1} | {:.1} | {} | {:.1} | {:.1} | {:.1} | {kept} |",
         agent.megabytes("RssAnon:"),

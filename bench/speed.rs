@@ -1,5 +1,5 @@
-//! Speed and memory of the whole agent, as ratios against yardsticks of the same run. The vendor is a lean server in this
-//! process.
+//! Speed and memory of the whole agent, as ratios against yardsticks of the same run. The vendor is
+//! a lean server in this process.
 
 mod cookbook;
 mod cpu;
@@ -75,7 +75,10 @@ fn post_all(url: &str, ca_file: Option<&Path>, threads: usize, total: usize) {
             scope.spawn(move || {
                 for i in 0..total / threads {
                     let id = format!("raw-{thread}-{i}");
-                    let headers = [("Content-Type", "application/json"), ("X-Reference", &id[..])];
+                    let headers = [
+                        ("Content-Type", "application/json"),
+                        ("X-Reference", &id[..]),
+                    ];
                     let _ = client.post_once(url, &headers, PAYLOAD.as_bytes());
                 }
             });
@@ -84,11 +87,15 @@ fn post_all(url: &str, ca_file: Option<&Path>, threads: usize, total: usize) {
 }
 
 fn drain() {
-    println!("| drain | messages/s | without a database | ratio | goal | CPU s per 10,000 | peak MB |");
+    println!(
+        "| drain | messages/s | without a database | ratio | goal | CPU s per 10,000 | peak MB |"
+    );
     println!("|---|---|---|---|---|---|---|");
-    for (threads, delay_ms, total, goal) in
-        [(16, 0, 30_000, 0.22), (64, 0, 30_000, 0.26), (16, 10, 6_000, 0.90)]
-    {
+    for (threads, delay_ms, total, goal) in [
+        (16, 0, 30_000, 0.22),
+        (64, 0, 30_000, 0.26),
+        (16, 10, 6_000, 0.90),
+    ] {
         let delay = Duration::from_millis(delay_ms);
         let (mut ours, mut raw, mut cpu, mut peak) = (vec![], vec![], vec![], 0f64);
         for _ in 0..3 {
@@ -104,7 +111,14 @@ fn drain() {
             ours.push(rate(&sink));
             cpu.push(seconds * 10_000.0 / total as f64);
             peak = peak.max(megabytes);
-            let twice = sink.0.lock().expect("sound").by_id.values().filter(|(count, _)| *count > 1).count();
+            let twice = sink
+                .0
+                .lock()
+                .expect("sound")
+                .by_id
+                .values()
+                .filter(|(count, _)| *count > 1)
+                .count();
             assert_eq!(twice, 0, "sent twice");
         }
         let (ours, raw, cpu) = (median(ours), median(raw), median(cpu));
@@ -133,7 +147,12 @@ fn producers() {
         let key = format!("insert:{i}");
         ours += ms(|| insert(&outbox, INSERT, [&key[..], PAYLOAD]).expect("inserted"));
         theirs += ms(|| {
-            insert(&bare, "INSERT INTO t (key, text) VALUES (?1, ?2)", [&key[..], PAYLOAD]).expect("inserted")
+            insert(
+                &bare,
+                "INSERT INTO t (key, text) VALUES (?1, ?2)",
+                [&key[..], PAYLOAD],
+            )
+            .expect("inserted")
         });
     }
     println!(
@@ -156,19 +175,29 @@ fn producers() {
         }));
         sleep(Duration::from_millis(5));
         let begun = Instant::now();
-        idle.push(ms(|| insert(&outbox, INSERT, [&format!("wait:{i}"), PAYLOAD]).expect("inserted")));
+        idle.push(ms(|| {
+            insert(&outbox, INSERT, [&format!("wait:{i}"), PAYLOAD]).expect("inserted")
+        }));
         let id: String = outbox
-            .query_row("SELECT message_id FROM outbox WHERE dedup_key = ?1", [format!("wait:{i}")], |row| {
-                row.get(0)
-            })
+            .query_row(
+                "SELECT message_id FROM outbox WHERE dedup_key = ?1",
+                [format!("wait:{i}")],
+                |row| row.get(0),
+            )
             .expect("there");
         let seen = sink.0.lock().expect("sound");
-        let waited =
-            sink.1.wait_timeout_while(seen, Duration::from_secs(5), |seen| !seen.by_id.contains_key(&id));
+        let waited = sink
+            .1
+            .wait_timeout_while(seen, Duration::from_secs(5), |seen| {
+                !seen.by_id.contains_key(&id)
+            });
         waits.push((waited.expect("sound").0.by_id[&id].1 - begun).as_secs_f64() * 1000.0);
     }
     for (name, share, goal) in [("p50", 0.5, 1.0), ("p99", 0.99, 5.0)] {
-        let (wait, three) = (percentile(&mut waits, share), 3.0 * percentile(&mut commits, share));
+        let (wait, three) = (
+            percentile(&mut waits, share),
+            3.0 * percentile(&mut commits, share),
+        );
         println!(
             "insert to request, {name}: {wait:.2} ms; minus three commits ({three:.2} ms): {:.2} ms (goal {goal})",
             wait - three
@@ -178,7 +207,9 @@ fn producers() {
     folder.fill("beside", 80_000);
     let mut beside: Vec<f64> = Vec::new();
     for i in 0..1_000 {
-        beside.push(ms(|| insert(&outbox, INSERT, [&format!("busy:{i}"), PAYLOAD]).expect("inserted")));
+        beside.push(ms(|| {
+            insert(&outbox, INSERT, [&format!("busy:{i}"), PAYLOAD]).expect("inserted")
+        }));
         sleep(Duration::from_millis(5));
     }
     let (busy, quiet) = (percentile(&mut beside, 0.99), percentile(&mut idle, 0.99));
@@ -211,7 +242,10 @@ fn million() {
         wait_total(&sink, 20_000 - before.min(10_000));
         rates.push(rate(&sink));
         if waiting == 1_000_000 {
-            println!("peak memory with 1,000,000 waiting: {:.0} MB (goal 32)", agent.usage().1);
+            println!(
+                "peak memory with 1,000,000 waiting: {:.0} MB (goal 32)",
+                agent.usage().1
+            );
         }
         agent.stop();
     }
@@ -235,7 +269,11 @@ fn history() {
     println!("| beside 5,000,000 ended messages | ms (goal 50) | at best |\n|---|---|---|");
     let tell = |what: &str, look: &dyn Fn() -> String| {
         let mut took: Vec<f64> = (0..9).map(|_| ms(look)).collect();
-        println!("| {what} | {:.1} | {:.1} |", percentile(&mut took, 0.5), percentile(&mut took, 0.0));
+        println!(
+            "| {what} | {:.1} | {:.1} |",
+            percentile(&mut took, 0.5),
+            percentile(&mut took, 0.0)
+        );
     };
     tell("`onceward status`", &|| folder.command(&["status"]));
     for path in [
@@ -279,13 +317,18 @@ fn history() {
         rates[usize::from(pages > 0)].push(rate(&sink));
     }
     let [alone, beside] = rates.map(median);
-    println!("drain beside ten open pages, relative to none: {:.2} (goal 0.95)", beside / alone);
+    println!(
+        "drain beside ten open pages, relative to none: {:.2} (goal 0.95)",
+        beside / alone
+    );
     agent.stop();
 }
 
 fn main() {
-    let wanted: Vec<String> =
-        std::env::args().skip(1).filter(|argument| !argument.starts_with("--")).collect();
+    let wanted: Vec<String> = std::env::args()
+        .skip(1)
+        .filter(|argument| !argument.starts_with("--"))
+        .collect();
     let parts: [(&str, fn()); _] = [
         ("work", work::run),
         ("instructions", instructions::run),

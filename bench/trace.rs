@@ -20,14 +20,17 @@ impl Work {
     pub fn read(trace: &str, span: &Range<f64>) -> Self {
         let mut work = Self::default();
         for line in trace.lines() {
-            let Some((time, call)) =
-                line.split_once(' ').and_then(|(_thread, rest)| rest.trim_start().split_once(' '))
+            let Some((time, call)) = line
+                .split_once(' ')
+                .and_then(|(_thread, rest)| rest.trim_start().split_once(' '))
             else {
                 continue;
             };
-            // The second half of an interrupted line, a signal and an exit do not begin with a name.
-            let Some((name, arguments)) =
-                call.split_once('(').filter(|_| call.starts_with(char::is_alphabetic))
+            // The second half of an interrupted line, a signal and an exit do not begin with a
+            // name.
+            let Some((name, arguments)) = call
+                .split_once('(')
+                .filter(|_| call.starts_with(char::is_alphabetic))
             else {
                 continue;
             };
@@ -46,7 +49,10 @@ impl Work {
         let (database, rest) = arguments.split_once('<')?.1.split_once("-wal>, \"")?;
         let (start, rest) = rest.rsplit_once('"')?;
         let length: u64 = rest.split(", ").nth(1)?.parse().ok()?;
-        *self.wal_bytes.entry(database.rsplit('/').next()?.to_owned()).or_default() += length;
+        *self
+            .wal_bytes
+            .entry(database.rsplit('/').next()?.to_owned())
+            .or_default() += length;
         if length == WAL_FRAME_HEADER {
             let page = u32::from_str_radix(&start.replace("\\x", ""), 16).ok()?;
             *self.pages.entry((database.to_owned(), page)).or_default() += 1;
@@ -55,6 +61,9 @@ impl Work {
     }
 
     pub fn syncs(&self) -> u64 {
-        ["fsync", "fdatasync"].iter().filter_map(|name| self.calls.get(*name)).sum()
+        ["fsync", "fdatasync"]
+            .iter()
+            .filter_map(|name| self.calls.get(*name))
+            .sum()
     }
 }

@@ -1,4 +1,5 @@
-//! The memory of a large update of reminders, and how the CPU time of a preview grows with odd sheets.
+//! The memory of a large update of reminders, and how the CPU time of a preview grows with odd
+//! sheets.
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -9,7 +10,8 @@ use crate::lists::NEUTRAL;
 use crate::sink::sink;
 
 pub fn run() {
-    let rows: usize = std::env::var("BENCH_ROWS").map_or(50_000, |text| text.parse().expect("a number"));
+    let rows: usize =
+        std::env::var("BENCH_ROWS").map_or(50_000, |text| text.parse().expect("a number"));
     println!(
         "three previews and an update that move {rows} reminders: peak {:.0} MB (limit 256)",
         peak(rows)
@@ -17,9 +19,15 @@ pub fn run() {
 
     for (what, slots) in [("at one time", 1), ("at their own times", usize::MAX)] {
         let [few, many] = [500, 5_000].map(|rows| one_number(rows, slots));
-        println!("ten times the rows on one number, {what}: {:.1} times the CPU (goal 15)", many / few);
+        println!(
+            "ten times the rows on one number, {what}: {:.1} times the CPU (goal 15)",
+            many / few
+        );
     }
-    println!("ten times the columns: {:.1} times the CPU (goal 15)", columns(2_000) / columns(200));
+    println!(
+        "ten times the columns: {:.1} times the CPU (goal 15)",
+        columns(2_000) / columns(200)
+    );
 }
 
 fn with_agent(work: impl FnOnce(&Folder, &Agent) -> f64) -> f64 {
@@ -36,24 +44,44 @@ fn with_agent(work: impl FnOnce(&Folder, &Agent) -> f64) -> f64 {
 }
 
 fn row(name: &str, number: usize, minutes: usize) -> String {
-    let at = jiff::civil::date(2090, 1, 5).at(9, 0, 0, 0) + Duration::from_secs(60 * minutes as u64);
+    let at =
+        jiff::civil::date(2090, 1, 5).at(9, 0, 0, 0) + Duration::from_secs(60 * minutes as u64);
     format!("{name},0102{number:07},{}", at.strftime("%F %R"))
 }
 
 /// The text has 600 bytes.
 fn upload(folder: &Folder, batch: &str, rows: impl Iterator<Item = String>, flag: &str) {
     let file = folder.dir.path().join("list.csv");
-    std::fs::write(&file, format!("name,phone,time\n{}", Vec::from_iter(rows).join("\n"))).expect("written");
+    std::fs::write(
+        &file,
+        format!("name,phone,time\n{}", Vec::from_iter(rows).join("\n")),
+    )
+    .expect("written");
     let text = format!("#{{name}} #{{time}} {}", "가".repeat(190));
-    let send = ["send", file.to_str().expect("UTF-8"), "--batch", batch, "--text", &text, flag];
-    folder.command(&[&send[..], &["--at-column", "time", "--before", "1d", "--update"]].concat());
+    let send = [
+        "send",
+        file.to_str().expect("UTF-8"),
+        "--batch",
+        batch,
+        "--text",
+        &text,
+        flag,
+    ];
+    folder.command(
+        &[
+            &send[..],
+            &["--at-column", "time", "--before", "1d", "--update"],
+        ]
+        .concat(),
+    );
     folder.wait_for_ingestion();
 }
 
 fn peak(rows: usize) -> f64 {
     with_agent(|folder, agent| {
-        let sheet =
-            |shift| (0..rows).map(move |index| row(&format!("고객{index}"), index, index % 500 + shift));
+        let sheet = |shift| {
+            (0..rows).map(move |index| row(&format!("고객{index}"), index, index % 500 + shift))
+        };
         upload(folder, "visits", sheet(0), "--yes");
         for flag in ["--dry-run", "--dry-run", "--dry-run", "--yes"] {
             upload(folder, "visits", sheet(10), flag);
@@ -66,7 +94,8 @@ fn peak(rows: usize) -> f64 {
 fn one_number(rows: usize, slots: usize) -> f64 {
     with_agent(|folder, agent| {
         let sheet = |name: &'static str, shift| {
-            (0..rows).map(move |index| row(&format!("{name}{index}"), 1, 2 * (index % slots) + shift))
+            (0..rows)
+                .map(move |index| row(&format!("{name}{index}"), 1, 2 * (index % slots) + shift))
         };
         upload(folder, "visits", sheet("A", 0), "--yes");
         folder.command(&["hold", "--batch", "visits"]);
@@ -98,7 +127,10 @@ fn columns(count: usize) -> f64 {
         let part = |name: &str, value: &str| {
             format!("--B\r\nContent-Disposition: form-data; name={name}\r\n\r\n{value}\r\n")
         };
-        let file = part(r#""file"; filename="a.csv""#, &format!("name,phone,day{headings}\n{rows}"));
+        let file = part(
+            r#""file"; filename="a.csv""#,
+            &format!("name,phone,day{headings}\n{rows}"),
+        );
         let body = part(r#""token""#, token) + &part(r#""start""#, "new") + &file + "--B--";
         let request = format!(
             "POST /send HTTP/1.1\r\nHost: localhost\r\nCookie: {cookie}\r\nConnection: close\r\n\
@@ -108,13 +140,18 @@ fn columns(count: usize) -> f64 {
 
         let before = agent.usage().0;
         for _ in 0..3 {
-            let (mut stream, mut answer) =
-                (UnixStream::connect(folder.dir.path().join("socket")).expect("it listens"), String::new());
+            let (mut stream, mut answer) = (
+                UnixStream::connect(folder.dir.path().join("socket")).expect("it listens"),
+                String::new(),
+            );
             stream
                 .write_all(request.as_bytes())
                 .and_then(|()| stream.read_to_string(&mut answer))
                 .expect("an answer");
-            assert!(answer.starts_with("HTTP/1.1 200") && answer.contains("50 rows"), "{answer}");
+            assert!(
+                answer.starts_with("HTTP/1.1 200") && answer.contains("50 rows"),
+                "{answer}"
+            );
         }
         agent.usage().0 - before
     })

@@ -1,4 +1,5 @@
-//! The work for each message, counted with `strace`. Unlike times, these counts hardly vary between runs or machines.
+//! The work for each message, counted with `strace`. Unlike times, these counts hardly vary between
+//! runs or machines.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -31,7 +32,8 @@ enum Setup {
     OwnFile,
 }
 
-/// `BENCH_WORK` selects the cases whose names contain it. `BENCH_TRACE` names a file that gets the last trace.
+/// `BENCH_WORK` selects the cases whose names contain it. `BENCH_TRACE` names a file that gets the
+/// last trace.
 pub fn run() {
     let wanted = std::env::var("BENCH_WORK").unwrap_or_default();
     let setups = [
@@ -48,9 +50,17 @@ pub fn run() {
             }
 
             if is_lone && setup == Setup::Plain {
-                let old = count(&baseline(), &format!("{name}, release 0.4.0"), setup, is_lone);
+                let old = count(
+                    &baseline(),
+                    &format!("{name}, release 0.4.0"),
+                    setup,
+                    is_lone,
+                );
                 let new = count(&program(), &name, setup, is_lone);
-                println!("  calls relative to release 0.4.0: {:.2} (goal 0.8)", new as f64 / old as f64);
+                println!(
+                    "  calls relative to release 0.4.0: {:.2} (goal 0.8)",
+                    new as f64 / old as f64
+                );
             } else {
                 count(&program(), &name, setup, is_lone);
             }
@@ -60,18 +70,33 @@ pub fn run() {
 
 /// Prints the work, and returns the number of system calls.
 fn count(program: &str, name: &str, setup: Setup, is_lone: bool) -> u64 {
-    let vendor =
-        Sandbox::start(Options { report_delay: Duration::ZERO, ..Options::default() }).expect("started");
+    let vendor = Sandbox::start(Options {
+        report_delay: Duration::ZERO,
+        ..Options::default()
+    })
+    .expect("started");
     let folder = Folder::with_program(program, vendor.address(), 5);
     configure(&folder, &vendor, setup);
-    let outbox = if setup == Setup::OwnFile { own_file(&folder) } else { folder.outbox() };
+    let outbox = if setup == Setup::OwnFile {
+        own_file(&folder)
+    } else {
+        folder.outbox()
+    };
     let trace_file = folder.dir.path().join("trace");
     let agent = folder.traced_agent(&trace_file);
     let inbox = folder.open("inbox/inbox.db");
     let settle = |total: u32| {
-        let is_open = if setup == Setup::Reports { "delivery IS NULL" } else { "status <> 'SENT'" };
+        let is_open = if setup == Setup::Reports {
+            "delivery IS NULL"
+        } else {
+            "status <> 'SENT'"
+        };
         let is_done = format!("SELECT count(*) = {total} AND total({is_open}) = 0 FROM inbox");
-        wait("all are sent", || inbox.query_row(&is_done, [], |row| row.get(0)).expect("counted"));
+        wait("all are sent", || {
+            inbox
+                .query_row(&is_done, [], |row| row.get(0))
+                .expect("counted")
+        });
     };
     outbox.execute(INSERT, [0, WARM_UP]).expect("inserted");
     settle(WARM_UP);
@@ -80,12 +105,16 @@ fn count(program: &str, name: &str, setup: Setup, is_lone: bool) -> u64 {
     let (began, messages) = (now(), if is_lone { LONE_MESSAGES } else { BACKLOG });
     if is_lone {
         for number in 0..messages {
-            outbox.execute(INSERT, [WARM_UP + number, 1]).expect("inserted");
+            outbox
+                .execute(INSERT, [WARM_UP + number, 1])
+                .expect("inserted");
             sleep(LONE_PAUSE);
         }
         settle(WARM_UP + messages);
     } else {
-        outbox.execute(INSERT, [WARM_UP, messages]).expect("inserted");
+        outbox
+            .execute(INSERT, [WARM_UP, messages])
+            .expect("inserted");
         settle(WARM_UP + messages);
         sleep(LONE_PAUSE); // the last statuses are written back
     }
@@ -95,38 +124,66 @@ fn count(program: &str, name: &str, setup: Setup, is_lone: bool) -> u64 {
         std::fs::write(copy, std::fs::read(&trace_file).expect("read")).expect("copied");
     }
 
-    let work = Work::read(&std::fs::read_to_string(trace_file).expect("a trace"), &span);
+    let work = Work::read(
+        &std::fs::read_to_string(trace_file).expect("a trace"),
+        &span,
+    );
     print(name, &work, messages);
     work.calls.values().sum()
 }
 
 fn now() -> f64 {
-    SystemTime::UNIX_EPOCH.elapsed().expect("after 1970").as_secs_f64()
+    SystemTime::UNIX_EPOCH
+        .elapsed()
+        .expect("after 1970")
+        .as_secs_f64()
 }
 
 fn configure(folder: &Folder, vendor: &Sandbox, setup: Setup) {
-    let (path, password) = (folder.dir.path().join("onceward.toml"), folder.dir.path().join("password"));
+    let (path, password) = (
+        folder.dir.path().join("onceward.toml"),
+        folder.dir.path().join("password"),
+    );
     std::fs::write(&password, "secret")
         .and_then(|()| std::fs::set_permissions(&password, PermissionsExt::from_mode(0o600)))
         .expect("written");
-    let reports = if setup == Setup::Reports { "reports = { poll = '1s' }" } else { "reports = 'off'" };
-    let limits =
-        if setup == Setup::Limits { "[limits]\nsame_text = '10m'\nper_recipient = '10/h'\n" } else { "" };
+    let reports = if setup == Setup::Reports {
+        "reports = { poll = '1s' }"
+    } else {
+        "reports = 'off'"
+    };
+    let limits = if setup == Setup::Limits {
+        "[limits]\nsame_text = '10m'\nper_recipient = '10/h'\n"
+    } else {
+        ""
+    };
     let bizppurio = format!(
         "type = 'bizppurio'\nurl = 'http://{}'\naccount = 'shop'\npassword = 'file:password'\nfrom = '0212345678'\nrate = ''\n{reports}",
         vendor.address()
     );
-    let http = format!("type = \"http\"\nurl = \"http://{}/send\"", vendor.address());
-    let settings = std::fs::read_to_string(&path).expect("read").replace(&http, &bizppurio);
+    let http = format!(
+        "type = \"http\"\nurl = \"http://{}/send\"",
+        vendor.address()
+    );
+    let settings = std::fs::read_to_string(&path)
+        .expect("read")
+        .replace(&http, &bizppurio);
     std::fs::write(path, settings + limits).expect("written");
 }
 
 fn own_file(folder: &Folder) -> Connection {
-    // In a folder of its own, because the relay watches that folder and would wake up for each line of the trace.
-    let path = folder.dir.path().canonicalize().expect("exists").join("shop/shop.db");
+    // In a folder of its own, because the relay watches that folder and would wake up for each line
+    // of the trace.
+    let path = folder
+        .dir
+        .path()
+        .canonicalize()
+        .expect("exists")
+        .join("shop/shop.db");
     std::fs::create_dir(folder.dir.path().join("shop")).expect("made");
     let shop = folder.open("../shop/shop.db");
-    shop.execute_batch("PRAGMA journal_mode = WAL; CREATE TABLE orders (id)").expect("created");
+    shop.execute_batch("PRAGMA journal_mode = WAL; CREATE TABLE orders (id)")
+        .expect("created");
     folder.command(&["source", "add", "shop", path.to_str().expect("UTF-8")]);
     shop
 }
@@ -136,8 +193,12 @@ fn print(name: &str, work: &Work, messages: u32) {
     let list = |counts: &BTreeMap<String, u64>, unit: f64| {
         let mut counts = Vec::from_iter(counts.iter().filter(|(_, count)| each(**count) >= 0.05));
         counts.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
-        Vec::from_iter(counts.iter().map(|(name, count)| format!("{name} {:.1}", each(**count) / unit)))
-            .join(", ")
+        Vec::from_iter(
+            counts
+                .iter()
+                .map(|(name, count)| format!("{name} {:.1}", each(**count) / unit)),
+        )
+        .join(", ")
     };
     println!("{name}, for each message:");
     println!(
@@ -145,10 +206,18 @@ fn print(name: &str, work: &Work, messages: u32) {
         each(work.wal_bytes.values().sum()) / 1024.0,
         list(&work.wal_bytes, 1024.0)
     );
-    println!("  calls {:.1}: {}", each(work.calls.values().sum()), list(&work.calls, 1.0));
+    println!(
+        "  calls {:.1}: {}",
+        each(work.calls.values().sum()),
+        list(&work.calls, 1.0)
+    );
     println!("  syncs {:.2}", each(work.syncs()));
     for (database, pages) in pages_by_owner(work) {
-        println!("  pages of {database} {:.1}: {}", each(pages.values().sum()), list(&pages, 1.0));
+        println!(
+            "  pages of {database} {:.1}: {}",
+            each(pages.values().sum()),
+            list(&pages, 1.0)
+        );
     }
 }
 
@@ -157,8 +226,11 @@ fn pages_by_owner(work: &Work) -> BTreeMap<&str, BTreeMap<String, u64>> {
     let (mut owners, mut all) = (BTreeMap::new(), BTreeMap::<_, BTreeMap<_, _>>::new());
     for ((path, page), count) in &work.pages {
         let owners = owners.entry(path).or_insert_with(|| owners_of_pages(path));
-        let owner =
-            if *page == 1 { "(file header)" } else { owners.get(page).map_or("(free)", String::as_str) };
+        let owner = if *page == 1 {
+            "(file header)"
+        } else {
+            owners.get(page).map_or("(free)", String::as_str)
+        };
         *all.entry(path.rsplit('/').next().expect("a name"))
             .or_default()
             .entry(owner.to_owned())
@@ -169,7 +241,11 @@ fn pages_by_owner(work: &Work) -> BTreeMap<&str, BTreeMap<String, u64>> {
 
 fn owners_of_pages(path: &str) -> BTreeMap<u32, String> {
     let database = Connection::open(path).expect("opens");
-    let mut select =
-        database.prepare("SELECT pageno, replace(name, 'sqlite_', '') FROM dbstat").expect("valid");
-    select.query_map([], |row| Ok((row.get(0)?, row.get(1)?))).and_then(Iterator::collect).expect("read")
+    let mut select = database
+        .prepare("SELECT pageno, replace(name, 'sqlite_', '') FROM dbstat")
+        .expect("valid");
+    select
+        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))
+        .and_then(Iterator::collect)
+        .expect("read")
 }

@@ -21,11 +21,20 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let vendor = onceward_sandbox::Sandbox::start(Default::default())?;
     let folder = tempfile::tempdir()?;
     let settings = folder.path().join("onceward.toml");
-    std::fs::write(&settings, SETTINGS.replace("VENDOR", &vendor.address().to_string()))?;
+    std::fs::write(
+        &settings,
+        SETTINGS.replace("VENDOR", &vendor.address().to_string()),
+    )?;
 
     // The second run finds the key, and sends nothing.
     for _ in 0..2 {
-        run(&settings, || assert!(vendor.ledger().wait_for(1, std::time::Duration::from_secs(60))))?;
+        run(&settings, || {
+            assert!(
+                vendor
+                    .ledger()
+                    .wait_for(1, std::time::Duration::from_secs(60))
+            )
+        })?;
     }
 
     let requests = vendor.ledger().totals().arrived;

@@ -27,16 +27,19 @@ pub struct Embedded {
 }
 
 impl Embedded {
-    /// Creates the state folder and the databases that the settings file names. Existing ones are kept.
+    /// Creates the state folder and the databases that the settings file names. Existing ones are
+    /// kept.
     ///
-    /// A new state knows no keys. If yours is on a disk that may be missing, call this only when you install.
+    /// A new state knows no keys. If yours is on a disk that may be missing, call this only when
+    /// you install.
     pub fn init(settings_file: impl AsRef<Path>) -> Result<(), Refusal> {
         let state_dir = Settings::load(settings_file.as_ref())?.agent.state_dir;
         require_owner(&state_dir)?;
         init_for(Owner::Caller, &state_dir, &[]).map(drop)
     }
 
-    /// Starts to send, and to listen as `[listen]` says. After an error, nothing is left running, though queued messages may have been sent.
+    /// Starts to send, and to listen as `[listen]` says. After an error, nothing is left running,
+    /// though queued messages may have been sent.
     pub fn start(settings_file: impl AsRef<Path>) -> Result<Self, Refusal> {
         let settings = Settings::load_with_secrets(settings_file.as_ref())?;
         require_owner(&settings.agent.state_dir)?;
@@ -50,7 +53,11 @@ impl Embedded {
             let operator = Arc::new(Operator::of_agent(settings.clone(), &agent));
             let server = Server::start(&settings.listen, operator.clone())?;
             last_start::record_success(settings);
-            Ok(Self { operator: Current::new(operator), running: Some((agent, server)), run: run.take() })
+            Ok(Self {
+                operator: Current::new(operator),
+                running: Some((agent, server)),
+                run: run.take(),
+            })
         };
 
         let started = start();
@@ -60,24 +67,33 @@ impl Embedded {
         started
     }
 
-    /// Stores a message on the disk, also while the vendor is unreachable. After an error, it is safe to repeat the call.
+    /// Stores a message on the disk, also while the vendor is unreachable. After an error, it is
+    /// safe to repeat the call.
     ///
     /// An invalid message is an error of [`Kind::BadData`], so the result is never [`Put::Bad`].
     pub fn enqueue(&self, message: NewMessage) -> Result<Put, Refusal> {
-        let mut enqueued = Enqueue { messages: vec![message] }.answer(&self.operator(), "embedded")?;
+        let mut enqueued = Enqueue {
+            messages: vec![message],
+        }
+        .answer(&self.operator(), "embedded")?;
         match enqueued.messages.remove(0) {
             Put::Bad { field, why } => Err(Refusal::in_field(Kind::BadData, &field, why)),
             stored => Ok(stored),
         }
     }
 
-    /// Waits for an answer from the agent. False means that it has crashed and sends nothing: stop it, and start another.
+    /// Waits for an answer from the agent. False means that it has crashed and sends nothing: stop
+    /// it, and start another.
     pub fn is_alive(&self) -> bool {
-        let answers = |agent: &Agent| agent.dispatcher().write(|_| Ok(())).is_ok() || !agent.has_died();
-        self.running.as_ref().is_some_and(|(agent, _)| answers(agent))
+        let answers =
+            |agent: &Agent| agent.dispatcher().write(|_| Ok(())).is_ok() || !agent.has_died();
+        self.running
+            .as_ref()
+            .is_some_and(|(agent, _)| answers(agent))
     }
 
-    /// Waits for the requests in flight, and records their outcomes. Other messages stay queued for the next start.
+    /// Waits for the requests in flight, and records their outcomes. Other messages stay queued for
+    /// the next start.
     pub fn stop(self) {
         drop(self);
     }
@@ -93,10 +109,15 @@ impl Embedded {
 
 impl Drop for Embedded {
     fn drop(&mut self) {
-        let Some((agent, server)) = self.running.take() else { return };
+        let Some((agent, server)) = self.running.take() else {
+            return;
+        };
         let has_crashed = agent.has_died() || std::thread::panicking();
 
-        self.operator.get().is_stopping.store(true, Ordering::Relaxed);
+        self.operator
+            .get()
+            .is_stopping
+            .store(true, Ordering::Relaxed);
         agent.stop();
         server.stop(); // last, so that webhooks and commands are served until the end
 
@@ -106,7 +127,8 @@ impl Drop for Embedded {
     }
 }
 
-/// Root must not follow another user's links, and a library must not change the user of its program.
+/// Root must not follow another user's links, and a library must not change the user of its
+/// program.
 fn require_owner(state_dir: &Path) -> Result<(), Refusal> {
     if user::is_root() && user::owner_of(state_dir).is_some() {
         let text = format!(

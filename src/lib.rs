@@ -1,5 +1,6 @@
-//! **Once, but never lost.** Keeps customer messages in local SQLite, and forwards each to a vendor's HTTP API at most once. A message
-//! whose outcome is unknown is reported to an operator instead of being retried.
+//! **Once, but never lost.** Keeps customer messages in local SQLite, and forwards each to a
+//! vendor's HTTP API at most once. A message whose outcome is unknown is reported to an operator
+//! instead of being retried.
 //!
 //! # The agent inside your program
 //!
@@ -26,13 +27,17 @@
 //!
 //! `cargo run --example embedded` runs this against a mock vendor.
 //!
-//! - The agent listens on the socket of its settings, so `onceward --config FILE status` and the other commands work.
+//! - The agent listens on the socket of its settings, so `onceward --config FILE status` and the
+//!   other commands work.
 //! - It installs no logger or signal handler, and changes no user. It logs through the `log` crate.
-//! - If the program exits without [`Embedded::stop`], the requests in flight have an unknown outcome.
-//! - Open the state's files and the sources only through `rusqlite`. Closing one in any other way releases this process's locks on it.
+//! - If the program exits without [`Embedded::stop`], the requests in flight have an unknown
+//!   outcome.
+//! - Open the state's files and the sources only through `rusqlite`. Closing one in any other way
+//!   releases this process's locks on it.
 //!
 //! To queue a message in your own transaction, use the crate `onceward-client`.
-//! The hidden modules keep working for programs that use them. ARCHITECTURE.md is the guide to the code.
+//! The hidden modules keep working for programs that use them. ARCHITECTURE.md is the guide to the
+//! code.
 #![forbid(unsafe_code)]
 // Much of the code for shared outboxes is unused without a database that implements them.
 #![cfg_attr(not(feature = "postgres"), allow(unused))]

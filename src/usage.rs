@@ -35,7 +35,8 @@ pub(crate) struct Usage {
     pub total: Counts,
     /// Retention has deleted messages up to this date, so the month's counts are too low.
     pub deleted_until: Option<String>,
-    /// The date of the last `adopt`, unless it precedes the month. Messages sent after the restored backup may be missing.
+    /// The date of the last `adopt`, unless it precedes the month. Messages sent after the restored
+    /// backup may be missing.
     pub restored_on: Option<String>,
     /// Other agents may send from the same outbox, and have their own reports.
     pub this_server_only: bool,
@@ -90,8 +91,14 @@ impl Counts {
 
     /// In the order of every table's columns.
     pub(crate) fn columns(self) -> [String; 5] {
-        [self.sent, self.delivered, self.undelivered, self.failed, self.unknown]
-            .map(|count| count.to_string())
+        [
+            self.sent,
+            self.delivered,
+            self.undelivered,
+            self.failed,
+            self.unknown,
+        ]
+        .map(|count| count.to_string())
     }
 }
 
@@ -122,10 +129,22 @@ impl Request for MonthlyReport {
             &snapshot,
             period.clone(),
             key_pattern.as_deref(),
-            |Used { at_ms, kind, destination, message_type, status, delivery }| {
+            |Used {
+                 at_ms,
+                 kind,
+                 destination,
+                 message_type,
+                 status,
+                 delivery,
+             }| {
                 let counts = Counts::of(status, delivery);
                 groups
-                    .entry(Group { day: day_of(at_ms), kind, destination, message_type })
+                    .entry(Group {
+                        day: day_of(at_ms),
+                        kind,
+                        destination,
+                        message_type,
+                    })
                     .or_default()
                     .add(counts);
                 total.add(counts);
@@ -135,7 +154,10 @@ impl Request for MonthlyReport {
         Ok(Usage {
             month: first.strftime("%Y-%m").to_string(),
             timezone: zone.iana_name().unwrap_or("UTC").to_owned(),
-            rows: groups.into_iter().map(|(group, counts)| UsageRow { group, counts }).collect(),
+            rows: groups
+                .into_iter()
+                .map(|(group, counts)| UsageRow { group, counts })
+                .collect(),
             total,
             deleted_until: deleted_ms.filter(|ms| *ms >= period.start).map(day_of),
             restored_on: crate::store::inbox::last_adoption_ms(&snapshot)?
@@ -149,7 +171,9 @@ impl Request for MonthlyReport {
 impl MonthlyReport {
     /// A misspelled batch is refused, because it would appear to have sent nothing.
     fn key_pattern(&self, operator: &Operator) -> Result<Option<String>, Refusal> {
-        let Some(name) = self.batch.clone() else { return Ok(None) };
+        let Some(name) = self.batch.clone() else {
+            return Ok(None);
+        };
         BatchName::pattern(&ShowBatch { name }.find(operator)?.name).map(Some)
     }
 
@@ -165,10 +189,16 @@ impl MonthlyReport {
 }
 
 fn start_ms(day: Date, zone: &TimeZone) -> Result<i64, Refusal> {
-    let start = DateTime::from(day).to_zoned_datetime(zone.clone()).map_err(|_| invalid_month())?;
+    let start = DateTime::from(day)
+        .to_zoned_datetime(zone.clone())
+        .map_err(|_| invalid_month())?;
     Ok(start.timestamp().as_millisecond())
 }
 
 fn invalid_month() -> Refusal {
-    Refusal::in_field(Kind::Usage, "month", "must be a year and a month, such as 2026-12")
+    Refusal::in_field(
+        Kind::Usage,
+        "month",
+        "must be a year and a month, such as 2026-12",
+    )
 }

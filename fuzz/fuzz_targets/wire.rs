@@ -36,7 +36,9 @@ fn requests(packets: Packets<'_>) -> Vec<String> {
     let timeout = Duration::from_secs(3_600);
     let (mut connection, mut requests) = (Connection::new(packets, timeout, timeout), Vec::new());
     while let Ok(head) = connection.head() {
-        let Ok(body) = connection.body(&head) else { break };
+        let Ok(body) = connection.body(&head) else {
+            break;
+        };
         assert_eq!(body.len(), head.body_bytes);
         requests.push(format!(
             "{} {} {:?} {body:?}",
@@ -49,6 +51,12 @@ fn requests(packets: Packets<'_>) -> Vec<String> {
 }
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    assert_eq!(requests(Packets { bytes, size: 7 }), requests(Packets { bytes, size: u64::MAX }));
+    assert_eq!(
+        requests(Packets { bytes, size: 7 }),
+        requests(Packets {
+            bytes,
+            size: u64::MAX
+        })
+    );
     let _ = onceward_wire::post(Packets { bytes, size: 7 }, "/", &[], b"{}");
 });

@@ -1,11 +1,13 @@
-//! What a destination can do with its current settings. Code outside the adapters asks this instead of the destination's type.
+//! What a destination can do with its current settings. Code outside the adapters asks this instead
+//! of the destination's type.
 
 use std::time::Duration;
 
 /// The default is a destination that only sends, to phone numbers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Capabilities {
-    /// The channels for vendor-neutral payloads. None: the payload is passed on without being interpreted.
+    /// The channels for vendor-neutral payloads. None: the payload is passed on without being
+    /// interpreted.
     pub neutral: Option<NeutralChannels>,
     /// The settings name the Kakao channel that a neutral Alimtalk needs.
     pub kakao_channel: bool,
@@ -13,7 +15,8 @@ pub(crate) struct Capabilities {
     pub any_recipient: bool,
     /// Interval at which the account's reports are polled.
     pub poll_reports: Option<Duration>,
-    /// The vendor accepts messages without credit and reports the failure only later, so a slow poll loses messages.
+    /// The vendor accepts messages without credit and reports the failure only later, so a slow
+    /// poll loses messages.
     pub accepts_without_credit: bool,
     /// Polling removes reports at the vendor, so an account can have only one poller.
     pub polling_consumes: bool,
@@ -29,9 +32,11 @@ pub(crate) struct Capabilities {
     pub balance: bool,
     /// Interval at which the vendor's opt-out list is polled.
     pub poll_opt_outs: Option<Duration>,
-    /// A probe authenticates. Denied requests are then retried more slowly, because failed logins can lock an account.
+    /// A probe authenticates. Denied requests are then retried more slowly, because failed logins
+    /// can lock an account.
     pub probe_logs_in: bool,
-    /// Acceptance is judged by the status alone, without the administrator having said so. An HTML document is then suspect.
+    /// Acceptance is judged by the status alone, without the administrator having said so. An HTML
+    /// document is then suspect.
     pub distrusts_html: bool,
     pub idempotency: Option<Idempotency>,
 }
@@ -44,7 +49,8 @@ pub(crate) struct NeutralChannels {
     pub brand: bool,
 }
 
-/// When to ask for the report of an accepted message. The interval grows with the age of the message.
+/// When to ask for the report of an accepted message. The interval grows with the age of the
+/// message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct FollowUp {
     /// Delay before the first request, and the shortest interval.
@@ -65,7 +71,8 @@ impl Capabilities {
         self.balance.then_some(Duration::from_secs(60))
     }
 
-    /// The shortest interval between polls for reports, used while many messages are being accepted.
+    /// The shortest interval between polls for reports, used while many messages are being
+    /// accepted.
     pub fn poll_reports_early(&self) -> Option<Duration> {
         let every = self.poll_reports.filter(|_| self.accepts_without_credit)?;
         Some((every / 6).max(Duration::from_secs(1)).min(every))
@@ -73,8 +80,18 @@ impl Capabilities {
 
     /// How often a worker has to check whether anything is due for polling.
     pub fn poll_interval(&self) -> Option<Duration> {
-        let follow_up = self.follow_up.map(|rule| rule.after.min(Duration::from_secs(30)));
-        [self.poll_reports, follow_up, self.poll_opt_outs, self.poll_balance()].into_iter().flatten().min()
+        let follow_up = self
+            .follow_up
+            .map(|rule| rule.after.min(Duration::from_secs(30)));
+        [
+            self.poll_reports,
+            follow_up,
+            self.poll_opt_outs,
+            self.poll_balance(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     pub fn has_reports(&self) -> bool {

@@ -1,7 +1,10 @@
-//! A vendor's codes as data: what each means, how Onceward classifies it, and where that comes from. `docs/reference/vendor-codes.md` is
-//! generated from these tables.
+//! A vendor's codes as data: what each means, how Onceward classifies it, and where that comes
+//! from. `docs/reference/vendor-codes.md` is generated from these tables.
 
-#[cfg_attr(not(test), expect(dead_code, reason = "only the manual shows some fields"))]
+#[cfg_attr(
+    not(test),
+    expect(dead_code, reason = "only the manual shows some fields")
+)]
 pub(crate) struct CodeTable {
     /// Where the codes occur, such as `Responses to an SMS`.
     pub title: &'static str,
@@ -11,7 +14,10 @@ pub(crate) struct CodeTable {
     pub rows: Vec<CodeRow>,
 }
 
-#[cfg_attr(not(test), expect(dead_code, reason = "only the manual shows some fields"))]
+#[cfg_attr(
+    not(test),
+    expect(dead_code, reason = "only the manual shows some fields")
+)]
 pub(crate) struct CodeRow {
     /// Separated by spaces.
     pub codes: String,
@@ -31,9 +37,12 @@ pub(crate) const FAILED: &str = "failed";
 pub(crate) const OPTED_OUT: &str = "opted out";
 
 pub(crate) fn lists(tables: &[CodeTable], code: &str, is_of_report: bool) -> bool {
-    let rows =
-        tables.iter().filter(|table| table.is_of_reports == is_of_report).flat_map(|table| &table.rows);
-    rows.flat_map(|row| row.codes.split(' ')).any(|known| known.eq_ignore_ascii_case(code))
+    let rows = tables
+        .iter()
+        .filter(|table| table.is_of_reports == is_of_report)
+        .flat_map(|table| &table.rows);
+    rows.flat_map(|row| row.codes.split(' '))
+        .any(|known| known.eq_ignore_ascii_case(code))
 }
 
 #[cfg(test)]
@@ -43,9 +52,11 @@ mod tests {
     use super::super::{bizppurio, nhn, solapi, twilio};
     use super::*;
 
-    const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/vendor-codes.md");
-    const GENERATED: &str =
-        "<!-- Generated from src/adapters. To update: UPDATE_DOCS=1 cargo test --lib code_tables -->\n";
+    const PAGE: &str = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/docs/reference/vendor-codes.md"
+    );
+    const GENERATED: &str = "<!-- Generated from src/adapters. To update: UPDATE_DOCS=1 cargo test --lib code_tables -->\n";
 
     fn vendors() -> [(&'static str, Vec<CodeTable>); 4] {
         [
@@ -56,7 +67,8 @@ mod tests {
         ]
     }
 
-    /// One row for each meaning. The many failures of RCS and Talktalk, which only native payloads meet, get one row each.
+    /// One row for each meaning. The many failures of RCS and Talktalk, which only native payloads
+    /// meet, get one row each.
     fn merged(rows: Vec<CodeRow>) -> Vec<CodeRow> {
         let mut merged: Vec<CodeRow> = Vec::new();
         for mut row in rows {
@@ -65,7 +77,10 @@ mod tests {
                 (FAILED, Some(("Talktalk", _))) => "Talktalk: `onceward show` names the cause",
                 _ => row.meaning,
             };
-            match merged.iter_mut().find(|one| (one.class, one.meaning) == (row.class, row.meaning)) {
+            match merged
+                .iter_mut()
+                .find(|one| (one.class, one.meaning) == (row.class, row.meaning))
+            {
                 Some(alike) => alike.codes += &format!(" {}", row.codes),
                 None => merged.push(row),
             }
@@ -76,8 +91,10 @@ mod tests {
     /// Writes four or more consecutive numbers as a range.
     fn ranges(codes: &str) -> String {
         let codes = Vec::from_iter(codes.split(' '));
-        let follows =
-            |one: &&str, next: &&str| one.parse::<u32>().is_ok_and(|one| next.parse() == Ok(one + 1));
+        let follows = |one: &&str, next: &&str| {
+            one.parse::<u32>()
+                .is_ok_and(|one| next.parse() == Ok(one + 1))
+        };
         let write = |run: &[&str]| match run {
             [first, _, _, .., last] => format!("{first}–{last}"),
             _ => run.join(", "),
@@ -101,14 +118,24 @@ mod tests {
         let mut page = stored.split_once(GENERATED).expect("the mark").0.to_owned() + GENERATED;
         for (vendor, tables) in vendors() {
             page += &format!("\n## {vendor}\n");
-            for CodeTable { title, source, rows, .. } in tables {
-                page +=
-                    &format!("\n{title}. Source: {source}.\n\n| Code | Class | Meaning |\n|---|---|---|\n");
-                page.extend(
-                    merged(rows)
-                        .iter()
-                        .map(|row| format!("| {} | {} | {} |\n", ranges(&row.codes), row.class, row.meaning)),
+            for CodeTable {
+                title,
+                source,
+                rows,
+                ..
+            } in tables
+            {
+                page += &format!(
+                    "\n{title}. Source: {source}.\n\n| Code | Class | Meaning |\n|---|---|---|\n"
                 );
+                page.extend(merged(rows).iter().map(|row| {
+                    format!(
+                        "| {} | {} | {} |\n",
+                        ranges(&row.codes),
+                        row.class,
+                        row.meaning
+                    )
+                }));
             }
         }
         if std::env::var_os("UPDATE_DOCS").is_some() {

@@ -1,5 +1,6 @@
-//! What an adapter provides: an [`AdapterType`] for the registry, [`Adapter`] on its settings, and [`Vendor`] with [`Queries`] on its
-//! client. Scheduling, storage and every decision about a message are shared, and are no part of an adapter.
+//! What an adapter provides: an [`AdapterType`] for the registry, [`Adapter`] on its settings, and
+//! [`Vendor`] with [`Queries`] on its client. Scheduling, storage and every decision about a
+//! message are shared, and are no part of an adapter.
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -10,8 +11,8 @@ use super::{Capabilities, DestinationSettings, Fit, NoReports, Unfit, Vendor};
 use crate::model::content::Limits;
 use crate::model::message::Message;
 use crate::model::reports::{
-    AwaitedReport, Balance, Delivery, LookedUp, LookupQuery, OptOutScope, Resemblance, VendorOptOut,
-    VendorReport,
+    AwaitedReport, Balance, Delivery, LookedUp, LookupQuery, OptOutScope, Resemblance,
+    VendorOptOut, VendorReport,
 };
 use crate::net::client::ClientSettings;
 use crate::settings::reader::Section;
@@ -24,9 +25,11 @@ pub(crate) struct AdapterType {
     pub default_url: Option<&'static str>,
     /// A TOML value: `"'20/s'"`, or `"''"` for no limit.
     pub default_rate: &'static str,
-    /// The upper limit of `keep_alive`. A request on a connection that the vendor is closing has an unknown outcome.
+    /// The upper limit of `keep_alive`. A request on a connection that the vendor is closing has an
+    /// unknown outcome.
     pub keep_alive_max: &'static str,
-    /// TOML lines that make `read` visit its optional tables, so that [`crate::config::keys`] lists their keys.
+    /// TOML lines that make `read` visit its optional tables, so that [`crate::config::keys`] lists
+    /// their keys.
     pub optional_tables: &'static str,
     /// The adapter's own lines in the settings that `init` writes.
     pub sample: &'static str,
@@ -36,14 +39,17 @@ pub(crate) struct AdapterType {
     pub read: fn(&Section<'_>, Secrets<'_>) -> Arc<dyn Adapter>,
 }
 
-/// An adapter's settings, and the operations that need no network. Most commands load the settings with empty secrets.
+/// An adapter's settings, and the operations that need no network. Most commands load the settings
+/// with empty secrets.
 pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
     fn capabilities(&self) -> Capabilities;
 
-    /// Names the account at the destination's URL. Contains no secret. Stored cursors are dropped when it changes.
+    /// Names the account at the destination's URL. Contains no secret. Stored cursors are dropped
+    /// when it changes.
     fn account(&self) -> String;
 
-    /// Everything besides the URL that decides which account gets a request, secrets included. Only a hash is stored.
+    /// Everything besides the URL that decides which account gets a request, secrets included. Only
+    /// a hash is stored.
     fn identity(&self) -> Vec<String> {
         vec![self.account()]
     }
@@ -63,7 +69,8 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
         client: &ClientSettings,
     ) -> Result<Arc<dyn Queries>, String>;
 
-    /// Whether the code of an [`Outcome::Rejected`](crate::model::message::Outcome::Rejected) means that the recipient has opted out.
+    /// Whether the code of an [`Outcome::Rejected`](crate::model::message::Outcome::Rejected) means
+    /// that the recipient has opted out.
     fn opt_out_in_refusal(&self, _code: &str) -> Option<OptOutScope> {
         None
     }
@@ -101,10 +108,15 @@ impl PartialEq for dyn Adapter {
     }
 }
 
-/// Requests that carry no message. Each is called only if the [`Capabilities`] announce it, and is repeated later if it fails.
+/// Requests that carry no message. Each is called only if the [`Capabilities`] announce it, and is
+/// repeated later if it fails.
 pub(crate) trait Queries: Vendor {
     /// The next page of the account's reports. `cursor` is that of the last stored page.
-    fn poll_reports(&self, _cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorReport>, NoReports> {
+    fn poll_reports(
+        &self,
+        _cursor: Option<&str>,
+        _now_ms: i64,
+    ) -> Result<Page<VendorReport>, NoReports> {
         Ok(Page::default())
     }
 
@@ -120,7 +132,9 @@ pub(crate) trait Queries: Vendor {
 
     /// Searches for a message whose outcome is unknown.
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
-        Ok(self.look_up(&query.message.message_id).map_or(Found::Nothing, Found::ByRule))
+        Ok(self
+            .look_up(&query.message.message_id)
+            .map_or(Found::Nothing, Found::ByRule))
     }
 
     fn balance(&self) -> Result<Option<Balance>, NoReports> {
@@ -128,7 +142,11 @@ pub(crate) trait Queries: Vendor {
     }
 
     /// The next page of the vendor's opt-out list. Entries may repeat.
-    fn poll_opt_outs(&self, _cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorOptOut>, NoReports> {
+    fn poll_opt_outs(
+        &self,
+        _cursor: Option<&str>,
+        _now_ms: i64,
+    ) -> Result<Page<VendorOptOut>, NoReports> {
         Ok(Page::default())
     }
 }
@@ -146,7 +164,12 @@ pub(crate) struct Page<T> {
 
 impl<T> Default for Page<T> {
     fn default() -> Self {
-        Self { items: Vec::new(), cursor: None, receipts: Vec::new(), more: false }
+        Self {
+            items: Vec::new(),
+            cursor: None,
+            receipts: Vec::new(),
+            more: false,
+        }
     }
 }
 

@@ -17,7 +17,9 @@ use crate::settings::content::ContentSettings;
 use crate::settings::proxy;
 use crate::settings::reader::{Notes, Section};
 use crate::settings::secret::{Reading, Secret, Secrets};
-use crate::settings::values::{Rate, duration, path, rate, safe_url, text, unless_empty, whole, yes_or_no};
+use crate::settings::values::{
+    Rate, duration, path, rate, safe_url, text, unless_empty, whole, yes_or_no,
+};
 
 /// `[[destination]]`
 #[derive(Clone, PartialEq, Debug)]
@@ -26,7 +28,8 @@ pub struct DestinationSettings {
     pub name: String,
     /// The value of `type`.
     pub type_name: &'static str,
-    /// The settings of the types `bizppurio` and `http`. Other types have unused `http` defaults here.
+    /// The settings of the types `bizppurio` and `http`. Other types have unused `http` defaults
+    /// here.
     pub vendor: VendorSettings,
     /// The settings of a type that has no variant in [`VendorSettings`].
     other_vendor: Option<Arc<dyn Adapter>>,
@@ -58,7 +61,10 @@ pub struct DestinationSettings {
 
 /// The settings specific to a destination type.
 #[derive(Clone, PartialEq, Debug)]
-#[expect(clippy::large_enum_variant, reason = "a handful per program, made once")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "a handful per program, made once"
+)]
 pub enum VendorSettings {
     /// `type = "bizppurio"`
     BizPpurio(BizPpurioSettings),
@@ -69,7 +75,11 @@ pub enum VendorSettings {
 impl VendorSettings {
     fn of(adapter: &dyn Any) -> Option<Self> {
         let http = || adapter.downcast_ref().cloned().map(Self::Http);
-        adapter.downcast_ref().cloned().map(Self::BizPpurio).or_else(http)
+        adapter
+            .downcast_ref()
+            .cloned()
+            .map(Self::BizPpurio)
+            .or_else(http)
     }
 
     fn unused() -> Self {
@@ -80,7 +90,8 @@ impl VendorSettings {
 }
 
 impl DestinationSettings {
-    /// Returns the name, and the settings unless the type is unrecognizable. `above` and `names` describe the earlier destinations.
+    /// Returns the name, and the settings unless the type is unrecognizable. `above` and `names`
+    /// describe the earlier destinations.
     pub(crate) fn read(
         section: Section<'_>,
         threads: u32,
@@ -89,17 +100,23 @@ impl DestinationSettings {
         above: &[Self],
         names: &[String],
     ) -> (String, Option<Self>) {
-        // Without a type, the keys that all types share are still checked, against the widest limits.
+        // Without a type, the keys that all types share are still checked, against the widest
+        // limits.
         let kind = destination_type::read(&section);
         let adapter = kind.map(|kind| (kind.read)(&section, secrets));
-        let vendor = adapter.as_deref().and_then(|adapter| VendorSettings::of(adapter));
+        let vendor = adapter
+            .as_deref()
+            .and_then(|adapter| VendorSettings::of(adapter));
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let address = |value: &DeValue<'_>| {
             safe_url(insecure_http)(value).map(|_| value.as_str().unwrap_or_default().to_owned())
         };
         let timeout = section.get("timeout", "'15s'", duration("1s", "5m"));
-        let connect_timeout =
-            section.optional("connect_timeout", "a third of timeout, at most 5s", duration("100ms", "5m"));
+        let connect_timeout = section.optional(
+            "connect_timeout",
+            "a third of timeout, at most 5s",
+            duration("100ms", "5m"),
+        );
         let threads_here = section.optional("threads", "as in [worker]", whole(1, 256));
         let (proxy, proxy_password) = proxy::read(&section, secrets);
         let destination = Self {
@@ -117,7 +134,11 @@ impl DestinationSettings {
             timeout,
             connect_timeout: connect_timeout.unwrap_or((timeout / 3).min(Duration::from_secs(5))),
             threads: threads_here.unwrap_or(threads) as usize,
-            rate: section.get("rate", kind.map_or("''", |kind| kind.default_rate), unless_empty(rate)),
+            rate: section.get(
+                "rate",
+                kind.map_or("''", |kind| kind.default_rate),
+                unless_empty(rate),
+            ),
             close_after_unknown: section.get("close_after_unknown", "10", whole(0, 1_000_000)),
             low_balance: section.optional(
                 "low_balance",
@@ -134,19 +155,26 @@ impl DestinationSettings {
             proxy_password,
             content: ContentSettings::read(
                 &section,
-                adapter.as_ref().is_none_or(|adapter| adapter.capabilities().neutral.is_some()),
+                adapter
+                    .as_ref()
+                    .is_none_or(|adapter| adapter.capabilities().neutral.is_some()),
             ),
             other_vendor: adapter.filter(|_| vendor.is_none()),
             vendor: vendor.unwrap_or_else(VendorSettings::unused),
             type_name: kind.map_or("", |kind| kind.name),
         };
-        if section.are_sound(&["timeout", "connect_timeout"]) && destination.connect_timeout > timeout {
+        if section.are_sound(&["timeout", "connect_timeout"])
+            && destination.connect_timeout > timeout
+        {
             section.problem(
                 "connect_timeout",
                 "must not be longer than timeout, which covers the whole request",
             );
         }
-        if kind.is_some() && destination.low_balance.is_some() && !destination.capabilities().balance {
+        if kind.is_some()
+            && destination.low_balance.is_some()
+            && !destination.capabilities().balance
+        {
             section.problem(
                 "low_balance",
                 "has no effect, because this vendor does not tell its balance. Remove it",
@@ -155,7 +183,10 @@ impl DestinationSettings {
         if !destination.name.is_empty() && names.contains(&destination.name) {
             section.problem(
                 "name",
-                format!("is {:?}, which another destination already uses", destination.name),
+                format!(
+                    "is {:?}, which another destination already uses",
+                    destination.name
+                ),
             );
         }
         if destination.capabilities().polling_consumes
@@ -171,26 +202,34 @@ impl DestinationSettings {
 
     /// How many messages the rate limit allows in about a second, capped at four per worker.
     pub fn soon(&self) -> u32 {
-        let by_rate = self.rate.map_or(u128::MAX, |rate| 1 + 1_000_000_000 / rate.gap().as_nanos().max(1));
+        let by_rate = self.rate.map_or(u128::MAX, |rate| {
+            1 + 1_000_000_000 / rate.gap().as_nanos().max(1)
+        });
         by_rate.min(4 * self.threads as u128) as u32
     }
 
-    /// Whether this is the mock vendor, `onceward sandbox`, which delivers nothing. At another address than its default, it is recognised
-    /// only while it runs on this machine.
+    /// Whether this is the mock vendor, `onceward sandbox`, which delivers nothing. At another
+    /// address than its default, it is recognised only while it runs on this machine.
     pub fn is_practice(&self) -> bool {
         self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
             || self.url.starts_with("http://127.0.0.1:7790/sandbox/")
             || sandbox_mark::is_on(&self.url)
     }
 
-    /// Whether this destination fetches the delivery reports of the account that `other` sends with.
+    /// Whether this destination fetches the delivery reports of the account that `other` sends
+    /// with.
     pub(crate) fn polls_for(&self, other: &Self) -> bool {
         self.capabilities().poll_reports.is_some() && self.account() == other.account()
     }
 
     /// Names the vendor account. Contains no secret.
     pub(crate) fn account(&self) -> String {
-        format!("{} {} {}", self.type_name, self.url.trim_end_matches('/'), self.adapter().account())
+        format!(
+            "{} {} {}",
+            self.type_name,
+            self.url.trim_end_matches('/'),
+            self.adapter().account()
+        )
     }
 
     /// Whether the request depends on `[agent] region` at the time of sending.
@@ -213,7 +252,8 @@ impl DestinationSettings {
 }
 
 fn name(text: &str) -> Option<String> {
-    let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_-".contains(&byte);
+    let fits =
+        |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_-".contains(&byte);
     ((1..=40).contains(&text.len()) && text.bytes().all(fits)).then(|| text.to_owned())
 }
 
@@ -234,9 +274,10 @@ impl Reports {
         let usable = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         match (16..=200).contains(&secret.len()) && secret.bytes().all(usable) {
             true => Ok(()),
-            false => {
-                Err("is not valid in the webhook URL, expected 16 to 200 letters, digits, - and _".into())
-            }
+            false => Err(
+                "is not valid in the webhook URL, expected 16 to 200 letters, digits, - and _"
+                    .into(),
+            ),
         }
     }
 
@@ -248,8 +289,14 @@ impl Reports {
         let poll = reports.optional("poll", "'30s'", duration("1s", "1h"));
         let secret = reports.optional("webhook_secret", "", secrets.get(Self::fits_in_url));
         if poll.is_some() && secret.is_some() {
-            section.problem("reports", "has both poll and webhook_secret, expected one of them");
+            section.problem(
+                "reports",
+                "has both poll and webhook_secret, expected one of them",
+            );
         }
-        secret.map_or(Self::Poll(poll.unwrap_or(Duration::from_secs(30))), Self::Webhook)
+        secret.map_or(
+            Self::Poll(poll.unwrap_or(Duration::from_secs(30))),
+            Self::Webhook,
+        )
     }
 }

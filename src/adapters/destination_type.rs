@@ -1,4 +1,5 @@
-//! A destination's `type` decides its other keys. A wrong or missing type is guessed, so that it hides no other error.
+//! A destination's `type` decides its other keys. A wrong or missing type is guessed, so that it
+//! hides no other error.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -19,18 +20,30 @@ pub(super) fn read(section: &Section<'_>) -> Option<&'static AdapterType> {
             wrong(value, &registry::names()) + &hint.unwrap_or_default()
         })
     });
-    declared.or_else(|| registry::find(similar.get()?)).or_else(|| guess_by_keys(section))
+    declared
+        .or_else(|| registry::find(similar.get()?))
+        .or_else(|| guess_by_keys(section))
 }
 
 /// The type that knows more of the section's keys than any other.
 fn guess_by_keys(section: &Section<'_>) -> Option<&'static AdapterType> {
     let secrets = Secrets::new(Reading::Nothing, Path::new(""));
-    let keys_of = |kind: &AdapterType| section.keys_read_by(|copy| drop((kind.read)(copy, secrets)));
+    let keys_of =
+        |kind: &AdapterType| section.keys_read_by(|copy| drop((kind.read)(copy, secrets)));
     let fit = |kind: &AdapterType| keys_of(kind).iter().filter(|key| section.has(key)).count();
-    let best = registry::TYPES.iter().copied().max_by_key(|kind| fit(kind))?;
-    if registry::TYPES.iter().all(|other| other.name == best.name || fit(other) < fit(best)) {
+    let best = registry::TYPES
+        .iter()
+        .copied()
+        .max_by_key(|kind| fit(kind))?;
+    if registry::TYPES
+        .iter()
+        .all(|other| other.name == best.name || fit(other) < fit(best))
+    {
         return Some(best);
     }
-    registry::TYPES.iter().flat_map(|kind| keys_of(kind)).for_each(|key| section.allow_key(key));
+    registry::TYPES
+        .iter()
+        .flat_map(|kind| keys_of(kind))
+        .for_each(|key| section.allow_key(key));
     None
 }

@@ -1,5 +1,6 @@
-//! After an unknown outcome that the link may have caused, an adapter is not ready until a login or a read has succeeded. A captive portal
-//! or a silent link then costs only the messages that were in flight.
+//! After an unknown outcome that the link may have caused, an adapter is not ready until a login or
+//! a read has succeeded. A captive portal or a silent link then costs only the messages that were
+//! in flight.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -20,7 +21,8 @@ impl Link {
         self.is_suspect.store(is_suspect, Ordering::Relaxed);
     }
 
-    /// Classifies a message's exchange like [`super::reply`]. An error in JSON comes from the vendor, so the link works.
+    /// Classifies a message's exchange like [`super::reply`]. An error in JSON comes from the
+    /// vendor, so the link works.
     pub(super) fn reply(
         &self,
         exchange: Exchange,

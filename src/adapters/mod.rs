@@ -1,4 +1,5 @@
-//! One adapter per vendor: it encodes a message, makes one request and classifies the response. The dispatcher decides on retries.
+//! One adapter per vendor: it encodes a message, makes one request and classifies the response. The
+//! dispatcher decides on retries.
 
 pub mod bizppurio;
 mod capabilities;
@@ -25,7 +26,9 @@ pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, Neutral
 pub use self::destination::{DestinationSettings, Reports, VendorSettings};
 pub(crate) use self::nhn::falls_back_after;
 use crate::base::text::euckr;
-use crate::model::message::{Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
+use crate::model::message::{
+    Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing,
+};
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{LookedUp, Report};
 use crate::net::client::{self, Answer, Exchange};
@@ -74,7 +77,9 @@ impl From<crate::model::content::ContentError> for Unfit {
 impl Unfit {
     /// Wraps a reason.
     pub fn new(reason: impl Into<String>) -> Self {
-        Self { reason: reason.into() }
+        Self {
+            reason: reason.into(),
+        }
     }
 
     fn payload(detail: impl std::fmt::Display) -> Self {
@@ -108,7 +113,8 @@ pub trait Vendor: Send + Sync {
     /// Sends a message, with one request at most. Never retries, and follows no redirect.
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply;
 
-    /// Whether the vendor is configured to deduplicate by message id. Only then is an unknown outcome retried.
+    /// Whether the vendor is configured to deduplicate by message id. Only then is an unknown
+    /// outcome retried.
     fn deduplicates(&self) -> bool {
         false
     }
@@ -118,16 +124,19 @@ pub trait Vendor: Send + Sync {
         None
     }
 
-    /// Asks the vendor for a message's status. `None` if lookups are unsupported or the response is inconclusive.
+    /// Asks the vendor for a message's status. `None` if lookups are unsupported or the response is
+    /// inconclusive.
     fn look_up(&self, _message_id: &MessageId) -> Option<LookedUp> {
         None
     }
 
-    /// Tests the connection and any login without sending a message. Both results are texts for the operator.
+    /// Tests the connection and any login without sending a message. Both results are texts for the
+    /// operator.
     fn probe(&self) -> Result<String, String>;
 }
 
-/// Polls delivery reports, which the vendor keeps until they are confirmed. Polling consumes them, so each account has one poller.
+/// Polls delivery reports, which the vendor keeps until they are confirmed. Polling consumes them,
+/// so each account has one poller.
 pub trait ReportSource: Send + Sync {
     /// Names the account; holds no secret.
     fn account(&self) -> String;
@@ -157,7 +166,8 @@ pub struct NoReports {
     pub wait: Option<std::time::Duration>,
 }
 
-/// Builds the adapter of a destination. Opens no connection. Fails if the CA file or the proxy cannot be used.
+/// Builds the adapter of a destination. Opens no connection. Fails if the CA file or the proxy
+/// cannot be used.
 pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::Queries>, String> {
     let client = client::ClientSettings {
         timeout: settings.timeout,
@@ -173,28 +183,63 @@ pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::
 /// Classifies an HTTP exchange. `read` is called only for a complete response.
 fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outcome) -> Reply {
     let (outcome, http_status, pause) = match exchange {
-        Exchange::NotSent { reason, proof, too_late } => {
-            let kind = if too_late { NotSentKind::Postponed } else { NotSentKind::Unreachable };
-            (Outcome::NotSent { kind, code: None, reason, proof }, None, None)
+        Exchange::NotSent {
+            reason,
+            proof,
+            too_late,
+        } => {
+            let kind = if too_late {
+                NotSentKind::Postponed
+            } else {
+                NotSentKind::Unreachable
+            };
+            (
+                Outcome::NotSent {
+                    kind,
+                    code: None,
+                    reason,
+                    proof,
+                },
+                None,
+                None,
+            )
         }
-        Exchange::Unknown { status, reason } => {
-            (Outcome::Unknown { code: status.map(|status| status.to_string()), reason }, status, None)
-        }
+        Exchange::Unknown { status, reason } => (
+            Outcome::Unknown {
+                code: status.map(|status| status.to_string()),
+                reason,
+            },
+            status,
+            None,
+        ),
         Exchange::Answered(answer) => {
             let outcome = read(&answer);
             let pause = match &outcome {
-                Outcome::NotSent { kind: NotSentKind::Throttled(Some(wait)), .. } => Some(*wait),
+                Outcome::NotSent {
+                    kind: NotSentKind::Throttled(Some(wait)),
+                    ..
+                } => Some(*wait),
                 _ => pace::pause(&answer),
             };
             (outcome, Some(answer.status), pause)
         }
     };
-    Reply { outcome, http_status, timing, pause }
+    Reply {
+        outcome,
+        http_status,
+        timing,
+        pause,
+    }
 }
 
 /// An outcome for which an adapter has proof: a documented refusal, or no request at all.
 fn not_sent(kind: NotSentKind, code: Option<String>, reason: String) -> Outcome {
-    Outcome::NotSent { kind, code, reason, proof: NotSentProof::vendor_only() }
+    Outcome::NotSent {
+        kind,
+        code,
+        reason,
+        proof: NotSentProof::vendor_only(),
+    }
 }
 
 /// Reads a vendor's code or id: a short string or number without control characters.
@@ -204,14 +249,19 @@ fn short_text(value: &Value) -> Option<String> {
         Value::Number(number) => number.to_string(),
         _ => return None,
     };
-    let fits =
-        !text.is_empty() && text.chars().count() <= SHORT_TEXT_CHARS_MAX && !text.contains(char::is_control);
+    let fits = !text.is_empty()
+        && text.chars().count() <= SHORT_TEXT_CHARS_MAX
+        && !text.contains(char::is_control);
     fits.then_some(text)
 }
 
 /// A mismatch is a bug. The panic is reported as an unknown outcome.
 fn must_be_claimed(sending: &Sending, message: &Message) {
-    assert_eq!(sending.message_id(), &message.message_id, "the claim is for another message");
+    assert_eq!(
+        sending.message_id(),
+        &message.message_id,
+        "the claim is for another message"
+    );
 }
 
 /// The reason code of a refusal for which only the HTTP status is known.

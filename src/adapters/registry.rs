@@ -18,7 +18,10 @@ pub(crate) fn find(name: &str) -> Option<&'static AdapterType> {
 
 /// All names, for error messages: `"a", "b" or "c"`.
 pub(crate) fn names() -> String {
-    let mut names: Vec<String> = TYPES.iter().map(|known| format!("{:?}", known.name)).collect();
+    let mut names: Vec<String> = TYPES
+        .iter()
+        .map(|known| format!("{:?}", known.name))
+        .collect();
     let last = names.pop().unwrap_or_default();
     format!("{} or {last}", names.join(", "))
 }

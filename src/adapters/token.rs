@@ -1,4 +1,5 @@
-//! Caches a vendor's access token for all workers. Logins run one at a time, before messages are claimed. Expiry uses the monotonic clock.
+//! Caches a vendor's access token for all workers. Logins run one at a time, before messages are
+//! claimed. Expiry uses the monotonic clock.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -31,21 +32,30 @@ pub struct Tokens {
 impl Tokens {
     /// Whether there is a token that is not yet due for renewal.
     pub fn is_fresh(&self) -> bool {
-        self.held().as_ref().is_some_and(|(_, renew_at)| Instant::now() < *renew_at)
+        self.held()
+            .as_ref()
+            .is_some_and(|(_, renew_at)| Instant::now() < *renew_at)
     }
 
     /// Calls `login` unless the token is fresh. Concurrent callers wait for that login.
-    pub fn renew(&self, login: impl FnOnce() -> Result<Issued, Box<Reply>>) -> Result<(), Box<Reply>> {
+    pub fn renew(
+        &self,
+        login: impl FnOnce() -> Result<Issued, Box<Reply>>,
+    ) -> Result<(), Box<Reply>> {
         self.renew_or_force(false, login)
     }
 
-    /// With `force`, calls `login` even if the token is fresh. That token stays usable until the login has succeeded.
+    /// With `force`, calls `login` even if the token is fresh. That token stays usable until the
+    /// login has succeeded.
     pub(super) fn renew_or_force(
         &self,
         force: bool,
         login: impl FnOnce() -> Result<Issued, Box<Reply>>,
     ) -> Result<(), Box<Reply>> {
-        let _guard = self.login_lock.lock().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self
+            .login_lock
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         if force || !self.is_fresh() {
             let begun = Instant::now();
             let Issued { token, life } = login()?;
@@ -70,7 +80,9 @@ impl Tokens {
 }
 
 fn usable_life(life: Duration) -> Duration {
-    life.saturating_sub(RENEWAL_MARGIN).max(life / 2).max(USABLE_LIFE_MIN)
+    life.saturating_sub(RENEWAL_MARGIN)
+        .max(life / 2)
+        .max(USABLE_LIFE_MIN)
 }
 
 #[cfg(test)]
@@ -83,7 +95,10 @@ mod tests {
     const DAY: Duration = Duration::from_secs(86_400);
 
     fn issued(name: &str) -> Result<Issued, Box<Reply>> {
-        Ok(Issued { token: Secret::new(name.to_owned()), life: DAY })
+        Ok(Issued {
+            token: Secret::new(name.to_owned()),
+            life: DAY,
+        })
     }
 
     fn name(tokens: &Tokens) -> Option<String> {

@@ -1,7 +1,8 @@
 //! Receives from a channel without spinning.
 //!
-//! `Receiver::recv` spins and yields several times before it sleeps. Between the dispatcher and the workers, the next item is a synced
-//! commit or an HTTP request away, so that only takes CPU time from the relays. `Select` sleeps at once.
+//! `Receiver::recv` spins and yields several times before it sleeps. Between the dispatcher and the
+//! workers, the next item is a synced commit or an HTTP request away, so that only takes CPU time
+//! from the relays. `Select` sleeps at once.
 
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ pub(crate) fn receive_within<T>(receiver: &Receiver<T>, timeout: Duration) -> Op
     wait(receiver, timeout)?.ok()
 }
 
-/// The pause of a background thread. Returns true, at once, if the thread must stop because `stop` has an item or is closed.
+/// The pause of a background thread. Returns true, at once, if the thread must stop because `stop`
+/// has an item or is closed.
 pub(crate) fn stops_within(stop: &Receiver<()>, timeout: Duration) -> bool {
     wait(stop, timeout).is_some()
 }
@@ -27,7 +29,12 @@ pub(crate) fn stops_within(stop: &Receiver<()>, timeout: Duration) -> bool {
 /// `None` after the timeout, towards which the time that a test skips counts too.
 fn wait<T>(receiver: &Receiver<T>, timeout: Duration) -> Option<Result<T, RecvError>> {
     let Some(mut skip) = clock::next_skip() else {
-        return Some(select(receiver).select_timeout(timeout).ok()?.recv(receiver));
+        return Some(
+            select(receiver)
+                .select_timeout(timeout)
+                .ok()?
+                .recv(receiver),
+        );
     };
     let (began, mut left) = (clock::mono(), timeout);
     loop {

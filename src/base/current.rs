@@ -10,7 +10,10 @@ impl<T> Current<T> {
     }
 
     pub(crate) fn get(&self) -> Arc<T> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     pub(crate) fn set(&self, value: Arc<T>) {

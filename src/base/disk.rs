@@ -1,4 +1,5 @@
-//! Free disk space. Below the minimum, nothing is ingested or claimed, so that outcomes can still be written.
+//! Free disk space. Below the minimum, nothing is ingested or claimed, so that outcomes can still
+//! be written.
 
 use std::path::Path;
 
@@ -7,7 +8,9 @@ pub const FREE_MIN: u64 = 64 << 20;
 
 /// Free bytes on the path's file system, if known.
 pub fn free_bytes(path: &Path) -> Option<u64> {
-    rustix::fs::statvfs(path).ok().map(|stat| stat.f_bavail * stat.f_frsize)
+    rustix::fs::statvfs(path)
+        .ok()
+        .map(|stat| stat.f_bavail * stat.f_frsize)
 }
 
 /// Whether free space is below [`FREE_MIN`].

@@ -1,5 +1,5 @@
-//! Failures of the agent's own threads. A thread recovers or is restarted by itself, and this record makes the failure visible in
-//! `status`, `check`, metrics and alerts.
+//! Failures of the agent's own threads. A thread recovers or is restarted by itself, and this
+//! record makes the failure visible in `status`, `check`, metrics and alerts.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use crate::base::clock;
 
-/// A failure is shown for this long after it last happened, so that a thread that fails repeatedly never looks healthy in between.
+/// A failure is shown for this long after it last happened, so that a thread that fails repeatedly
+/// never looks healthy in between.
 const SHOWN_FOR: Duration = Duration::from_secs(120);
 
 /// Stands in for a panic's own message, which could quote a customer's text.
@@ -72,19 +73,30 @@ pub(crate) struct Health(Arc<Mutex<BTreeMap<Thread, Failure>>>);
 impl Health {
     /// Records a failure, and logs it unless it repeats the last one.
     pub(crate) fn report(&self, thread: Thread, cause: impl Into<String>) {
-        let failure = Failure { thread, cause: cause.into(), at: clock::mono() };
+        let failure = Failure {
+            thread,
+            cause: cause.into(),
+            at: clock::mono(),
+        };
         let previous = self.lock().insert(thread, failure.clone());
-        if !previous.is_some_and(|previous| previous.is_recent() && previous.cause == failure.cause) {
+        if !previous.is_some_and(|previous| previous.is_recent() && previous.cause == failure.cause)
+        {
             log::error!("{}: {}", failure.headline(), failure.cause);
         }
     }
 
     pub(crate) fn guard<T>(&self, thread: Thread, work: impl FnOnce() -> T) -> Option<T> {
-        catch_unwind(AssertUnwindSafe(work)).map_err(|_| self.report(thread, CRASHED)).ok()
+        catch_unwind(AssertUnwindSafe(work))
+            .map_err(|_| self.report(thread, CRASHED))
+            .ok()
     }
 
     pub(crate) fn failures(&self) -> Vec<Failure> {
-        self.lock().values().filter(|failure| failure.is_recent()).cloned().collect()
+        self.lock()
+            .values()
+            .filter(|failure| failure.is_recent())
+            .cloned()
+            .collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Thread, Failure>> {

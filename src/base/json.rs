@@ -7,10 +7,13 @@ use serde_json::{Map, Number, Value};
 
 /// Parses JSON, but rejects duplicate keys: such a response is ambiguous and proves nothing.
 pub fn strict(body: &[u8]) -> Option<Value> {
-    serde_json::from_slice::<Strict>(body).ok().map(|strict| strict.0)
+    serde_json::from_slice::<Strict>(body)
+        .ok()
+        .map(|strict| strict.0)
 }
 
-/// A payload as it is stored and sent. Unwraps double-encoded JSON such as `"{\"left\":3}"`, which many applications write.
+/// A payload as it is stored and sent. Unwraps double-encoded JSON such as `"{\"left\":3}"`, which
+/// many applications write.
 pub fn payload_text(payload: &Value) -> String {
     match payload.as_str() {
         Some(text) if is_object_or_array(text) => text.to_owned(),
@@ -93,19 +96,34 @@ mod tests {
             (r#""Hello""#, r#""Hello""#),
             (r#""5""#, r#""5""#),
         ] {
-            assert_eq!(payload_text(&serde_json::from_str(line).expect("JSON")), payload, "{line}");
+            assert_eq!(
+                payload_text(&serde_json::from_str(line).expect("JSON")),
+                payload,
+                "{line}"
+            );
         }
     }
 
     #[test]
     fn a_key_twice_at_any_depth_proves_nothing_and_the_rest_reads_as_usual() {
-        for twice in
-            [r#"{"code":1000,"code":3001}"#, r#"[{"a":{"b":1,"b":1}}]"#, r#"{"code":1,"\u0063ode":2}"#]
-        {
+        for twice in [
+            r#"{"code":1000,"code":3001}"#,
+            r#"[{"a":{"b":1,"b":1}}]"#,
+            r#"{"code":1,"\u0063ode":2}"#,
+        ] {
             assert_eq!(strict(twice.as_bytes()), None, "{twice}");
         }
-        for text in [r#"{"code":1000,"a":[1,-2,3.5,null,true,"x"],"b":{"code":1}}"#, "null", "[]", r#""x""#] {
-            assert_eq!(strict(text.as_bytes()), serde_json::from_str(text).ok(), "{text}");
+        for text in [
+            r#"{"code":1000,"a":[1,-2,3.5,null,true,"x"],"b":{"code":1}}"#,
+            "null",
+            "[]",
+            r#""x""#,
+        ] {
+            assert_eq!(
+                strict(text.as_bytes()),
+                serde_json::from_str(text).ok(),
+                "{text}"
+            );
         }
         assert_eq!(strict(b"{"), None);
     }

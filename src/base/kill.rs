@@ -1,8 +1,9 @@
-//! Failure injection: named points at which a test can kill, fail or pause the program. Debug builds only.
+//! Failure injection: named points at which a test can kill, fail or pause the program. Debug
+//! builds only.
 //!
 //! `ONCEWARD_KILL_AT=POINT[:N]` sends SIGKILL at the Nth pass (default 1).
-//! `ONCEWARD_FAIL_AT=POINT[:N[:COUNT]]` fails COUNT passes (default 1) from the Nth on, like a full disk.
-//! `ONCEWARD_PANIC_AT=POINT[:N[:COUNT]]` panics at those passes.
+//! `ONCEWARD_FAIL_AT=POINT[:N[:COUNT]]` fails COUNT passes (default 1) from the Nth on, like a full
+//! disk. `ONCEWARD_PANIC_AT=POINT[:N[:COUNT]]` panics at those passes.
 //! `ONCEWARD_WAIT_AT=POINT:FILE` creates FILE.reached, and blocks until FILE exists.
 
 /// An injected failure.
@@ -63,12 +64,16 @@ mod imp {
         static WAIT: OnceLock<Option<(String, String)>> = OnceLock::new();
         if due(KILL.get_or_init(|| plan("ONCEWARD_KILL_AT")), name) {
             // Like `kill -9`: no destructors and no flush.
-            let _ = rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::KILL);
+            let _ = rustix::process::kill_process(
+                rustix::process::getpid(),
+                rustix::process::Signal::KILL,
+            );
             std::process::abort();
         }
         let wait = WAIT.get_or_init(|| {
             let text = std::env::var("ONCEWARD_WAIT_AT").ok()?;
-            text.split_once(':').map(|(point, file)| (point.to_owned(), file.to_owned()))
+            text.split_once(':')
+                .map(|(point, file)| (point.to_owned(), file.to_owned()))
         });
         if let Some((point, file)) = wait
             && point == name
@@ -82,6 +87,10 @@ mod imp {
             !due(PANIC.get_or_init(|| plan("ONCEWARD_PANIC_AT")), name),
             "panic injected by a test at {name}"
         );
-        if due(FAIL.get_or_init(|| plan("ONCEWARD_FAIL_AT")), name) { Err(Fail) } else { Ok(()) }
+        if due(FAIL.get_or_init(|| plan("ONCEWARD_FAIL_AT")), name) {
+            Err(Fail)
+        } else {
+            Ok(())
+        }
     }
 }

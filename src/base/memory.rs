@@ -5,10 +5,14 @@ use std::path::Path;
 
 use rustix::process::{Resource, getrlimit};
 
-/// In bytes: the lowest limit of its control groups, such as a unit's `MemoryMax`, and of `ulimit -m`.
+/// In bytes: the lowest limit of its control groups, such as a unit's `MemoryMax`, and of
+/// `ulimit -m`.
 pub(crate) fn limit() -> Option<u64> {
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    of_groups(Path::new("/sys/fs/cgroup"), &groups).into_iter().chain(getrlimit(Resource::Rss).current).min()
+    of_groups(Path::new("/sys/fs/cgroup"), &groups)
+        .into_iter()
+        .chain(getrlimit(Resource::Rss).current)
+        .min()
 }
 
 fn of_groups(root: &Path, groups: &str) -> Option<u64> {
@@ -20,7 +24,8 @@ fn of_groups(root: &Path, groups: &str) -> Option<u64> {
             _ => continue,
         };
         for group in Path::new(group.trim_start_matches('/')).ancestors() {
-            let text = fs::read_to_string(root.join(folder).join(group).join(file)).unwrap_or_default();
+            let text =
+                fs::read_to_string(root.join(folder).join(group).join(file)).unwrap_or_default();
             limits.extend(text.trim().parse::<u64>());
         }
     }
@@ -35,10 +40,16 @@ mod tests {
     fn the_lowest_limit_above_the_process_counts() {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir_all(root.path().join("a.slice/b.service")).unwrap();
-        for (unit, slice, expected) in
-            [("max", "max", None), ("256", "max", Some(256)), ("256", "100", Some(100))]
-        {
-            fs::write(root.path().join("a.slice/b.service/memory.max"), format!("{unit}\n")).unwrap();
+        for (unit, slice, expected) in [
+            ("max", "max", None),
+            ("256", "max", Some(256)),
+            ("256", "100", Some(100)),
+        ] {
+            fs::write(
+                root.path().join("a.slice/b.service/memory.max"),
+                format!("{unit}\n"),
+            )
+            .unwrap();
             fs::write(root.path().join("a.slice/memory.max"), slice).unwrap();
             assert_eq!(of_groups(root.path(), "0::/a.slice/b.service\n"), expected);
         }

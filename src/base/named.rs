@@ -1,6 +1,7 @@
 //! Enums whose variants have a stable spelling in JSON, SQL and metrics.
 
-/// Declares such an enum, with `ALL`, `as_str` and `parse`. Later releases may add variants, so its JSON schema is a plain string.
+/// Declares such an enum, with `ALL`, `as_str` and `parse`. Later releases may add variants, so its
+/// JSON schema is a plain string.
 macro_rules! named_enum {
     ($(#[$attribute:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident = $spelling:literal,)* }) => {
         $(#[$attribute])*

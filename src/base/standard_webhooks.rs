@@ -1,4 +1,5 @@
-//! Signs and verifies requests in the [Standard Webhooks](https://www.standardwebhooks.com/) format, version `v1` (HMAC-SHA256).
+//! Signs and verifies requests in the [Standard Webhooks](https://www.standardwebhooks.com/)
+//! format, version `v1` (HMAC-SHA256).
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
@@ -17,14 +18,22 @@ const TOLERANCE_SECONDS: u64 = 300;
 pub(crate) struct SigningKey(hmac::Key);
 
 impl SigningKey {
-    /// Parses `whsec_BASE64`. The prefix and the padding are optional. The error does not repeat the secret.
+    /// Parses `whsec_BASE64`. The prefix and the padding are optional. The error does not repeat
+    /// the secret.
     pub(crate) fn parse(secret: &str) -> Result<Self, String> {
-        let encoded = secret.strip_prefix("whsec_").unwrap_or(secret).trim_end_matches('=');
+        let encoded = secret
+            .strip_prefix("whsec_")
+            .unwrap_or(secret)
+            .trim_end_matches('=');
         match STANDARD_NO_PAD.decode(encoded) {
-            Ok(key) if (24..=64).contains(&key.len()) => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key))),
-            _ => Err("is not a signing secret, expected whsec_ followed by 24 to 64 bytes in base64; \
+            Ok(key) if (24..=64).contains(&key.len()) => {
+                Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key)))
+            }
+            _ => Err(
+                "is not a signing secret, expected whsec_ followed by 24 to 64 bytes in base64; \
                       create one with: echo whsec_$(openssl rand -base64 32)"
-                .into()),
+                    .into(),
+            ),
         }
     }
 
@@ -32,22 +41,32 @@ impl SigningKey {
     pub(crate) fn sign(&self, id: &str, now_ms: i64, body: &[u8]) -> [(&'static str, String); 3] {
         let timestamp = (now_ms / 1_000).to_string();
         let signature = STANDARD.encode(hmac::sign(&self.0, &signed_content(id, &timestamp, body)));
-        [(ID, id.to_owned()), (TIMESTAMP, timestamp), (SIGNATURE, format!("v1,{signature}"))]
+        [
+            (ID, id.to_owned()),
+            (TIMESTAMP, timestamp),
+            (SIGNATURE, format!("v1,{signature}")),
+        ]
     }
 
-    /// Whether a request is recent and signed with this key. `header` returns the request's header of a given name.
+    /// Whether a request is recent and signed with this key. `header` returns the request's header
+    /// of a given name.
     pub(crate) fn verifies<'a>(
         &self,
         header: impl Fn(&str) -> Option<&'a str>,
         now_ms: i64,
         body: &[u8],
     ) -> bool {
-        let [Some(id), Some(timestamp), Some(signatures)] = HEADERS.map(header) else { return false };
-        if !timestamp.parse().is_ok_and(|seconds: i64| seconds.abs_diff(now_ms / 1_000) <= TOLERANCE_SECONDS)
+        let [Some(id), Some(timestamp), Some(signatures)] = HEADERS.map(header) else {
+            return false;
+        };
+        if !timestamp
+            .parse()
+            .is_ok_and(|seconds: i64| seconds.abs_diff(now_ms / 1_000) <= TOLERANCE_SECONDS)
         {
             return false;
         }
-        // The body is hashed once, however many signatures the sender lists. Comparing their MACs takes constant time.
+        // The body is hashed once, however many signatures the sender lists. Comparing their MACs
+        // takes constant time.
         let expected = hmac::sign(&self.0, &signed_content(id, timestamp, body));
         let expected = hmac::sign(&self.0, expected.as_ref());
         signatures
@@ -73,8 +92,13 @@ mod tests {
 
     #[test]
     fn signs_like_the_reference_library() {
-        let headers = SigningKey::parse(SECRET).unwrap().sign("ow-1", SIGNED_AT_MS, BODY);
-        assert_eq!(headers.map(|(_, value)| value), ["ow-1", "1767323045", VECTOR]);
+        let headers = SigningKey::parse(SECRET)
+            .unwrap()
+            .sign("ow-1", SIGNED_AT_MS, BODY);
+        assert_eq!(
+            headers.map(|(_, value)| value),
+            ["ow-1", "1767323045", VECTOR]
+        );
     }
 
     #[test]
@@ -103,7 +127,12 @@ mod tests {
 
     #[test]
     fn refuses_short_and_malformed_secrets() {
-        for secret in ["", "whsec_", "whsec_c2hvcnQ=", "a long password that is not in base64"] {
+        for secret in [
+            "",
+            "whsec_",
+            "whsec_c2hvcnQ=",
+            "a long password that is not in base64",
+        ] {
             assert!(SigningKey::parse(secret).is_err(), "{secret}");
         }
     }

@@ -23,12 +23,19 @@ pub(crate) struct Mount {
 impl Mount {
     pub(crate) fn of(folder: &Path) -> Option<Self> {
         let table = std::fs::read("/proc/self/mountinfo").ok()?;
-        Self::find(&String::from_utf8_lossy(&table), &folder.canonicalize().ok()?, is_in_container())
+        Self::find(
+            &String::from_utf8_lossy(&table),
+            &folder.canonicalize().ok()?,
+            is_in_container(),
+        )
     }
 
-    /// `table` has the format of proc_pid_mountinfo(5). A later mount hides an earlier one at the same point.
+    /// `table` has the format of proc_pid_mountinfo(5). A later mount hides an earlier one at the
+    /// same point.
     fn find(table: &str, folder: &Path, is_in_container: bool) -> Option<Self> {
-        let mounts = table.lines().filter_map(|line| Self::parse(line, is_in_container));
+        let mounts = table
+            .lines()
+            .filter_map(|line| Self::parse(line, is_in_container));
         mounts
             .filter(|mount| folder.starts_with(&mount.point))
             .max_by_key(|mount| mount.point.components().count())
@@ -84,10 +91,25 @@ mod tests {
 
         for (table, folder, is_in_container, expected) in [
             (table, "/var/lib/onceward/inbox", true, Storage::Lasting),
-            (table, "/var/lib/onceward-witness", false, Storage::ContainerLayer),
+            (
+                table,
+                "/var/lib/onceward-witness",
+                false,
+                Storage::ContainerLayer,
+            ),
             (table, "/my data/state", false, Storage::Memory),
-            (&on_btrfs, "/var/lib/onceward-witness", true, Storage::ContainerLayer),
-            (&on_btrfs, "/var/lib/onceward-witness", false, Storage::Lasting),
+            (
+                &on_btrfs,
+                "/var/lib/onceward-witness",
+                true,
+                Storage::ContainerLayer,
+            ),
+            (
+                &on_btrfs,
+                "/var/lib/onceward-witness",
+                false,
+                Storage::Lasting,
+            ),
         ] {
             let mount = Mount::find(table, Path::new(folder), is_in_container).expect(folder);
             assert_eq!(mount.storage, expected, "{folder}");

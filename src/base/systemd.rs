@@ -8,7 +8,8 @@ use sd_notify::NotifyState;
 const NOTIFY_EVERY: Duration = Duration::from_secs(2);
 const EXTENSION_US: u32 = 60_000_000;
 
-/// Runs `work`, and asks systemd for more time until it returns. `activity` appears in `systemctl status`.
+/// Runs `work`, and asks systemd for more time until it returns. `activity` appears in
+/// `systemctl status`.
 pub(crate) fn extending_timeout<T>(activity: &str, work: impl FnOnce() -> T) -> T {
     let (working, finished) = bounded::<()>(0);
     std::thread::scope(|scope| {

@@ -1,4 +1,5 @@
-//! Root touches the state directory only as its owner. That user can put links there, and must be able to use every file in it.
+//! Root touches the state directory only as its owner. That user can put links there, and must be
+//! able to use every file in it.
 
 use std::cell::RefCell;
 use std::fs;
@@ -38,7 +39,11 @@ struct Ids {
 
 impl Ids {
     fn current() -> Result<Self, NotPossible> {
-        Ok(Self { user: geteuid(), group: getegid(), groups: getgroups()? })
+        Ok(Self {
+            user: geteuid(),
+            group: getegid(),
+            groups: getgroups()?,
+        })
     }
 
     /// `None` if there is nobody to switch to.
@@ -49,8 +54,15 @@ impl Ids {
         let (user, group) = owner_of(folder)?;
 
         // An application's database may be accessible only through a supplementary group.
-        let groups = run_id("-G", &user.to_string()).into_iter().map(Gid::from_raw).collect();
-        Some(Self { user: Uid::from_raw(user), group: Gid::from_raw(group), groups })
+        let groups = run_id("-G", &user.to_string())
+            .into_iter()
+            .map(Gid::from_raw)
+            .collect();
+        Some(Self {
+            user: Uid::from_raw(user),
+            group: Gid::from_raw(group),
+            groups,
+        })
     }
 
     /// Gives this thread the ids. It can switch again only if `saved_user` is root.
@@ -63,28 +75,40 @@ impl Ids {
     }
 }
 
-/// The user and group of a folder that is not root's. Another user's link to a folder of root counts as that user's folder.
+/// The user and group of a folder that is not root's. Another user's link to a folder of root
+/// counts as that user's folder.
 pub(crate) fn owner_of(folder: &Path) -> Option<(u32, u32)> {
     let without_final_slash = folder.components().as_path();
-    let candidates = [fs::metadata(folder), fs::symlink_metadata(without_final_slash)];
-    let found = candidates.into_iter().flatten().find(|found| found.uid() != 0)?;
+    let candidates = [
+        fs::metadata(folder),
+        fs::symlink_metadata(without_final_slash),
+    ];
+    let found = candidates
+        .into_iter()
+        .flatten()
+        .find(|found| found.uid() != 0)?;
     Some((found.uid(), found.gid()))
 }
 
-/// If run as root, switches to the folder's owner and that user's groups. Call it before starting threads or opening a database, and after
-/// opening any file that needs root.
+/// If run as root, switches to the folder's owner and that user's groups. Call it before starting
+/// threads or opening a database, and after opening any file that needs root.
 pub fn become_owner_of(folder: &Path) -> Result<(), NotPossible> {
-    let Some(owner) = Ids::of_owner(folder) else { return Ok(()) };
+    let Some(owner) = Ids::of_owner(folder) else {
+        return Ok(());
+    };
     CALLER.get_or_init(getuid);
     owner.apply(owner.user)
 }
 
-/// Like [`become_owner_of`], but only for `work`. Closing a database touches its folder too, so `work` must not return a connection.
+/// Like [`become_owner_of`], but only for `work`. Closing a database touches its folder too, so
+/// `work` must not return a connection.
 pub(crate) fn as_owner_of<T, E: From<NotPossible>>(
     folder: &Path,
     work: impl FnOnce() -> Result<T, E>,
 ) -> Result<T, E> {
-    let Some(owner) = Ids::of_owner(folder) else { return work() };
+    let Some(owner) = Ids::of_owner(folder) else {
+        return work();
+    };
     CALLER.get_or_init(getuid);
 
     let outer = ROOT.replace(Some(Ids::current()?));
@@ -94,14 +118,19 @@ pub(crate) fn as_owner_of<T, E: From<NotPossible>>(
 }
 
 /// Within [`as_owner_of`], returns to root for files outside the state, such as a backup.
-pub(crate) fn as_caller<T, E: From<NotPossible>>(work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+pub(crate) fn as_caller<T, E: From<NotPossible>>(
+    work: impl FnOnce() -> Result<T, E>,
+) -> Result<T, E> {
     match ROOT.with_borrow(Option::clone) {
         Some(root) => with_ids(&root, work),
         None => work(),
     }
 }
 
-fn with_ids<T, E: From<NotPossible>>(ids: &Ids, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+fn with_ids<T, E: From<NotPossible>>(
+    ids: &Ids,
+    work: impl FnOnce() -> Result<T, E>,
+) -> Result<T, E> {
     let before = Ids::current()?;
     ids.apply(Uid::ROOT)?;
     let result = work();
@@ -131,7 +160,10 @@ pub(crate) fn name(uid: u32) -> Option<String> {
 
 /// The service's user and group ids, if the package has created them.
 pub fn service() -> Option<(u32, u32)> {
-    Some((*run_id("-u", SERVICE_USER).first()?, *run_id("-g", SERVICE_USER).first()?))
+    Some((
+        *run_id("-u", SERVICE_USER).first()?,
+        *run_id("-g", SERVICE_USER).first()?,
+    ))
 }
 
 /// The id of [`JOB_USER`], if the package has created it.
@@ -139,12 +171,14 @@ pub(crate) fn job_user() -> Option<u32> {
     run_id("-u", JOB_USER).first().copied()
 }
 
-/// Whether the file modes let the service's user reach `state_dir` and create `socket`, if it owned `state_dir`.
-/// A missing folder is no obstacle: `init` or systemd creates it.
+/// Whether the file modes let the service's user reach `state_dir` and create `socket`, if it owned
+/// `state_dir`. A missing folder is no obstacle: `init` or systemd creates it.
 pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
     const SEARCH: u32 = 0o1;
     const WRITE: u32 = 0o2;
-    let Some((uid, _)) = service() else { return false };
+    let Some((uid, _)) = service() else {
+        return false;
+    };
     let groups = run_id("-G", SERVICE_USER);
     let permits = |folder: &Path, access: u32| {
         let mode = match fs::metadata(folder) {
@@ -155,13 +189,22 @@ pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
         };
         mode & access != 0
     };
-    state_dir.ancestors().chain(socket.ancestors().skip(1)).all(|folder| permits(folder, SEARCH))
+    state_dir
+        .ancestors()
+        .chain(socket.ancestors().skip(1))
+        .all(|folder| permits(folder, SEARCH))
         && socket.parent().is_some_and(|folder| permits(folder, WRITE))
 }
 
 /// Unlike `/etc/passwd`, `id` covers every kind of user directory.
 fn run_id(flag: &str, user: &str) -> Vec<u32> {
-    let answer = Command::new("id").args([flag, user]).output().map(|output| output.stdout);
+    let answer = Command::new("id")
+        .args([flag, user])
+        .output()
+        .map(|output| output.stdout);
     let answer = String::from_utf8(answer.unwrap_or_default()).unwrap_or_default();
-    answer.split_whitespace().filter_map(|number| number.parse().ok()).collect()
+    answer
+        .split_whitespace()
+        .filter_map(|number| number.parse().ok())
+        .collect()
 }

@@ -1,4 +1,5 @@
-//! A connection that waits for a busy agent, but not for a frozen one, whose socket still accepts connections.
+//! A connection that waits for a busy agent, but not for a frozen one, whose socket still accepts
+//! connections.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -22,7 +23,11 @@ impl<'a> AgentStream<'a> {
     pub(super) fn new(stream: UnixStream, socket: &'a Path) -> io::Result<Self> {
         stream.set_read_timeout(Some(PING_EVERY))?;
         stream.set_write_timeout(Some(PING_EVERY))?;
-        Ok(Self { stream, socket, deadline: clock::mono() + RESPONSE_TIMEOUT })
+        Ok(Self {
+            stream,
+            socket,
+            deadline: clock::mono() + RESPONSE_TIMEOUT,
+        })
     }
 
     fn while_alive(
@@ -36,9 +41,14 @@ impl<'a> AgentStream<'a> {
                 done => return done,
             }
             if is_frozen || clock::mono() >= self.deadline {
-                return Err(io::Error::new(ErrorKind::TimedOut, "timed out; it may be frozen"));
+                return Err(io::Error::new(
+                    ErrorKind::TimedOut,
+                    "timed out; it may be frozen",
+                ));
             }
-            is_frozen = self.ping().is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
+            is_frozen = self
+                .ping()
+                .is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
         }
     }
 

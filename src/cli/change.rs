@@ -10,8 +10,8 @@ use super::vendor_list::{self, ListArgs};
 use super::{ids, input};
 use crate::operations::messages::batch::Changed;
 use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Fate, Filter, Kind, Limit, Refusal,
-    ReleaseRestored, Replace, Selection, Settle,
+    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Fate, Filter, Kind, Limit,
+    Refusal, ReleaseRestored, Replace, Selection, Settle,
 };
 
 /// A release asks about messages that have been due for this long.
@@ -52,13 +52,15 @@ pub struct ReleaseArgs {
     /// With --restored: only messages that are not yet due
     #[arg(long, requires = "restored", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "job", "now"])]
     scheduled: bool,
-    /// Send a correction instead of the other versions of its key, which are cancelled. With --all: the newest of each key
+    /// Send a correction instead of the other versions of its key, which are cancelled. With --all:
+    /// the newest of each key
     #[arg(long, conflicts_with_all = ["over_limit", "job", "restored"])]
     replace: bool,
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
-    /// Confirm --restored, --all without a filter or with --replace, and the release of messages that may already have been sent
+    /// Confirm --restored, --all without a filter or with --replace, and the release of messages
+    /// that may already have been sent
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -85,7 +87,11 @@ pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
 }
 
 pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
-    let action = if args.now { Action::ReleaseNow } else { Action::Release };
+    let action = if args.now {
+        Action::ReleaseNow
+    } else {
+        Action::Release
+    };
     if let Some(job) = args.job {
         return change_new_job(context, action, job, args.change, args.yes);
     }
@@ -98,12 +104,17 @@ pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
 }
 
 fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
-    const WARNING: &str =
-        "Sends, cancellations and opt-outs since the backup are unknown, unless the restore could read them.";
-    let request =
-        ReleaseRestored { scheduled: args.scheduled, dry_run: args.change.dry_run, note: args.change.note };
+    const WARNING: &str = "Sends, cancellations and opt-outs since the backup are unknown, unless the restore could read them.";
+    let request = ReleaseRestored {
+        scheduled: args.scheduled,
+        dry_run: args.change.dry_run,
+        note: args.change.note,
+    };
     if !request.dry_run {
-        let plan = context.ask(&ReleaseRestored { dry_run: true, ..request.clone() })?;
+        let plan = context.ask(&ReleaseRestored {
+            dry_run: true,
+            ..request.clone()
+        })?;
         if plan.changed + plan.still_held == 0 && !args.yes {
             return ids::report(plan);
         }
@@ -114,7 +125,11 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
                 ""
             };
             // With --yes, the result follows at once.
-            let preview = if args.yes { String::new() } else { format!("{} ", plan.text) };
+            let preview = if args.yes {
+                String::new()
+            } else {
+                format!("{} ", plan.text)
+            };
             input::confirm(&format!("{preview}{WARNING}{risk}"), args.yes)?;
         }
     }
@@ -122,13 +137,35 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
     ids::report(changed)
 }
 
-fn replace(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) -> Result<(), Refusal> {
-    let Selected { names, request, meant_before_ms } = select(context, action, args)?;
-    let ask = |change: Change| context.ask(&Replace { change, meant_before_ms });
+fn replace(
+    context: &Context,
+    action: Action,
+    args: ChangeArgs,
+    is_sure: bool,
+) -> Result<(), Refusal> {
+    let Selected {
+        names,
+        request,
+        meant_before_ms,
+    } = select(context, action, args)?;
+    let ask = |change: Change| {
+        context.ask(&Replace {
+            change,
+            meant_before_ms,
+        })
+    };
 
     ids::apply(names, |messages| {
-        let request = Change { messages, ..request.clone() };
-        let plan = || ask(Change { dry_run: true, ..request.clone() });
+        let request = Change {
+            messages,
+            ..request.clone()
+        };
+        let plan = || {
+            ask(Change {
+                dry_run: true,
+                ..request.clone()
+            })
+        };
         if request.dry_run || is_sure {
             return ask(request);
         }
@@ -142,7 +179,8 @@ fn replace(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) -
     })
 }
 
-/// Asks on a terminal before it releases old messages, second versions, or any that no vendor can check. A script gets the warning first, and goes on.
+/// Asks on a terminal before it releases old messages, second versions, or any that no vendor can
+/// check. A script gets the warning first, and goes on.
 fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
     let is_terminal = std::io::stdin().is_terminal();
     // For a script, the request itself reports what is wrong with it.
@@ -158,7 +196,11 @@ fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<()
         return Ok(());
     }
     errln!("{}\nRelease anyway? [y/N]", plan.text);
-    if input::reads_yes()? { Ok(()) } else { Err(Refusal::new(Kind::No, "nothing was released")) }
+    if input::reads_yes()? {
+        Ok(())
+    } else {
+        Err(Refusal::new(Kind::No, "nothing was released"))
+    }
 }
 
 pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
@@ -178,9 +220,19 @@ fn change_new_job(
     args: ChangeArgs,
     is_sure: bool,
 ) -> Result<(), Refusal> {
-    let request = ChangeNewJob { job, action, dry_run: args.dry_run, note: args.note };
+    let request = ChangeNewJob {
+        job,
+        action,
+        dry_run: args.dry_run,
+        note: args.note,
+    };
     if !is_sure && !args.dry_run {
-        confirm_release(|| context.ask(&ChangeNewJob { dry_run: true, ..request.clone() }))?;
+        confirm_release(|| {
+            context.ask(&ChangeNewJob {
+                dry_run: true,
+                ..request.clone()
+            })
+        })?;
     }
     ids::report(context.ask(&request)?)
 }
@@ -192,9 +244,19 @@ fn change_over_limit(
     args: ChangeArgs,
     is_sure: bool,
 ) -> Result<(), Refusal> {
-    let request = ChangeOverLimit { limit, action, dry_run: args.dry_run, note: args.note };
+    let request = ChangeOverLimit {
+        limit,
+        action,
+        dry_run: args.dry_run,
+        note: args.note,
+    };
     if !is_sure && !args.dry_run {
-        confirm_release(|| context.ask(&ChangeOverLimit { dry_run: true, ..request.clone() }))?;
+        confirm_release(|| {
+            context.ask(&ChangeOverLimit {
+                dry_run: true,
+                ..request.clone()
+            })
+        })?;
     }
     ids::report(context.ask(&request)?)
 }
@@ -210,16 +272,28 @@ struct Selected {
 
 fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Selected, Refusal> {
     args.all |= args.filters.batch.is_some() && args.messages.is_empty();
-    let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
-    let narrows = filter != Filter { source: args.source.clone(), ..Filter::default() }.into();
+    let filter = args
+        .filters
+        .build(args.source.clone(), &context.settings.agent.timezone)?;
+    let narrows = filter
+        != Filter {
+            source: args.source.clone(),
+            ..Filter::default()
+        }
+        .into();
     let usage = |text: &str| Err(Refusal::new(Kind::Usage, text));
     match (args.all, args.messages.is_empty(), narrows) {
         (false, true, false) => return usage("specify message ids or keys, or use --all"),
-        (false, true, true) => return usage("add --all to change every message that matches these filters"),
+        (false, true, true) => {
+            return usage("add --all to change every message that matches these filters");
+        }
         (false, false, true) => return usage("specify either ids or keys, or --all with filters"),
         _ => {}
     }
-    let Selection { filter, meant_before_ms } = filter;
+    let Selection {
+        filter,
+        meant_before_ms,
+    } = filter;
     let request = Change {
         action,
         messages: Vec::new(),
@@ -228,20 +302,39 @@ fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Sel
         dry_run: args.dry_run,
         note: args.note,
     };
-    Ok(Selected { names: args.messages, request, meant_before_ms })
+    Ok(Selected {
+        names: args.messages,
+        request,
+        meant_before_ms,
+    })
 }
 
-fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) -> Result<(), Refusal> {
-    let Selected { names, request, meant_before_ms } = select(context, action, args)?;
+fn change(
+    context: &Context,
+    action: Action,
+    args: ChangeArgs,
+    is_sure: bool,
+) -> Result<(), Refusal> {
+    let Selected {
+        names,
+        request,
+        meant_before_ms,
+    } = select(context, action, args)?;
     let ask = |change: Change| match meant_before_ms {
         None => context.ask(&change),
-        Some(_) => context.ask(&ChangeSelection { change, meant_before_ms }),
+        Some(_) => context.ask(&ChangeSelection {
+            change,
+            meant_before_ms,
+        }),
     };
 
     let is_bulk = request.all.is_some();
     if is_bulk && !request.dry_run && !is_sure {
         let is_everything = request.all == Some(Filter::default()) && meant_before_ms.is_none();
-        let plan = ask(Change { dry_run: true, ..request.clone() })?;
+        let plan = ask(Change {
+            dry_run: true,
+            ..request.clone()
+        })?;
         if plan.may_repeat > 0 || (is_everything && plan.changed + plan.still_held > 0) {
             let text = format!(
                 "{} Review the messages with `onceward queue`, then narrow the filter, or confirm with --yes",
@@ -251,12 +344,20 @@ fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) ->
         }
         confirm_release(|| Ok(plan))?;
     }
-    let asks =
-        matches!(action, Action::Release | Action::ReleaseNow) && !(is_bulk || request.dry_run || is_sure);
+    let asks = matches!(action, Action::Release | Action::ReleaseNow)
+        && !(is_bulk || request.dry_run || is_sure);
     ids::apply(names, |messages| {
-        let request = Change { messages, ..request.clone() };
+        let request = Change {
+            messages,
+            ..request.clone()
+        };
         if asks {
-            confirm_release(|| ask(Change { dry_run: true, ..request.clone() }))?;
+            confirm_release(|| {
+                ask(Change {
+                    dry_run: true,
+                    ..request.clone()
+                })
+            })?;
         }
         ask(request)
     })
@@ -303,6 +404,11 @@ pub fn settle(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
         _ => Fate::NotSent,
     };
     ids::apply(args.messages, |messages| {
-        context.ask(&Settle { messages, source: args.source.clone(), fate, note: args.note.clone() })
+        context.ask(&Settle {
+            messages,
+            source: args.source.clone(),
+            fate,
+            note: args.note.clone(),
+        })
     })
 }

@@ -20,7 +20,8 @@ pub struct Args {
     /// Only test the connection and login to this destination
     #[arg(value_name = "DESTINATION")]
     destination: Option<String>,
-    /// Prove the destination with one real message to this number: login, sender, acceptance, report, lookup and balance
+    /// Prove the destination with one real message to this number: login, sender, acceptance,
+    /// report, lookup and balance
     #[arg(long, value_name = "NUMBER", requires = "destination")]
     send_to: Option<String>,
     /// Instead of a text, send the Alimtalk of this template in the settings, without its fallback
@@ -55,22 +56,41 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     }
     if let (Some(destination), Some(recipient)) = (&args.destination, &args.send_to) {
         let variables = payload::variables(&args.variables)?;
-        let alimtalk = args.template.clone().map(|template| AlimtalkTrial { template, variables });
-        let request =
-            BeginContact { destination: destination.clone(), recipient: recipient.clone(), alimtalk };
+        let alimtalk = args.template.clone().map(|template| AlimtalkTrial {
+            template,
+            variables,
+        });
+        let request = BeginContact {
+            destination: destination.clone(),
+            recipient: recipient.clone(),
+            alimtalk,
+        };
         return first_contact(&context, &request, args);
     }
     let mut all = Verdicts::default();
     if args.destination.is_none() {
-        let destinations = if count == 1 { "destination" } else { "destinations" };
-        all.add(Grade::Ok, "settings", format!("{}: {count} {destinations}", path.display()));
+        let destinations = if count == 1 {
+            "destination"
+        } else {
+            "destinations"
+        };
+        all.add(
+            Grade::Ok,
+            "settings",
+            format!("{}: {count} {destinations}", path.display()),
+        );
     }
     if !context.has_agent() {
         all.add(Grade::Warning, "agent", "not running; messages stay queued");
     }
-    match context.ask(&Check { destination: args.destination.clone(), file: Some(file) }) {
+    match context.ask(&Check {
+        destination: args.destination.clone(),
+        file: Some(file),
+    }) {
         Ok(found) => all.verdicts.extend(found.verdicts),
-        Err(refusal) if refusal.kind == Kind::NotFound && args.destination.is_some() => return Err(refusal),
+        Err(refusal) if refusal.kind == Kind::NotFound && args.destination.is_some() => {
+            return Err(refusal);
+        }
         Err(refusal) => all.add(Grade::Bad, "agent", refusal.text),
     }
     print(&all, args.json)
@@ -91,10 +111,16 @@ fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Resu
             );
         }
         if !(can_ask && input::reads_yes()?) {
-            return Err(Refusal::new(Kind::No, "nothing was sent. To send one real message, add --yes"));
+            return Err(Refusal::new(
+                Kind::No,
+                "nothing was sent. To send one real message, add --yes",
+            ));
         }
     }
-    let Begun { mut verdicts, follow } = context.ask(request)?;
+    let Begun {
+        mut verdicts,
+        follow,
+    } = context.ask(request)?;
     if let Some(follow) = follow {
         errln!("Waiting for the message and its report. This can take a few minutes.");
         let rest = loop {
@@ -143,9 +169,20 @@ fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
             print::table(&["STATUS", "MESSAGES"], rows);
         }
         for finding in &books.findings {
-            let example = finding.example.as_ref().map(|id| format!(" Example: {id}")).unwrap_or_default();
-            outln!("{}", print::plain(&format!("{}: {}{example}", finding.count, finding.text)));
+            let example = finding
+                .example
+                .as_ref()
+                .map(|id| format!(" Example: {id}"))
+                .unwrap_or_default();
+            outln!(
+                "{}",
+                print::plain(&format!("{}: {}{example}", finding.count, finding.text))
+            );
         }
     }
-    if books.agree { Ok(()) } else { Err(Refusal::new(Kind::No, "")) }
+    if books.agree {
+        Ok(())
+    } else {
+        Err(Refusal::new(Kind::No, ""))
+    }
 }

@@ -16,8 +16,8 @@ use crate::jobs::RemoveJob;
 use crate::operations::sources::follow::Followed;
 use crate::operations::text::words;
 use crate::operations::{
-    AddSourceTable, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript, Purge, Reassign,
-    Refusal, RemoveSource,
+    AddSourceTable, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript, Purge,
+    Reassign, Refusal, RemoveSource,
 };
 use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved};
 use crate::recovery::{backup, moving, restore, rotation};
@@ -35,7 +35,8 @@ pub enum Source {
         name: String,
         /// The application's database
         file: PathBuf,
-        /// Only read the application's table onceward_log. Without this, the agent creates outbox tables in the file, and writes to them
+        /// Only read the application's table onceward_log. Without this, the agent creates outbox
+        /// tables in the file, and writes to them
         #[arg(long, conflicts_with = "table")]
         follow: bool,
         /// What to do with the rows that onceward_log already has [default: ask]
@@ -53,7 +54,8 @@ pub enum Source {
     },
     /// Take over the messages of a permanently lost agent in a shared PostgreSQL outbox
     Reassign(Reassign),
-    /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves there
+    /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves
+    /// there
     ImportKeys(ImportKeys),
     /// Stop reading an outbox, whose database file is not changed; or stop watching a job
     Remove {
@@ -67,17 +69,34 @@ pub enum Source {
 
 pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
     match what {
-        Source::Add { name, file, follow: is_followed, existing, table } => {
+        Source::Add {
+            name,
+            file,
+            follow: is_followed,
+            existing,
+            table,
+        } => {
             // The agent runs in a different working directory.
-            let path = std::path::absolute(&file)
-                .map_err(|error| Refusal::new(Kind::Usage, format!("{}: {error}", file.display())))?;
+            let path = std::path::absolute(&file).map_err(|error| {
+                Refusal::new(Kind::Usage, format!("{}: {error}", file.display()))
+            })?;
             match is_followed {
-                true => follow(context, FollowSource { name, path, existing, last_id: None })?,
+                true => follow(
+                    context,
+                    FollowSource {
+                        name,
+                        path,
+                        existing,
+                        last_id: None,
+                    },
+                )?,
                 false => outln!("{}", context.ask(&AddSourceTable { name, path, table })?),
             }
         }
         Source::Remove { source, job: false } => outln!("{}", context.ask(&source)?),
-        Source::Remove { source, job: true } => outln!("{}", context.ask(&RemoveJob { name: source.name })?),
+        Source::Remove { source, job: true } => {
+            outln!("{}", context.ask(&RemoveJob { name: source.name })?)
+        }
         Source::Reassign(request) => outln!("{}", context.ask(&request)?),
         Source::ImportKeys(request) => outln!("{}", context.ask(&request)?),
         Source::List { json } => list(context, json)?,
@@ -86,7 +105,8 @@ pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
 }
 
 fn follow(context: &Context, mut request: FollowSource) -> Result<(), Refusal> {
-    const CHOICES: &str = "skip (never send them), hold (review them) or send (nothing has sent them yet)";
+    const CHOICES: &str =
+        "skip (never send them), hold (review them) or send (nothing has sent them yet)";
     loop {
         let (question, last_id) = match context.ask(&request)? {
             Followed::Added(text) => {
@@ -96,7 +116,10 @@ fn follow(context: &Context, mut request: FollowSource) -> Result<(), Refusal> {
             Followed::NeedsChoice { question, last_id } => (question, last_id),
         };
         if !std::io::stdin().is_terminal() {
-            return Err(Refusal::new(Kind::Usage, format!("{question}. Add --existing with {CHOICES}")));
+            return Err(Refusal::new(
+                Kind::Usage,
+                format!("{question}. Add --existing with {CHOICES}"),
+            ));
         }
         errln!("{question}.\nType {CHOICES}:");
         let mut line = String::new();
@@ -112,10 +135,16 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
     if json {
         return print::json(&sources);
     }
-    print::table(&["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"], sources.iter().map(source_row));
+    print::table(
+        &["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"],
+        sources.iter().map(source_row),
+    );
     for source in sources.iter().filter(|source| !source.agents.is_empty()) {
         outln!("\nAgents that share {}:", source.name);
-        print::table(&["AGENT", "SEEN", "HAS", "OLDEST", "VERSION"], source.agents.iter().map(agent_row));
+        print::table(
+            &["AGENT", "SEEN", "HAS", "OLDEST", "VERSION"],
+            source.agents.iter().map(agent_row),
+        );
     }
     Ok(())
 }
@@ -124,10 +153,16 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
 const INACTIVE_AFTER_MS: i64 = 25_000;
 
 fn agent_row(one: &SharingAgent) -> Vec<String> {
-    let id = if one.is_this { format!("{} (this one)", one.id) } else { one.id.clone() };
+    let id = if one.is_this {
+        format!("{} (this one)", one.id)
+    } else {
+        one.id.clone()
+    };
     let seen = match one.seen_at_ms {
         None => "unregistered".to_owned(),
-        Some(at_ms) if crate::base::clock::wall_ms() - at_ms < INACTIVE_AFTER_MS => print::ago(at_ms),
+        Some(at_ms) if crate::base::clock::wall_ms() - at_ms < INACTIVE_AFTER_MS => {
+            print::ago(at_ms)
+        }
         Some(at_ms) => format!("{} (stopped or disconnected)", print::ago(at_ms)),
     };
     vec![
@@ -147,23 +182,27 @@ pub struct BackupArgs {
     /// Backup directory; it must be new or empty, except with --keep
     #[arg(required_unless_present = "offsite")]
     folder: Option<PathBuf>,
-    /// Store the databases, settings and secrets in the restic repository that restic.env, beside the settings, names
+    /// Store the databases, settings and secrets in the restic repository that restic.env, beside
+    /// the settings, names
     #[arg(long, conflicts_with_all = ["folder", "keep", "is_final"])]
     offsite: bool,
     /// Create a dated backup inside the directory, and keep only the newest N of them
     #[arg(long, value_name = "N", value_parser = backups_to_keep)]
     keep: Option<NonZeroUsize>,
-    /// Retire this server, and make the backup from which another one continues; stop the agent first
+    /// Retire this server, and make the backup from which another one continues; stop the agent
+    /// first
     #[arg(long = "final", conflicts_with = "keep")]
     is_final: bool,
 }
 
 #[derive(clap::Args)]
 pub struct AdoptArgs {
-    /// State that the data is from `backup --final`, and that no server has run from that backup. Nothing is put on hold
+    /// State that the data is from `backup --final`, and that no server has run from that backup.
+    /// Nothing is put on hold
     #[arg(long)]
     moved: bool,
-    /// State that nothing of the period that a restore has lost is left to repeat. New messages of lists and jobs are then no longer held
+    /// State that nothing of the period that a restore has lost is left to repeat. New messages of
+    /// lists and jobs are then no longer held
     #[arg(long, conflicts_with = "moved")]
     accounted: bool,
     /// Confirm --accounted
@@ -172,7 +211,8 @@ pub struct AdoptArgs {
 }
 
 fn backups_to_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
-    text.parse().map_err(|_| "must be a whole number of at least 1, because the new backup counts too")
+    text.parse()
+        .map_err(|_| "must be a whole number of at least 1, because the new backup counts too")
 }
 
 #[derive(clap::Args)]
@@ -180,7 +220,8 @@ pub struct RestoreArgs {
     /// Backup directory
     #[arg(required_unless_present = "offsite")]
     folder: Option<PathBuf>,
-    /// Restore the settings and databases from the restic repository that restic.env names: a branch's newest snapshot, or one by its id
+    /// Restore the settings and databases from the restic repository that restic.env names: a
+    /// branch's newest snapshot, or one by its id
     #[arg(long, value_name = "BRANCH", conflicts_with = "folder")]
     offsite: Option<Option<String>>,
     /// Merge another server's branch into this one's messages without asking
@@ -192,7 +233,9 @@ pub struct RestoreArgs {
 pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     let (state_dir, zone) = (&settings.agent.state_dir, &settings.agent.timezone);
-    let Some(folder) = &args.folder else { return offsite::backup(&settings) };
+    let Some(folder) = &args.folder else {
+        return offsite::backup(&settings);
+    };
     if args.is_final {
         moving::final_backup(state_dir, zone, folder)?;
         outln!(
@@ -225,10 +268,17 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
             let (settings, _) = Settings::load_despite_mistakes(settings)?;
-            outln!("{}", restore::run(&settings.agent.state_dir, folder)?.in_words(&settings.agent.timezone));
+            outln!(
+                "{}",
+                restore::run(&settings.agent.state_dir, folder)?.in_words(&settings.agent.timezone)
+            );
             settings
         }
-        None => offsite::restore(settings, args.offsite.as_ref().and_then(Option::as_deref), args.yes)?,
+        None => offsite::restore(
+            settings,
+            args.offsite.as_ref().and_then(Option::as_deref),
+            args.yes,
+        )?,
     };
     user::become_owner_of(&settings.agent.state_dir)?;
     if let Err(error) = Recorder::record_restore(&settings) {
@@ -259,12 +309,20 @@ pub fn adopt(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
     if args.accounted {
         return account_for_period(context, args.yes);
     }
-    let adopted = if args.moved { context.ask(&AdoptMoved {})? } else { context.ask(&Adopt {})? };
+    let adopted = if args.moved {
+        context.ask(&AdoptMoved {})?
+    } else {
+        context.ask(&Adopt {})?
+    };
     outln!("{}", adopted.text);
     for (name, why) in &adopted.left {
         errln!("{name}: {why}");
     }
-    if adopted.left.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::TryAgain, "")) }
+    if adopted.left.is_empty() {
+        Ok(())
+    } else {
+        Err(Refusal::new(Kind::TryAgain, ""))
+    }
 }
 
 fn account_for_period(context: &Context, yes: bool) -> Result<(), Refusal> {

@@ -1,4 +1,5 @@
-//! `demo`: sends sample messages to a sandbox vendor that injects faults, and prints each status beside the vendor's own counts.
+//! `demo`: sends sample messages to a sandbox vendor that injects faults, and prints each status
+//! beside the vendor's own counts.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,17 +23,34 @@ use crate::store::inbox;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The scenario, the recipient (whose last digits select the vendor's fault), and the expected status. The first meets the outage.
+/// The scenario, the recipient (whose last digits select the vendor's fault), and the expected
+/// status. The first meets the outage.
 const MESSAGES: [(&str, &str, Status); 9] = [
-    ("the vendor was down: it waited", "01000003333", Status::Sent),
+    (
+        "the vendor was down: it waited",
+        "01000003333",
+        Status::Sent,
+    ),
     ("accepted", "01000001234", Status::Sent),
     ("rate limited, then retried", "01000000429", Status::Sent),
     ("token expired, then retried", "01000000401", Status::Sent),
     ("rejected permanently", "01000000400", Status::Failed),
-    ("unknown outcome: never resent", "01000000502", Status::Error),
-    ("no response, but reported as delivered", "01000000501", Status::Sent),
+    (
+        "unknown outcome: never resent",
+        "01000000502",
+        Status::Error,
+    ),
+    (
+        "no response, but reported as delivered",
+        "01000000501",
+        Status::Sent,
+    ),
     ("the customer opted out", "01000005678", Status::Skipped),
-    ("the same event twice: one message", "01000002222", Status::Sent),
+    (
+        "the same event twice: one message",
+        "01000002222",
+        Status::Sent,
+    ),
 ];
 
 #[derive(clap::Args)]
@@ -46,7 +64,10 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
     let temporary = std::env::temp_dir().join(format!("onceward-demo-{}", std::process::id()));
     let folder = args.dir.clone().unwrap_or(temporary);
     if folder.exists() {
-        return Err(Refusal::new(Kind::CannotCreate, format!("{}: already exists", folder.display())));
+        return Err(Refusal::new(
+            Kind::CannotCreate,
+            format!("{}: already exists", folder.display()),
+        ));
     }
     let folder = std::path::absolute(&folder).unwrap_or(folder);
     let done = demo(&folder);
@@ -65,15 +86,23 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
 }
 
 fn demo(folder: &Path) -> Result<(), Refusal> {
-    let vendor = Sandbox::start(Options { faults: magic_faults(), ..Options::default() })?;
+    let vendor = Sandbox::start(Options {
+        faults: magic_faults(),
+        ..Options::default()
+    })?;
     let settings = Arc::new(settings(folder, &vendor)?);
     vendor.refuse(true)?;
     let agent = Agent::start(&settings, true)?;
-    let result = send(&Operator::new(settings, Some(agent.dispatcher().clone())), &vendor);
+    let result = send(
+        &Operator::new(settings, Some(agent.dispatcher().clone())),
+        &vendor,
+    );
     agent.stop();
     let rows = result?;
 
-    let as_expected = rows.iter().all(|(at, _, status)| *status == MESSAGES[*at].2);
+    let as_expected = rows
+        .iter()
+        .all(|(at, _, status)| *status == MESSAGES[*at].2);
     let table = rows.iter().map(|(at, id, status)| {
         let counts = vendor.ledger().counts(id);
         vec![
@@ -84,12 +113,20 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
             counts.accepted.to_string(),
         ]
     });
-    print::table(&["WHAT HAPPENS", "STATUS", "REQUESTS", "REFUSED", "ACCEPTED"], table);
+    print::table(
+        &["WHAT HAPPENS", "STATUS", "REQUESTS", "REFUSED", "ACCEPTED"],
+        table,
+    );
     let totals = vendor.ledger().totals();
     outln!("\nThe last three columns were counted by the sandbox vendor.");
     match totals.duplicates {
         0 if as_expected => outln!("Every message is accounted for, and none was sent twice."),
-        0 => return Err(Refusal::new(Kind::No, "some messages did not reach their expected status")),
+        0 => {
+            return Err(Refusal::new(
+                Kind::No,
+                "some messages did not reach their expected status",
+            ));
+        }
         duplicates => {
             return Err(Refusal::new(
                 Kind::No,
@@ -103,8 +140,14 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
 /// Creates settings and databases as `init` does, with short timeouts and retry intervals.
 fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
     let text = sample(&folder.join("state"), &folder.join("onceward.sock"))
-        .replace("http://127.0.0.1:7790", &format!("http://{}", vendor.address()))
-        .replace("rate = \"20/s\"", "timeout = \"2s\"\nreports = { poll = \"1s\" }")
+        .replace(
+            "http://127.0.0.1:7790",
+            &format!("http://{}", vendor.address()),
+        )
+        .replace(
+            "rate = \"20/s\"",
+            "timeout = \"2s\"\nreports = { poll = \"1s\" }",
+        )
         + "\n[retry]\nquick = { times = 3, every = \"1s\" }\n";
     let config = folder.join("onceward.toml");
     init::make_folder(folder, 0o700)?;
@@ -119,7 +162,10 @@ fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
 /// Enqueues the messages and waits for their expected statuses. Returns each index, id and status.
 fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<(usize, String, Status)>, Refusal> {
     let who = "demo";
-    let opt_out = AddOptOuts { recipients: vec!["010-0000-5678".into()], ..AddOptOuts::default() };
+    let opt_out = AddOptOuts {
+        recipients: vec!["010-0000-5678".into()],
+        ..AddOptOuts::default()
+    };
     opt_out.answer(operator, who)?;
     let message = |(at, (_, recipient, _)): (usize, &(&str, &str, Status))| {
         let payload = r#"{"text":"Hello from the demo"}"#;
@@ -127,12 +173,22 @@ fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<(usize, String, Sta
             r#"{{"dedup_key":"DEMO:{at}","kind":"DEMO","recipient":"{recipient}","payload":{payload}}}"#
         ))
     };
-    let messages = MESSAGES.iter().enumerate().map(message).collect::<Result<Vec<_>, _>>()?;
-    Enqueue { messages: messages[..1].to_vec() }.answer(operator, who)?;
+    let messages = MESSAGES
+        .iter()
+        .enumerate()
+        .map(message)
+        .collect::<Result<Vec<_>, _>>()?;
+    Enqueue {
+        messages: messages[..1].to_vec(),
+    }
+    .answer(operator, who)?;
     end_outage_once_noticed(operator, vendor)?;
 
     // Enqueue twice, as if the application had run twice.
-    Enqueue { messages: messages.clone() }.answer(operator, who)?;
+    Enqueue {
+        messages: messages.clone(),
+    }
+    .answer(operator, who)?;
     let put = Enqueue { messages }.answer(operator, who)?.messages;
 
     let bar = ProgressBar::new(MESSAGES.len() as u64);
@@ -141,12 +197,26 @@ fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<(usize, String, Sta
         let mut rows = Vec::new();
         for (at, put) in put.iter().enumerate() {
             let Put::Same { message_id } = put else {
-                return Err(Refusal::new(Kind::No, format!("the same event was accepted twice: {put:?}")));
+                return Err(Refusal::new(
+                    Kind::No,
+                    format!("the same event was accepted twice: {put:?}"),
+                ));
             };
-            let show = Show { message: message_id.clone(), source: None, reveal: false };
-            rows.push((at, message_id.clone(), show.answer(operator, who)?.message.status));
+            let show = Show {
+                message: message_id.clone(),
+                source: None,
+                reveal: false,
+            };
+            rows.push((
+                at,
+                message_id.clone(),
+                show.answer(operator, who)?.message.status,
+            ));
         }
-        let ended = rows.iter().filter(|(at, _, status)| *status == MESSAGES[*at].2).count();
+        let ended = rows
+            .iter()
+            .filter(|(at, _, status)| *status == MESSAGES[*at].2)
+            .count();
         bar.set_position(ended as u64);
         if ended == MESSAGES.len() || clock::mono() > end {
             bar.finish_and_clear();
@@ -171,5 +241,8 @@ fn end_outage_once_noticed(operator: &Operator, vendor: &Sandbox) -> Result<(), 
         }
         std::thread::sleep(Duration::from_millis(50));
     }
-    Err(Refusal::new(Kind::No, "the agent did not notice that the vendor is down"))
+    Err(Refusal::new(
+        Kind::No,
+        "the agent did not notice that the vendor is down",
+    ))
 }

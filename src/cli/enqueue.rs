@@ -52,7 +52,8 @@ Examples:
 Each line of a file is a JSON object with the outbox columns: dedup_key, kind, recipient, payload, and optionally class, \
 destination, ordering_key, priority, not_before_ms, expires_at_ms, traceparent.")]
 pub struct Args {
-    /// A file with one JSON object per line; - reads standard input. With --job: -- PROGRAM [ARGUMENT]..., which prints such lines
+    /// A file with one JSON object per line; - reads standard input. With --job: -- PROGRAM
+    /// [ARGUMENT]..., which prints such lines
     #[arg(value_name = "FILE", conflicts_with = "key")]
     input: Vec<OsString>,
     #[command(flatten)]
@@ -116,7 +117,9 @@ struct Tally {
 impl Tally {
     /// A dry run stores nothing, so repeats across batches are detected here.
     fn correct_preview(&mut self, context: &Context, message: &NewMessage, put: Put) -> Put {
-        let (Some(previewed), Put::New { message_id, .. }) = (&mut self.previewed, &put) else { return put };
+        let (Some(previewed), Put::New { message_id, .. }) = (&mut self.previewed, &put) else {
+            return put;
+        };
         let digest = if route::keeps_first(&context.settings, &message.kind) {
             first::identity
         } else {
@@ -124,8 +127,12 @@ impl Tally {
         };
         let content = digest(&message.kind, &message.recipient, &message.payload_text());
         match previewed.get(&message.dedup_key) {
-            Some(first) if *first == content => Put::Same { message_id: message_id.clone() },
-            Some(_) => Put::OtherContent { message_id: message_id.clone() },
+            Some(first) if *first == content => Put::Same {
+                message_id: message_id.clone(),
+            },
+            Some(_) => Put::OtherContent {
+                message_id: message_id.clone(),
+            },
             None => {
                 previewed.insert(message.dedup_key.clone(), content);
                 put
@@ -153,7 +160,12 @@ pub(super) fn summary(new: usize, known: usize, conflicts: usize, rejected: usiz
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if args.job.job.is_some() {
         let run = args.job.run_program(&args.input, args.dry_run)?;
-        return Job { settings, dry_run: args.dry_run, json: args.json }.enqueue(run);
+        return Job {
+            settings,
+            dry_run: args.dry_run,
+            json: args.json,
+        }
+        .enqueue(run);
     }
 
     let input = job::only_file(&args.input)?.map(Input::open);
@@ -168,7 +180,12 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if let Some(input) = input {
         let input = input.inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, None)))?;
         let result = from_file(context, input, json, &mut tally, &mut unused).inspect_err(|_| {
-            unused.add_if_first(UnusedInput::new(ORIGIN, None, "", "the file could not be read to its end"))
+            unused.add_if_first(UnusedInput::new(
+                ORIGIN,
+                None,
+                "",
+                "the file could not be read to its end",
+            ))
         });
         if args.dry_run {
             errln!("Dry run: nothing was queued.");
@@ -180,7 +197,10 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     } else if let Some(key) = args.key.clone() {
         let message = from_flags(context, args)
             .inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, Some(&key))))?;
-        let due = message.not_before_ms.filter(|_| !dry_run).map(|ms| due(context, &message, ms));
+        let due = message
+            .not_before_ms
+            .filter(|_| !dry_run)
+            .map(|ms| due(context, &message, ms));
         put(context, vec![(0, message)], json, &mut tally, &mut unused)?;
         if dry_run {
             errln!("Dry run: nothing was queued. {}.", tally.summary());
@@ -200,7 +220,11 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if wait {
         wait_for(context, &tally.ids)?;
     }
-    if tally.other > 0 { Err(Refusal::new(Kind::No, "")) } else { Ok(()) }
+    if tally.other > 0 {
+        Err(Refusal::new(Kind::No, ""))
+    } else {
+        Ok(())
+    }
 }
 
 fn from_flags(context: &Context, args: Args) -> Result<NewMessage, Refusal> {
@@ -227,7 +251,12 @@ fn from_flags(context: &Context, args: Args) -> Result<NewMessage, Refusal> {
 fn check_can_render(context: &Context, args: &Args) -> Result<(), Refusal> {
     let settings = &context.settings;
     let routed = || route::destination(&settings.routes, args.kind.as_deref()?);
-    match args.dest.as_deref().or_else(routed).and_then(|name| settings.destination(name)) {
+    match args
+        .dest
+        .as_deref()
+        .or_else(routed)
+        .and_then(|name| settings.destination(name))
+    {
         Some(destination)
             if args.payload.needs_rendering() && destination.capabilities().neutral.is_none() =>
         {
@@ -242,9 +271,17 @@ fn check_can_render(context: &Context, args: &Args) -> Result<(), Refusal> {
 }
 
 pub(super) fn print_preview(key: &str, preview: &Preview) {
-    outln!("{key}: {} through {}, to {}", preview.class, preview.destination, preview.recipient);
+    outln!(
+        "{key}: {} through {}, to {}",
+        preview.class,
+        preview.destination,
+        preview.recipient
+    );
     preview.texts.iter().for_each(|text| outln!("{text}"));
-    preview.notes.iter().for_each(|note| outln!("Warning: {note}."));
+    preview
+        .notes
+        .iter()
+        .for_each(|note| outln!("Warning: {note}."));
 }
 
 fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
@@ -261,7 +298,9 @@ fn from_file(
     unused: &mut Unused<'_>,
 ) -> Result<(), Refusal> {
     let io = |error| unreadable(&input.name, &error);
-    limits::MESSAGE_FILE.check("the file", input.length.unwrap_or(0)).map_err(io)?;
+    limits::MESSAGE_FILE
+        .check("the file", input.length.unwrap_or(0))
+        .map_err(io)?;
     let bar = progress(input.length);
     let (mut batch, mut bytes) = (Vec::new(), 0);
     for line in Lines::new(bar.wrap_read(input.reader), limits::MESSAGE_FILE).map_err(io)? {
@@ -279,9 +318,22 @@ fn from_file(
             None => {}
             Some(Ok(message)) => batch.push((line.number, message)),
             Some(Err(Invalid { key, error })) => {
-                unused.add(UnusedInput::new(ORIGIN, key.as_deref(), &error.field, &error.problem));
+                unused.add(UnusedInput::new(
+                    ORIGIN,
+                    key.as_deref(),
+                    &error.field,
+                    &error.problem,
+                ));
                 tally.bad += 1;
-                bar.suspend(|| errln!("{}", Refusal { line: Some(line.number), ..error.into() }));
+                bar.suspend(|| {
+                    errln!(
+                        "{}",
+                        Refusal {
+                            line: Some(line.number),
+                            ..error.into()
+                        }
+                    )
+                });
             }
         }
     }
@@ -292,7 +344,9 @@ fn from_file(
 /// Shown only on a terminal, and only for large files.
 fn progress(length: Option<u64>) -> ProgressBar {
     let bar = match length {
-        Some(length) if length > 1 << 20 && std::io::stderr().is_terminal() => ProgressBar::new(length),
+        Some(length) if length > 1 << 20 && std::io::stderr().is_terminal() => {
+            ProgressBar::new(length)
+        }
         _ => ProgressBar::hidden(),
     };
     let style = ProgressStyle::with_template("{bar:40} {percent}%  {eta} left");
@@ -313,7 +367,11 @@ fn put(
     let (numbers, messages): (Vec<u64>, Vec<NewMessage>) = batch.into_iter().unzip();
     let request = Enqueue { messages };
     let is_dry_run = tally.previewed.is_some();
-    let done = if is_dry_run { context.ask(&PreviewEnqueue(request.clone())) } else { context.ask(&request) };
+    let done = if is_dry_run {
+        context.ask(&PreviewEnqueue(request.clone()))
+    } else {
+        context.ask(&request)
+    };
     let done = done.inspect_err(|refusal| {
         request
             .messages
@@ -321,10 +379,17 @@ fn put(
             .for_each(|message| unused.add(refusal.as_unused(ORIGIN, Some(&message.dedup_key))));
     })?;
     let mut previews = done.previews.iter().cloned();
-    for ((line, message), put) in numbers.into_iter().zip(&request.messages).zip(done.messages.clone()) {
+    for ((line, message), put) in numbers
+        .into_iter()
+        .zip(&request.messages)
+        .zip(done.messages.clone())
+    {
         let line = Some(line).filter(|line| *line > 0);
         if json {
-            outln!("{}", serde_json::to_string(&done.with_status(&put)).unwrap_or_default());
+            outln!(
+                "{}",
+                serde_json::to_string(&done.with_status(&put)).unwrap_or_default()
+            );
         }
         // In a file, a vendor-specific payload is already its own preview.
         let preview = previews
@@ -334,13 +399,23 @@ fn put(
         if let Some(preview) = &preview {
             print_preview(&message.dedup_key, preview);
         }
-        let is_printed =
-            |remark: &String| preview.as_ref().is_some_and(|preview| preview.notes.contains(remark));
+        let is_printed = |remark: &String| {
+            preview
+                .as_ref()
+                .is_some_and(|preview| preview.notes.contains(remark))
+        };
 
         match tally.correct_preview(context, message, put) {
-            Put::New { message_id, remarks } => {
+            Put::New {
+                message_id,
+                remarks,
+            } => {
                 tally.new += 1;
-                let name = if is_dry_run { &message.dedup_key } else { &message_id };
+                let name = if is_dry_run {
+                    &message.dedup_key
+                } else {
+                    &message_id
+                };
                 remarks
                     .iter()
                     .filter(|remark| !is_printed(remark))
@@ -351,7 +426,8 @@ fn put(
                 tally.same += 1;
                 let status = done.known.get(&message_id).copied();
                 // Repeats are normal in a file, so only those that will never be sent are named.
-                let is_lost = status.is_some_and(|status| status.is_finished() && status != Status::Sent);
+                let is_lost =
+                    status.is_some_and(|status| status.is_finished() && status != Status::Sent);
                 if !json && (line.is_none() || is_lost) {
                     errln!("{}", already_known(message, &message_id, status));
                 }
@@ -374,26 +450,48 @@ fn put(
                     "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
                      '{key}'`. If it corrects a message that has not gone, `onceward release --replace '{key}'` sends it instead"
                 );
-                errln!("{}", Refusal { line, ..Refusal::new(Kind::No, text) });
+                errln!(
+                    "{}",
+                    Refusal {
+                        line,
+                        ..Refusal::new(Kind::No, text)
+                    }
+                );
             }
             Put::Bad { field, why } => {
-                unused.add(UnusedInput::new(ORIGIN, Some(&message.dedup_key), &field, &why));
+                unused.add(UnusedInput::new(
+                    ORIGIN,
+                    Some(&message.dedup_key),
+                    &field,
+                    &why,
+                ));
                 tally.bad += 1;
-                errln!("{}", Refusal { line, ..Refusal::in_field(Kind::BadData, &field, why) });
+                errln!(
+                    "{}",
+                    Refusal {
+                        line,
+                        ..Refusal::in_field(Kind::BadData, &field, why)
+                    }
+                );
             }
         }
     }
     Ok(())
 }
 
-/// Waits until no message is PENDING or SENDING. Prints the result of each unsent message, or of the only one.
+/// Waits until no message is PENDING or SENDING. Prints the result of each unsent message, or of
+/// the only one.
 fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
     let mut all_sent = true;
     let begun = clock::mono();
     for id in ids {
         let mut told = None;
         let story = loop {
-            let story = context.ask(&Show { message: id.clone(), source: None, reveal: false })?;
+            let story = context.ask(&Show {
+                message: id.clone(),
+                source: None,
+                reveal: false,
+            })?;
             if !matches!(story.message.status, Status::Pending | Status::Sending) {
                 break story;
             }
@@ -415,7 +513,11 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
             errln!("{id}: {}", story.happened);
         }
     }
-    if all_sent { Ok(()) } else { Err(Refusal::new(Kind::No, "")) }
+    if all_sent {
+        Ok(())
+    } else {
+        Err(Refusal::new(Kind::No, ""))
+    }
 }
 
 fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> String {
@@ -428,6 +530,11 @@ fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> Stri
         }
         _ => String::new(),
     };
-    let status = status.map(|status| format!(", and its message is {status}")).unwrap_or_default();
-    format!("The key {:?} is already known{status}. Nothing was changed.{advice}", message.dedup_key)
+    let status = status
+        .map(|status| format!(", and its message is {status}"))
+        .unwrap_or_default();
+    format!(
+        "The key {:?} is already known{status}. Nothing was changed.{advice}",
+        message.dedup_key
+    )
 }

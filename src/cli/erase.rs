@@ -23,22 +23,32 @@ pub struct Args {
 }
 
 pub fn run(context: &Context, args: Args) -> Result<(), Refusal> {
-    let done = context.ask(&Erase { to: args.to, confirm: args.yes })?;
+    let done = context.ask(&Erase {
+        to: args.to,
+        confirm: args.yes,
+    })?;
     if args.json {
         print::json(&done)?;
     } else {
-        let (erase, cancel) = if done.erased { ("Erased", "cancelled") } else { ("Would erase", "cancel") };
+        let (erase, cancel) = if done.erased {
+            ("Erased", "cancelled")
+        } else {
+            ("Would erase", "cancel")
+        };
         outln!(
             "{erase} the number and text of {}, and {cancel} {} waiting.",
             words::count(done.messages, "message", "messages"),
             done.cancelled
         );
-        done.leftovers.iter().for_each(|leftover| outln!("- {}", leftover.text));
+        done.leftovers
+            .iter()
+            .for_each(|leftover| outln!("- {}", leftover.text));
     }
     match (done.erased, done.complete) {
-        (false, _) => {
-            Err(Refusal::new(Kind::Usage, "nothing was erased. Confirm with --yes; it cannot be undone"))
-        }
+        (false, _) => Err(Refusal::new(
+            Kind::Usage,
+            "nothing was erased. Confirm with --yes; it cannot be undone",
+        )),
         (true, false) => Err(Refusal::try_again("the erasure is incomplete")),
         (true, true) => Ok(()),
     }

@@ -30,19 +30,32 @@ pub struct Args {
 }
 
 pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
-    let mut request = ReadEvents { after: args.after.clone(), wait: Duration::ZERO, limit: Some(LIMIT_MAX) };
+    let mut request = ReadEvents {
+        after: args.after.clone(),
+        wait: Duration::ZERO,
+        limit: Some(LIMIT_MAX),
+    };
     let mut next = Some(context.ask(&request)?);
     while let Some(page) = next {
         for paged in &page.events {
             if args.json {
-                outln!("{}", serde_json::to_string(paged).map_err(std::io::Error::from)?);
+                outln!(
+                    "{}",
+                    serde_json::to_string(paged).map_err(std::io::Error::from)?
+                );
             } else {
                 outln!("{}", line(&paged.event, &context.settings.agent.timezone));
             }
         }
         request.after = Some(page.cursor);
         next = if args.follow {
-            wait_for_events(context, &ReadEvents { wait: POLL, ..request.clone() })?
+            wait_for_events(
+                context,
+                &ReadEvents {
+                    wait: POLL,
+                    ..request.clone()
+                },
+            )?
         } else {
             page.more.then(|| context.ask(&request)).transpose()?
         };
@@ -50,8 +63,8 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The next page with events, or `None` once stdout is closed. Only an invalid cursor is fatal, because requests can fail in many ways
-/// while the agent restarts.
+/// The next page with events, or `None` once stdout is closed. Only an invalid cursor is fatal,
+/// because requests can fail in many ways while the agent restarts.
 fn wait_for_events(context: &Context, request: &ReadEvents) -> Result<Option<EventPage>, Refusal> {
     let mut is_failing = false;
     while !is_output_closed() {
@@ -85,7 +98,10 @@ fn is_output_closed() -> bool {
 
 fn line(event: &ResultEvent, zone: &TimeZone) -> String {
     let data = &event.data;
-    let time = print::time(event.timestamp.parse().map_or(0, Timestamp::as_millisecond), zone);
+    let time = print::time(
+        event.timestamp.parse().map_or(0, Timestamp::as_millisecond),
+        zone,
+    );
     let result = match (event.event_type, &data.delivery) {
         (EventType::Delivery, Some(delivery)) => delivery,
         _ => &data.status,
@@ -96,7 +112,13 @@ fn line(event: &ResultEvent, zone: &TimeZone) -> String {
         ("ref", data.vendor_ref.as_deref()),
         ("trace", data.traceparent.as_deref()),
     ];
-    let details: String =
-        details.into_iter().filter_map(|(name, value)| Some(format!("  {name}={}", value?))).collect();
-    format!("{time}  {result:<11}  {}  {}{details}", data.message_id, data.dedup_key).replace('\n', " ")
+    let details: String = details
+        .into_iter()
+        .filter_map(|(name, value)| Some(format!("  {name}={}", value?)))
+        .collect();
+    format!(
+        "{time}  {result:<11}  {}  {}{details}",
+        data.message_id, data.dedup_key
+    )
+    .replace('\n', " ")
 }

@@ -31,13 +31,15 @@ pub struct Filters {
     /// Only messages queued since this time: 2h (ago), 08:00, yesterday or '2026-12-01 08:00'
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Only messages that were due before this time: 2d (ago), 08:00 or yesterday. A scheduled message is due at its send time
+    /// Only messages that were due before this time: 2d (ago), 08:00 or yesterday. A scheduled
+    /// message is due at its send time
     #[arg(long, value_name = "TIME")]
     older_than: Option<String>,
     /// Only messages that the vendor reported as undelivered
     #[arg(long)]
     undelivered: bool,
-    /// Only messages that are ERROR, HELD or PARKED, were undelivered in the last 7 days, or need a call
+    /// Only messages that are ERROR, HELD or PARKED, were undelivered in the last 7 days, or need a
+    /// call
     #[arg(long)]
     trouble: bool,
 }
@@ -45,13 +47,24 @@ pub struct Filters {
 impl Filters {
     /// `source` is `--source`, which the callers declare because it also disambiguates keys.
     pub fn build(self, source: Option<String>, zone: &TimeZone) -> Result<Selection, Refusal> {
-        let since_ms = self.since.map(|text| moment(&text, Towards::Past, zone)).transpose()?;
-        let meant_before_ms = self.older_than.map(|text| moment(&text, Towards::Past, zone)).transpose()?;
+        let since_ms = self
+            .since
+            .map(|text| moment(&text, Towards::Past, zone))
+            .transpose()?;
+        let meant_before_ms = self
+            .older_than
+            .map(|text| moment(&text, Towards::Past, zone))
+            .transpose()?;
         let filter = Filter {
             source,
             states: self.state,
             to: self.to,
-            key: self.batch.as_deref().map(BatchName::pattern).transpose()?.or(self.key),
+            key: self
+                .batch
+                .as_deref()
+                .map(BatchName::pattern)
+                .transpose()?
+                .or(self.key),
             kind: self.kind,
             destination: self.dest,
             as_of: None,
@@ -59,7 +72,10 @@ impl Filters {
             undelivered: self.undelivered,
             trouble: self.trouble,
         };
-        Ok(Selection { filter, meant_before_ms })
+        Ok(Selection {
+            filter,
+            meant_before_ms,
+        })
     }
 }
 

@@ -14,7 +14,9 @@ use crate::operations::health::jobs::JobStatus;
 use crate::operations::health::status::Overview;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::text::words;
-use crate::operations::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers, WhyStopped};
+use crate::operations::{
+    GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers, WhyStopped,
+};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -25,7 +27,8 @@ pub struct StatusArgs {
     /// Print JSON
     #[arg(long)]
     json: bool,
-    /// For a health check: print nothing if the agent runs and may send. Otherwise print why not, and fail
+    /// For a health check: print nothing if the agent runs and may send. Otherwise print why not,
+    /// and fail
     #[arg(long, conflicts_with_all = ["json", "destination", "by_age"])]
     check: bool,
 }
@@ -35,7 +38,9 @@ fn check(context: &Context) -> Result<(), Refusal> {
         Ok(Some(None)) => return Ok(()),
         Ok(Some(Some(why))) => why,
         Ok(None) => "The agent is not running.".to_owned(),
-        Err(refusal) if refusal.kind == Kind::Unavailable => "The agent does not respond.".to_owned(),
+        Err(refusal) if refusal.kind == Kind::Unavailable => {
+            "The agent does not respond.".to_owned()
+        }
         Err(refusal) => refusal.text,
     };
     Err(Refusal::new(Kind::No, why))
@@ -51,8 +56,15 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
         return print::json(&overview);
     }
     outln!("{}", overview.text);
-    overview.remarks.iter().for_each(|remark| outln!("{remark}"));
-    for notice in overview.problems.iter().filter(|problem| problem.severity == Severity::Notice) {
+    overview
+        .remarks
+        .iter()
+        .for_each(|remark| outln!("{remark}"));
+    for notice in overview
+        .problems
+        .iter()
+        .filter(|problem| problem.severity == Severity::Notice)
+    {
         outln!("{}", notice.text());
     }
     outln!();
@@ -61,14 +73,21 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     } else {
         print::table(&HEADS, overview.destinations.iter().map(destination));
     }
-    let balances: Vec<_> = overview.destinations.iter().filter_map(balance_row).collect();
+    let balances: Vec<_> = overview
+        .destinations
+        .iter()
+        .filter_map(balance_row)
+        .collect();
     if !balances.is_empty() {
         outln!();
         print::table(&["ACCOUNT", "BALANCE", "CHECKED"], balances);
     }
     // Omit the table if the only outbox is healthy and empty.
     if overview.sources.len() > 1
-        || overview.sources.iter().any(|source| !source.is_ok() || source.waiting != Some(0))
+        || overview
+            .sources
+            .iter()
+            .any(|source| !source.is_ok() || source.waiting != Some(0))
     {
         outln!();
         print::table(
@@ -79,7 +98,13 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     if !overview.jobs.is_empty() {
         outln!();
         print::table(
-            &["JOB", "STATE", "LAST SUCCESS", "LAST NEW MESSAGE", "LAST GAP"],
+            &[
+                "JOB",
+                "STATE",
+                "LAST SUCCESS",
+                "LAST NEW MESSAGE",
+                "LAST GAP",
+            ],
             overview.jobs.iter().map(job_row),
         );
         overview.jobs.iter().for_each(print_warnings);
@@ -95,10 +120,16 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
 }
 
 fn job_row(job: &JobStatus) -> Vec<String> {
-    let since = |at_ms: Option<i64>| at_ms.map_or("never".to_owned(), |at_ms| format!("{} ago", ago(at_ms)));
+    let since = |at_ms: Option<i64>| {
+        at_ms.map_or("never".to_owned(), |at_ms| format!("{} ago", ago(at_ms)))
+    };
     let gap = job.gap_from_ms.zip(job.gap_until_ms);
     let gap = gap.map(|(from_ms, until_ms)| {
-        format!("{}, until {} ago", words::span(until_ms - from_ms), ago(until_ms))
+        format!(
+            "{}, until {} ago",
+            words::span(until_ms - from_ms),
+            ago(until_ms)
+        )
     });
     vec![
         job.name.clone(),
@@ -111,21 +142,49 @@ fn job_row(job: &JobStatus) -> Vec<String> {
 
 fn print_warnings(job: &JobStatus) {
     for warning in &job.warnings {
-        outln!("Warning from {}, {} ago: {}.", job.name, ago(warning.at_ms), warning.text);
+        outln!(
+            "Warning from {}, {} ago: {}.",
+            job.name,
+            ago(warning.at_ms),
+            warning.text
+        );
     }
 }
 
 fn unused_row(input: &UnusedInput) -> Vec<String> {
-    let UnusedInput { at_ms, dedup_key, origin, field, cause } = input.clone();
-    vec![dedup_key.unwrap_or_else(|| "(no key)".into()), origin, ago(at_ms), field, cause]
+    let UnusedInput {
+        at_ms,
+        dedup_key,
+        origin,
+        field,
+        cause,
+    } = input.clone();
+    vec![
+        dedup_key.unwrap_or_else(|| "(no key)".into()),
+        origin,
+        ago(at_ms),
+        field,
+        cause,
+    ]
 }
 
-const HEADS: [&str; 8] =
-    ["DESTINATION", "STATE", "QUEUED", "OLDEST", "SCHEDULED", "UNDECIDED", "TODAY", "REASON"];
+const HEADS: [&str; 8] = [
+    "DESTINATION",
+    "STATE",
+    "QUEUED",
+    "OLDEST",
+    "SCHEDULED",
+    "UNDECIDED",
+    "TODAY",
+    "REASON",
+];
 
 fn destination(one: &DestinationStatus) -> Vec<String> {
-    let today: Vec<String> =
-        one.today.iter().map(|(status, count)| format!("{count} {}", status.as_str())).collect();
+    let today: Vec<String> = one
+        .today
+        .iter()
+        .map(|(status, count)| format!("{count} {}", status.as_str()))
+        .collect();
     vec![
         one.name.clone(),
         one.state.clone(),
@@ -140,14 +199,19 @@ fn destination(one: &DestinationStatus) -> Vec<String> {
 
 fn balance_row(one: &DestinationStatus) -> Option<Vec<String>> {
     let balance = one.balance.as_ref()?;
-    Some(vec![one.name.clone(), balance.to_string(), format!("{} ago", ago(balance.at_ms))])
+    Some(vec![
+        one.name.clone(),
+        balance.to_string(),
+        format!("{} ago", ago(balance.at_ms)),
+    ])
 }
 
 pub fn source_row(one: &SourceStatus) -> Vec<String> {
     vec![
         one.name.clone(),
         one.state.clone(),
-        one.waiting.map_or_else(|| "?".to_owned(), |count| count.to_string()),
+        one.waiting
+            .map_or_else(|| "?".to_owned(), |count| count.to_string()),
         one.follows.as_ref().unwrap_or(&one.path).clone(),
         one.reason.clone().unwrap_or_default(),
     ]
@@ -155,11 +219,17 @@ pub fn source_row(one: &SourceStatus) -> Vec<String> {
 
 fn by_age(overview: &Overview) {
     let mut heads = vec!["DESTINATION".to_owned()];
-    heads.extend(AGES_S.iter().map(|seconds| format!("< {}", words::span(seconds * 1_000))));
+    heads.extend(
+        AGES_S
+            .iter()
+            .map(|seconds| format!("< {}", words::span(seconds * 1_000))),
+    );
     heads.push("OLDER".to_owned());
     let heads: Vec<&str> = heads.iter().map(String::as_str).collect();
     let rows = overview.destinations.iter().map(|one| {
-        std::iter::once(one.name.clone()).chain(one.by_age.iter().map(ToString::to_string)).collect()
+        std::iter::once(one.name.clone())
+            .chain(one.by_age.iter().map(ToString::to_string))
+            .collect()
     });
     print::table(&heads, rows);
 }
@@ -175,25 +245,42 @@ pub(super) struct Scoped<R: clap::Args> {
 
 pub(super) fn pause(
     context: &Context,
-    Scoped { request, all_servers }: Scoped<Pause>,
+    Scoped {
+        request,
+        all_servers,
+    }: Scoped<Pause>,
 ) -> Result<(), Refusal> {
     if !all_servers {
         return change(context, &request);
     }
     change_all(
         context,
-        &SwitchAllServers { pause: true, destination: request.destination, note: request.note },
+        &SwitchAllServers {
+            pause: true,
+            destination: request.destination,
+            note: request.note,
+        },
     )
 }
 
 pub(super) fn resume(
     context: &Context,
-    Scoped { request, all_servers }: Scoped<Resume>,
+    Scoped {
+        request,
+        all_servers,
+    }: Scoped<Resume>,
 ) -> Result<(), Refusal> {
     if !all_servers {
         return change(context, &request);
     }
-    change_all(context, &SwitchAllServers { pause: false, destination: request.destination, note: None })
+    change_all(
+        context,
+        &SwitchAllServers {
+            pause: false,
+            destination: request.destination,
+            note: None,
+        },
+    )
 }
 
 fn change_all(context: &Context, request: &SwitchAllServers) -> Result<(), Refusal> {
@@ -223,7 +310,10 @@ fn span(text: &str) -> Result<Duration, String> {
 
 /// Ignores messages that are due after the timeout: when a server is moved, they move with it.
 pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
-    let (end, end_ms) = (clock::mono() + args.timeout, clock::wall_ms() + clock::ms(args.timeout));
+    let (end, end_ms) = (
+        clock::mono() + args.timeout,
+        clock::wall_ms() + clock::ms(args.timeout),
+    );
     let zone = &context.settings.agent.timezone;
     let mut is_told = false;
     loop {
@@ -237,8 +327,12 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
             )
         });
         // An unreadable outbox may still contain messages.
-        let unread = overview.sources.iter().find(|one| one.waiting.is_none() && !one.is_ok());
-        let is_empty = total.waiting + total.sending + overview.waiting_for_clock == 0 && unread.is_none();
+        let unread = overview
+            .sources
+            .iter()
+            .find(|one| one.waiting.is_none() && !one.is_ok());
+        let is_empty =
+            total.waiting + total.sending + overview.waiting_for_clock == 0 && unread.is_none();
         if is_empty && total.next_ms.is_none_or(|next_ms| next_ms > end_ms) {
             match later {
                 None => outln!("Nothing is left to send."),
@@ -253,9 +347,20 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
             return Err(Refusal::unavailable(text));
         }
         // Keep waiting, because a pause may end at any time.
-        let stuck = overview.destinations.iter().filter(|one| one.load.waiting + one.load.later > 0);
-        let stuck = stuck.filter_map(|one| one.text.clone()).chain(later).collect::<Vec<_>>().join(" ");
-        let why = if overview.sends { stuck } else { overview.text.clone() };
+        let stuck = overview
+            .destinations
+            .iter()
+            .filter(|one| one.load.waiting + one.load.later > 0);
+        let stuck = stuck
+            .filter_map(|one| one.text.clone())
+            .chain(later)
+            .collect::<Vec<_>>()
+            .join(" ");
+        let why = if overview.sends {
+            stuck
+        } else {
+            overview.text.clone()
+        };
         if !why.is_empty() && !is_told {
             errln!("{why}");
         }

@@ -41,8 +41,15 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
-    let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
-    let has_filter = filter != Filter { source: args.source.clone(), ..Filter::default() }.into();
+    let filter = args
+        .filters
+        .build(args.source.clone(), &context.settings.agent.timezone)?;
+    let has_filter = filter
+        != Filter {
+            source: args.source.clone(),
+            ..Filter::default()
+        }
+        .into();
     let request = MarkHandled {
         all: (args.all || args.unused || has_filter).then_some(filter),
         problems: Vec::from_iter(args.unused.then_some(ProblemKind::InputUnused)),
@@ -52,12 +59,23 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         ..MarkHandled::default()
     };
     if args.all && !has_filter && !args.dry_run && !args.yes {
-        let plan = context.ask(&MarkHandled { dry_run: true, ..request })?;
+        let plan = context.ask(&MarkHandled {
+            dry_run: true,
+            ..request
+        })?;
         if plan.changed > 0 {
-            let text = format!("{} Add a filter such as --state, or confirm with --yes", plan.text);
+            let text = format!(
+                "{} Add a filter such as --state, or confirm with --yes",
+                plan.text
+            );
             return Err(Refusal::new(Kind::Usage, text));
         }
         return ids::report(plan);
     }
-    ids::apply(args.messages, |messages| context.ask(&MarkHandled { messages, ..request.clone() }))
+    ids::apply(args.messages, |messages| {
+        context.ask(&MarkHandled {
+            messages,
+            ..request.clone()
+        })
+    })
 }

@@ -14,7 +14,8 @@ const ID_BYTES_MAX: usize = 4_096;
 /// Maximum bytes of ids per request, leaving room for the rest of the request.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 2;
 
-/// Runs `request` for the named messages, in as many batches as the API's body limit requires, and reports the results.
+/// Runs `request` for the named messages, in as many batches as the API's body limit requires, and
+/// reports the results.
 pub(super) fn apply(
     arguments: Vec<String>,
     request: impl Fn(Vec<String>) -> Result<Changed, Refusal>,
@@ -23,7 +24,8 @@ pub(super) fn apply(
         return report(request(arguments)?);
     }
     let io = |error| unreadable(Path::new("standard input"), &error);
-    // The whole list is read first: the command that writes it may still be querying these messages.
+    // The whole list is read first: the command that writes it may still be querying these
+    // messages.
     let bytes = limits::ID_LIST.read(std::io::stdin()).map_err(io)?;
     let (mut batch, mut batch_bytes, mut outcome) = (Vec::new(), 0, Ok(()));
     for line in Lines::new(&bytes[..], limits::ID_LIST).map_err(io)? {
@@ -39,15 +41,19 @@ pub(super) fn apply(
                 batch.push(id.to_owned());
             }
             rejected => {
-                let problem =
-                    rejected.map_or_else(ToString::to_string, |_| "is too long for an id or key".into());
+                let problem = rejected.map_or_else(ToString::to_string, |_| {
+                    "is too long for an id or key".into()
+                });
                 errln!("line {number}: {problem}");
                 outcome = Err(Refusal::new(Kind::BadData, ""));
             }
         }
     }
     if batch.is_empty() {
-        return outcome.and(Err(Refusal::new(Kind::Usage, "standard input has no message ids or keys")));
+        return outcome.and(Err(Refusal::new(
+            Kind::Usage,
+            "standard input has no message ids or keys",
+        )));
     }
     outcome.and(report(request(batch)?))
 }

@@ -66,19 +66,37 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     };
     let sheets = table::read(reader).map_err(|error| unreadable(&name, &error))?;
     let list = List::new(&sheets, &options).map_err(|error| {
-        Refusal::new(Kind::BadData, format!("{}: {error}. Nothing was imported.", name.display()))
+        Refusal::new(
+            Kind::BadData,
+            format!("{}: {error}. Nothing was imported.", name.display()),
+        )
     })?;
     list.notes.iter().for_each(|note| errln!("{note}"));
-    list.warnings().iter().for_each(|warning| errln!("Warning: {}.", explain(warning)));
+    list.warnings()
+        .iter()
+        .for_each(|warning| errln!("Warning: {}.", explain(warning)));
 
-    let request =
-        ImportOptOuts { recipients: Vec::new(), covers: args.covers, note: args.note, dry_run: args.dry_run };
-    let mut import = Import { request, ..Import::default() };
-    let result =
-        list.entries().try_for_each(|entry| import.add(context, entry)).and_then(|()| import.flush(context));
+    let request = ImportOptOuts {
+        recipients: Vec::new(),
+        covers: args.covers,
+        note: args.note,
+        dry_run: args.dry_run,
+    };
+    let mut import = Import {
+        request,
+        ..Import::default()
+    };
+    let result = list
+        .entries()
+        .try_for_each(|entry| import.add(context, entry))
+        .and_then(|()| import.flush(context));
     import.print_summary();
     result?;
-    if import.rejected > 0 { Err(Refusal::new(Kind::BadData, "")) } else { Ok(()) }
+    if import.rejected > 0 {
+        Err(Refusal::new(Kind::BadData, ""))
+    } else {
+        Ok(())
+    }
 }
 
 fn accepts_ids(settings: &Settings, covers: &Covers) -> bool {
@@ -117,7 +135,9 @@ impl Import {
                 self.known += 1
             }
             Finding::Recipient(text) => {
-                if self.places.len() == BATCH_RECIPIENTS || self.batch_bytes + text.len() > BATCH_BYTES {
+                if self.places.len() == BATCH_RECIPIENTS
+                    || self.batch_bytes + text.len() > BATCH_BYTES
+                {
                     self.flush(context)?;
                 }
                 self.batch_bytes += text.len();
@@ -135,25 +155,42 @@ impl Import {
 
     fn flush(&mut self, context: &Context) -> Result<(), Refusal> {
         let places = std::mem::take(&mut self.places);
-        let Some(first) = places.first() else { return Ok(()) };
-        let response =
-            context.ask(&self.request).inspect_err(|_| errln!("The import stopped at {first}."))?;
+        let Some(first) = places.first() else {
+            return Ok(());
+        };
+        let response = context
+            .ask(&self.request)
+            .inspect_err(|_| errln!("The import stopped at {first}."))?;
         self.request.recipients.clear();
         self.batch_bytes = 0;
         self.added += response.changed;
         self.known += response.unchanged;
         self.warnings.extend(response.warnings);
-        response.bad.iter().for_each(|(index, reason)| self.reject(&places[*index], reason));
+        response
+            .bad
+            .iter()
+            .for_each(|(index, reason)| self.reject(&places[*index], reason));
         Ok(())
     }
 
     fn print_summary(&self) {
         self.warnings.iter().for_each(|warning| errln!("{warning}"));
         if self.excluded > 0 {
-            errln!("{} left out by --where.", words::count(self.excluded, "row", "rows"));
+            errln!(
+                "{} left out by --where.",
+                words::count(self.excluded, "row", "rows")
+            );
         }
         let added = words::count(self.added, "opt-out", "opt-outs");
-        let verb = if self.request.dry_run { "would be added" } else { "added" };
-        outln!("{added} {verb}, {} already known, {} rejected.", self.known, self.rejected);
+        let verb = if self.request.dry_run {
+            "would be added"
+        } else {
+            "added"
+        };
+        outln!(
+            "{added} {verb}, {} already known, {} rejected.",
+            self.known,
+            self.rejected
+        );
     }
 }

@@ -31,23 +31,35 @@ pub struct Args {
 }
 
 fn presets() -> impl TypedValueParser<Value = Preset> {
-    PossibleValuesParser::new(Preset::all().map(|preset| preset.name))
-        .try_map(|name| Preset::all().find(|preset| preset.name == name).ok_or("unknown vendor"))
+    PossibleValuesParser::new(Preset::all().map(|preset| preset.name)).try_map(|name| {
+        Preset::all()
+            .find(|preset| preset.name == name)
+            .ok_or("unknown vendor")
+    })
 }
 
 pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
-    let config = args.dir.as_ref().map_or_else(|| config.to_owned(), |dir| dir.join("onceward.toml"));
+    let config = args
+        .dir
+        .as_ref()
+        .map_or_else(|| config.to_owned(), |dir| dir.join("onceward.toml"));
     let config = std::path::absolute(&config).map_err(|error| cannot(&config, &error))?;
     let folder = config.parent().unwrap_or(Path::new("/"));
     make_folder(folder, 0o755)?;
     let preset = args.vendor.clone().unwrap_or_default();
     if !config.exists() {
         let (state_dir, socket) = if config == Path::new(DEFAULT_PATH) {
-            ("/var/lib/onceward".into(), "/run/onceward/onceward.sock".into())
+            (
+                "/var/lib/onceward".into(),
+                "/run/onceward/onceward.sock".into(),
+            )
         } else {
             (folder.join("state"), folder.join("onceward.sock"))
         };
-        say(&config, write_new(&config, 0o644, &preset.settings(&state_dir, &socket))?);
+        say(
+            &config,
+            write_new(&config, 0o644, &preset.settings(&state_dir, &socket))?,
+        );
         for secret in preset.secrets.iter().map(|name| folder.join(name)) {
             say(&secret, write_new(&secret, 0o600, "change-me\n")?);
         }
@@ -59,8 +71,10 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         require_vendor(&settings, preset.name)?;
     }
     let state_dir = &settings.agent.state_dir;
-    let has_witness =
-        inbox::witness_dir(state_dir).join("witness").symlink_metadata().is_ok_and(|file| file.len() > 0);
+    let has_witness = inbox::witness_dir(state_dir)
+        .join("witness")
+        .symlink_metadata()
+        .is_ok_and(|file| file.len() > 0);
     let (made, left) = init::init_with(Owner::of(&settings), &settings)?;
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);
@@ -93,8 +107,12 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         );
     }
     let start = match config.as_path() {
-        path if path == Path::new(DEFAULT_PATH) && storage::is_in_container() => "onceward run".to_owned(),
-        path if path == Path::new(DEFAULT_PATH) => "sudo systemctl enable --now onceward".to_owned(),
+        path if path == Path::new(DEFAULT_PATH) && storage::is_in_container() => {
+            "onceward run".to_owned()
+        }
+        path if path == Path::new(DEFAULT_PATH) => {
+            "sudo systemctl enable --now onceward".to_owned()
+        }
         path => format!("onceward --config {} run", path.display()),
     };
     outln!(
@@ -121,15 +139,29 @@ fn require_vendor(settings: &Settings, name: &str) -> Result<(), Refusal> {
 }
 
 fn say(path: &Path, made: bool) {
-    outln!("{} {}", if made { "created" } else { "kept" }, path.display());
+    outln!(
+        "{} {}",
+        if made { "created" } else { "kept" },
+        path.display()
+    );
 }
 
 /// Returns false if the file already exists.
 pub fn write_new(path: &Path, mode: u32, text: &str) -> Result<bool, Refusal> {
-    let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
+    let file = OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(mode)
+        .open(path);
     // Root's umask must not hide the settings from the service.
-    let file = file.and_then(|file| file.set_permissions(Permissions::from_mode(mode)).map(|()| file));
-    match file.and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all())) {
+    let file = file.and_then(|file| {
+        file.set_permissions(Permissions::from_mode(mode))
+            .map(|()| file)
+    });
+    match file.and_then(|mut file| {
+        file.write_all(text.as_bytes())
+            .and_then(|()| file.sync_all())
+    }) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
         Err(error) => Err(cannot(path, &error)),

@@ -1,4 +1,5 @@
-//! Input files of commands. They are opened before root switches to the agent's user, who may not be allowed to read them.
+//! Input files of commands. They are opened before root switches to the agent's user, who may not
+//! be allowed to read them.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, IsTerminal, Read};
@@ -16,18 +17,33 @@ pub(super) struct Input {
 impl Input {
     pub(super) fn open(path: &Path) -> Result<Self, Refusal> {
         if path == Path::new("-") {
-            return Ok(Self { reader: Box::new(io::stdin()), name: "standard input".into(), length: None });
+            return Ok(Self {
+                reader: Box::new(io::stdin()),
+                name: "standard input".into(),
+                length: None,
+            });
         }
         let file = File::open(path).map_err(|error| unreadable(path, &error))?;
         let length = file.metadata().ok().map(|metadata| metadata.len());
-        Ok(Self { reader: Box::new(file), name: path.to_owned(), length })
+        Ok(Self {
+            reader: Box::new(file),
+            name: path.to_owned(),
+            length,
+        })
     }
 }
 
 /// Invalid content is bad data, not an I/O failure.
 pub(super) fn unreadable(name: &Path, error: &io::Error) -> Refusal {
     let refusal = Refusal::unreadable(name, error);
-    if error.kind() == ErrorKind::InvalidData { Refusal { kind: Kind::BadData, ..refusal } } else { refusal }
+    if error.kind() == ErrorKind::InvalidData {
+        Refusal {
+            kind: Kind::BadData,
+            ..refusal
+        }
+    } else {
+        refusal
+    }
 }
 
 /// Reads the answer to a `[y/N]` prompt.
@@ -37,11 +53,19 @@ pub(super) fn reads_yes() -> Result<bool, Refusal> {
     Ok(matches!(line.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
-/// Shows a warning before the action that it warns of. Fails unless `--yes` was given, or a person at a terminal agrees.
+/// Shows a warning before the action that it warns of. Fails unless `--yes` was given, or a person
+/// at a terminal agrees.
 pub(super) fn confirm(warning: &str, yes: bool) -> Result<(), Refusal> {
     if !yes && !std::io::stdin().is_terminal() {
-        return Err(Refusal::new(Kind::Usage, format!("{warning} Confirm with --yes")));
+        return Err(Refusal::new(
+            Kind::Usage,
+            format!("{warning} Confirm with --yes"),
+        ));
     }
     errln!("{warning}{}", if yes { "" } else { "\nGo on? [y/N]" });
-    if yes || reads_yes()? { Ok(()) } else { Err(Refusal::new(Kind::No, "nothing was changed")) }
+    if yes || reads_yes()? {
+        Ok(())
+    } else {
+        Err(Refusal::new(Kind::No, "nothing was changed"))
+    }
 }

@@ -16,7 +16,9 @@ pub static ZONE: OnceLock<TimeZone> = OnceLock::new();
 pub fn start(default: &str) {
     let in_journal = std::env::var_os("JOURNAL_STREAM").is_some();
     env_logger::Builder::new()
-        .parse_filters(&with_moved_modules(&std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned())))
+        .parse_filters(&with_moved_modules(
+            &std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned()),
+        ))
         // At trace the HTTP client would print phone numbers and texts.
         .filter_module("ureq", log::LevelFilter::Warn)
         .filter_module("ureq_proto", log::LevelFilter::Warn)
@@ -39,22 +41,35 @@ pub fn start(default: &str) {
         .init();
 }
 
-/// Log targets are module paths. This repeats each directive for a path of release 0.2.0 with the path that the module has now.
+/// Log targets are module paths. This repeats each directive for a path of release 0.2.0 with the
+/// path that the module has now.
 fn with_moved_modules(filter: &str) -> String {
     let (directives, pattern) = filter.split_at(filter.find('/').unwrap_or(filter.len()));
     let is_valid = |one: &&str| {
-        one.split_once('=').is_none_or(|(_, level)| level.trim().parse::<log::LevelFilter>().is_ok())
+        one.split_once('=')
+            .is_none_or(|(_, level)| level.trim().parse::<log::LevelFilter>().is_ok())
     };
     let mut all = directives.to_owned();
-    for rest in directives.split(',').filter(is_valid).filter_map(|one| one.trim().strip_prefix("onceward::"))
+    for rest in directives
+        .split(',')
+        .filter(is_valid)
+        .filter_map(|one| one.trim().strip_prefix("onceward::"))
     {
-        let parents =
-            ["base", "model", "store", "engine", "service"].map(|parent| format!("{parent}::{rest}"));
-        let renamed =
-            [("adapter::client", "net::client"), ("adapter", "adapters"), ("operator", "operations")]
+        let parents = ["base", "model", "store", "engine", "service"]
+            .map(|parent| format!("{parent}::{rest}"));
+        let renamed = [
+            ("adapter::client", "net::client"),
+            ("adapter", "adapters"),
+            ("operator", "operations"),
+        ]
+        .into_iter()
+        .filter_map(|(old, new)| Some(format!("{new}{}", rest.strip_prefix(old)?)));
+        all.extend(
+            parents
                 .into_iter()
-                .filter_map(|(old, new)| Some(format!("{new}{}", rest.strip_prefix(old)?)));
-        all.extend(parents.into_iter().chain(renamed).map(|moved| format!(",onceward::{moved}")));
+                .chain(renamed)
+                .map(|moved| format!(",onceward::{moved}")),
+        );
     }
     all + pattern
 }

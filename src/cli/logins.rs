@@ -24,17 +24,24 @@ pub(super) fn page(context: &Context, request: &CreateLogin) -> Result<(), Refus
     let url = context.ask(request)?.url;
     outln!("{url}");
     errln!("The link works once and expires in 10 minutes.");
-    match url.strip_prefix("http://").and_then(|rest| rest.split('/').next()) {
+    match url
+        .strip_prefix("http://")
+        .and_then(|rest| rest.split('/').next())
+    {
         Some(address) => {
             let port = address.rsplit(':').next().unwrap_or_default();
-            errln!("To open it from another computer, first run: ssh -L {port}:{address} THIS_SERVER");
+            errln!(
+                "To open it from another computer, first run: ssh -L {port}:{address} THIS_SERVER"
+            );
             if !request.local {
                 errln!(
                     "For a QR code that a phone can open, set public_url under [listen] and run `onceward reload`."
                 );
             }
         }
-        None => qr::lines(&url).iter().for_each(|line| print::white_on_black(line)),
+        None => qr::lines(&url)
+            .iter()
+            .for_each(|line| print::white_on_black(line)),
     }
     Ok(())
 }
@@ -45,7 +52,10 @@ pub(super) fn run(context: &Context, command: Command) -> Result<(), Refusal> {
         Command::List { json: false } => list(context, &context.ask(&ListLogins {})?.logins),
         Command::Revoke(request) => {
             let revoked = context.ask(&request)?.logins;
-            outln!("Revoked {}.", words::count(revoked.len() as u32, "login", "logins"));
+            outln!(
+                "Revoked {}.",
+                words::count(revoked.len() as u32, "login", "logins")
+            );
         }
     }
     Ok(())
@@ -61,9 +71,22 @@ fn list(context: &Context, logins: &[StoredLogin]) {
             (true, false) => "view, change",
             (true, true) => "view, change, send lists",
         };
-        let state = if login.is_link { "unused link" } else { "logged in" };
+        let state = if login.is_link {
+            "unused link"
+        } else {
+            "logged in"
+        };
         let expires = print::time(login.expires_at_ms, &context.settings.agent.timezone);
-        vec![login.id.clone(), login.who.clone(), rights.into(), state.into(), expires]
+        vec![
+            login.id.clone(),
+            login.who.clone(),
+            rights.into(),
+            state.into(),
+            expires,
+        ]
     };
-    print::table(&["ID", "WHO", "RIGHTS", "STATE", "EXPIRES"], logins.iter().map(row));
+    print::table(
+        &["ID", "WHO", "RIGHTS", "STATE", "EXPIRES"],
+        logins.iter().map(row),
+    );
 }

@@ -17,14 +17,26 @@ const FILES: [(&str, &str); 6] = [
         "/var/lib/onceward/outbox/outbox.db",
         "programs insert their messages here; writable by the group onceward",
     ),
-    ("/var/lib/onceward/inbox/inbox.db", "every message and its history; only the agent writes here"),
-    ("/var/lib/onceward-witness/", "records the last commit, to detect restored or copied databases"),
+    (
+        "/var/lib/onceward/inbox/inbox.db",
+        "every message and its history; only the agent writes here",
+    ),
+    (
+        "/var/lib/onceward-witness/",
+        "records the last commit, to detect restored or copied databases",
+    ),
     ("/run/onceward/onceward.sock", "the local API"),
 ];
 
 const ENVIRONMENT: [(&str, &str); 2] = [
-    ("ONCEWARD_CONFIG", "settings file, unless --config names one"),
-    ("RUST_LOG", "log level: error, warn, info (the default) or debug"),
+    (
+        "ONCEWARD_CONFIG",
+        "settings file, unless --config names one",
+    ),
+    (
+        "RUST_LOG",
+        "log level: error, warn, info (the default) or debug",
+    ),
 ];
 
 pub fn man(command: Option<&str>) -> Result<(), Refusal> {
@@ -33,7 +45,8 @@ pub fn man(command: Option<&str>) -> Result<(), Refusal> {
         None => Some(&table),
         Some(name) => table.find_subcommand(name),
     };
-    let no_command = || Refusal::not_found(format!("unknown command {:?}", command.unwrap_or_default()));
+    let no_command =
+        || Refusal::not_found(format!("unknown command {:?}", command.unwrap_or_default()));
     Ok(write(page.ok_or_else(no_command)?, &mut std::io::stdout())?)
 }
 
@@ -42,8 +55,13 @@ pub fn all_pages(folder: &Path) -> Result<(), Refusal> {
     let table = built_table();
     let mut rest = vec![&table];
     while let Some(command) = rest.pop() {
-        let name = command.get_display_name().unwrap_or_else(|| command.get_name());
-        write(command, &mut File::create(folder.join(format!("{name}.1")))?)?;
+        let name = command
+            .get_display_name()
+            .unwrap_or_else(|| command.get_name());
+        write(
+            command,
+            &mut File::create(folder.join(format!("{name}.1")))?,
+        )?;
         rest.extend(command.get_subcommands());
     }
     Ok(())
@@ -57,7 +75,9 @@ fn built_table() -> clap::Command {
 }
 
 fn write(command: &clap::Command, out: &mut impl Write) -> std::io::Result<()> {
-    Man::new(command.clone()).source(concat!("onceward ", env!("CARGO_PKG_VERSION"))).render(out)?;
+    Man::new(command.clone())
+        .source(concat!("onceward ", env!("CARGO_PKG_VERSION")))
+        .render(out)?;
     let mut more = Roff::default();
     for (title, lines) in [("FILES", &FILES[..]), ("ENVIRONMENT", &ENVIRONMENT[..])] {
         more.control("SH", [title]);

@@ -53,12 +53,22 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     let limit = args.limit.unwrap_or(50);
     // A running agent of an earlier release knows only the plain request.
     let page = |after, limit| match filter.meant_before_ms {
-        None => context.ask(&Queue { filter: filter.filter.clone(), after, limit }),
-        Some(_) => context.ask(&QueueSelection { filter: filter.clone(), after, limit }),
+        None => context.ask(&Queue {
+            filter: filter.filter.clone(),
+            after,
+            limit,
+        }),
+        Some(_) => context.ask(&QueueSelection {
+            filter: filter.clone(),
+            after,
+            limit,
+        }),
     };
     let mut all = page(None, limit)?;
     // The agent paginates long lists.
-    while let (Some(after), left @ 1..) = (all.next, limit.saturating_sub(all.messages.len() as u32)) {
+    while let (Some(after), left @ 1..) =
+        (all.next, limit.saturating_sub(all.messages.len() as u32))
+    {
         let Page { messages, next, .. } = page(Some(after), left)?;
         all.messages.extend(messages);
         all.next = next;
@@ -74,7 +84,12 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         if has_choice {
             heads.insert(4, "DESTINATION");
         }
-        print::table(&heads, all.messages.iter().map(|message| row(message, has_choice, zone)));
+        print::table(
+            &heads,
+            all.messages
+                .iter()
+                .map(|message| row(message, has_choice, zone)),
+        );
     }
     all.remarks.iter().for_each(|remark| errln!("{remark}"));
     // A terminal cuts the end off the rows, which have this advice too.
@@ -92,7 +107,8 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Prints what `status` counts as needing attention, but the rows of `--trouble` lack or do not explain. Filters do not narrow it.
+/// Prints what `status` counts as needing attention, but the rows of `--trouble` lack or do not
+/// explain. Filters do not narrow it.
 fn print_other_trouble(context: &Context) {
     let problems = match context.ask(&GetStatus::default()) {
         Ok(overview) => overview.problems,
@@ -135,18 +151,31 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
     let now_ms = clock::wall_ms();
     let due = message.due_ms.filter(|due_ms| *due_ms > now_ms);
     let due = due.map(|due_ms| format!("due {}", words::time(due_ms, now_ms, zone)));
-    let reason = message.reason.as_deref().map(words::reason).or(message.delivery.as_deref());
-    let at = message.agent.as_deref().map(|agent| format!("at {}", words::host(agent)));
+    let reason = message
+        .reason
+        .as_deref()
+        .map(words::reason)
+        .or(message.delivery.as_deref());
+    let at = message
+        .agent
+        .as_deref()
+        .map(|agent| format!("at {}", words::host(agent)));
     let waits = match message.status {
         // ERROR alone reads as "not sent".
         Status::Error => Some("unknown outcome"),
         _ => message.waits_for.and_then(waiting_for),
     };
-    let reason: Vec<&str> =
-        at.as_deref().into_iter().chain(waits).chain(due.as_deref()).chain(reason).collect();
+    let reason: Vec<&str> = at
+        .as_deref()
+        .into_iter()
+        .chain(waits)
+        .chain(due.as_deref())
+        .chain(reason)
+        .collect();
     // Hide the long fingerprint that is appended to the key of a conflict.
-    let key =
-        original_key(&message.dedup_key).filter(|_| is_held_conflict(message)).unwrap_or(&message.dedup_key);
+    let key = original_key(&message.dedup_key)
+        .filter(|_| is_held_conflict(message))
+        .unwrap_or(&message.dedup_key);
     let mut row = vec![
         message.message_id.clone(),
         print::end_of(key, KEY_WIDTH),
@@ -154,7 +183,11 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
         message.recipient.clone(),
         ago(message.updated_at_ms),
         reason.join(": ")
-            + if is_held_conflict(message) { ". For a correction, see `release --replace`" } else { "" },
+            + if is_held_conflict(message) {
+                ". For a correction, see `release --replace`"
+            } else {
+                ""
+            },
     ];
     if with_destination {
         row.insert(4, message.destination.clone());
@@ -177,14 +210,25 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
         return print::json(&story);
     }
     let zone = &context.settings.agent.timezone;
-    outln!("{}", print::plain(format!("{} {}", story.happened, story.next).trim_end()));
+    outln!(
+        "{}",
+        print::plain(format!("{} {}", story.happened, story.next).trim_end())
+    );
     for choice in &story.you_can {
         print::command(&choice.text, &choice.command);
     }
     outln!();
     print::facts(&facts(&story, zone));
-    story.details.warnings.iter().for_each(|warning| outln!("\nWarning: {warning}."));
-    story.details.texts.iter().for_each(|text| outln!("\n{text}"));
+    story
+        .details
+        .warnings
+        .iter()
+        .for_each(|warning| outln!("\nWarning: {warning}."));
+    story
+        .details
+        .texts
+        .iter()
+        .for_each(|text| outln!("\n{text}"));
     if !story.attempts.is_empty() {
         outln!();
         let rows = story.attempts.iter().map(|attempt| {
@@ -198,22 +242,31 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
                 attempt.reason.clone().unwrap_or_default(),
             ]
         });
-        print::table(&["REQUEST", "OUTCOME", "HTTP", "CODE", "TOOK", "REASON"], rows);
+        print::table(
+            &["REQUEST", "OUTCOME", "HTTP", "CODE", "TOOK", "REASON"],
+            rows,
+        );
     }
     if !story.reports.is_empty() {
         outln!();
         let rows = story.reports.iter().map(|report| {
-            let words =
-                [&report.delivery, &report.code, &report.text].map(|text| text.clone().unwrap_or_default());
-            std::iter::once(time(report.at_ms, zone)).chain(words).collect()
+            let words = [&report.delivery, &report.code, &report.text]
+                .map(|text| text.clone().unwrap_or_default());
+            std::iter::once(time(report.at_ms, zone))
+                .chain(words)
+                .collect()
         });
         print::table(&["REPORT", "DELIVERY", "CODE", "MEANING"], rows);
     }
     if !story.audit.is_empty() {
         outln!();
         let rows = story.audit.iter().map(|done| {
-            let words = [&done.before, &done.after, &done.note].map(|text| text.clone().unwrap_or_default());
-            [time(done.at_ms, zone), done.who.clone(), done.did.clone()].into_iter().chain(words).collect()
+            let words = [&done.before, &done.after, &done.note]
+                .map(|text| text.clone().unwrap_or_default());
+            [time(done.at_ms, zone), done.who.clone(), done.did.clone()]
+                .into_iter()
+                .chain(words)
+                .collect()
         });
         print::table(&["DONE", "BY", "WHAT", "BEFORE", "AFTER", "NOTE"], rows);
     }
@@ -223,11 +276,16 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
 fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> {
     let (message, details) = (&story.message, &story.details);
     let at = |ms: i64| Some(time(ms, zone));
-    let hidden =
-        || (!details.wiped).then(|| "hidden; --reveal shows the payload and the full number".to_owned());
+    let hidden = || {
+        (!details.wiped)
+            .then(|| "hidden; --reveal shows the payload and the full number".to_owned())
+    };
     vec![
         ("message", Some(message.message_id.clone())),
-        ("key", Some(format!("{} (in {})", message.dedup_key, message.source))),
+        (
+            "key",
+            Some(format!("{} (in {})", message.dedup_key, message.source)),
+        ),
         ("status", Some(message.status.as_str().to_owned())),
         ("reason", message.reason.clone()),
         ("kind", Some(format!("{}, {}", message.kind, message.class))),
@@ -239,18 +297,25 @@ fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> 
         ("due", message.due_ms.and_then(at)),
         (
             "scheduled for",
-            at(details.not_before_ms)
-                .filter(|_| message.due_ms.is_none() && details.not_before_ms > message.created_at_ms),
+            at(details.not_before_ms).filter(|_| {
+                message.due_ms.is_none() && details.not_before_ms > message.created_at_ms
+            }),
         ),
         ("deadline", details.expires_at_ms.and_then(at)),
-        ("priority", Some(details.priority.to_string()).filter(|_| details.priority != 5)),
+        (
+            "priority",
+            Some(details.priority.to_string()).filter(|_| details.priority != 5),
+        ),
         ("ordering key", details.ordering_key.clone()),
         ("vendor's code", details.vendor_code.clone()),
         ("vendor's id", details.vendor_ref.clone()),
         ("trace", details.traceparent.clone()),
         ("type", details.message_type.clone()),
         ("input", details.input.clone()),
-        ("size", Some(details.sizes.join(", ")).filter(|sizes| !sizes.is_empty())),
+        (
+            "size",
+            Some(details.sizes.join(", ")).filter(|sizes| !sizes.is_empty()),
+        ),
         ("payload", details.payload.clone().or_else(hidden)),
     ]
 }

@@ -1,4 +1,5 @@
-//! The command line. Each command runs a request from `operations`, which `reach.rs` routes to the agent.
+//! The command line. Each command runs a request from `operations`, which `reach.rs` routes to the
+//! agent.
 // Output goes through `print`, which escapes control characters.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
@@ -54,21 +55,51 @@ use self::reach::Context;
 use crate::config;
 use crate::operations::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 
-/// The commands by the job that they serve, in order of use. The others appear only in the long help.
+/// The commands by the job that they serve, in order of use. The others appear only in the long
+/// help.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Set up", &["demo", "init", "check", "run", "reload", "source", "migrate"]),
+    (
+        "Set up",
+        &[
+            "demo", "init", "check", "run", "reload", "source", "migrate",
+        ],
+    ),
     ("Send messages", &["enqueue", "send", "job", "batch"]),
-    ("See what happened", &["status", "queue", "show", "events", "report", "sql", "metrics"]),
-    ("Act on messages", &["hold", "release", "cancel", "reschedule", "settle", "resend", "handled"]),
+    (
+        "See what happened",
+        &[
+            "status", "queue", "show", "events", "report", "sql", "metrics",
+        ],
+    ),
+    (
+        "Act on messages",
+        &[
+            "hold",
+            "release",
+            "cancel",
+            "reschedule",
+            "settle",
+            "resend",
+            "handled",
+        ],
+    ),
     ("Stop and start sending", &["pause", "resume", "drain"]),
     ("Give staff the web page", &["page", "logins"]),
-    ("Honour opt-outs and privacy", &["suppress", "erase", "purge"]),
+    (
+        "Honour opt-outs and privacy",
+        &["suppress", "erase", "purge"],
+    ),
     ("Back up and recover", &["backup", "restore", "adopt"]),
 ];
 
 /// Includes the bundled SQLite version, which no package list shows.
-static VERSION: LazyLock<String> =
-    LazyLock::new(|| format!("{} (SQLite {})", env!("CARGO_PKG_VERSION"), rusqlite::version()));
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "{} (SQLite {})",
+        env!("CARGO_PKG_VERSION"),
+        rusqlite::version()
+    )
+});
 
 /// Once, but never lost: sends messages to customers, and never the same one twice
 #[derive(Parser)]
@@ -176,13 +207,19 @@ enum Command {
 
 /// Parses the arguments, runs the command, and prints any error.
 pub fn main() -> ExitCode {
-    let cli = match table().try_get_matches().and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches))
+    let cli = match table()
+        .try_get_matches()
+        .and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches))
     {
         Ok(cli) => cli,
         Err(mut error) => {
             suggest(&mut error);
             print::usage(&error, std::env::args_os());
-            return ExitCode::from(if error.use_stderr() { Kind::Usage.codes().0 } else { 0 });
+            return ExitCode::from(if error.use_stderr() {
+                Kind::Usage.codes().0
+            } else {
+                0
+            });
         }
     };
     let is_agent = matches!(cli.command, Command::Run);
@@ -194,7 +231,10 @@ pub fn main() -> ExitCode {
             Arc::new(AtomicBool::new(true)),
         );
     }
-    let path = config::find(cli.config.as_deref(), std::env::var("ONCEWARD_CONFIG").ok().as_deref());
+    let path = config::find(
+        cli.config.as_deref(),
+        std::env::var("ONCEWARD_CONFIG").ok().as_deref(),
+    );
     match cli.command.run(&path) {
         Ok(()) => ExitCode::SUCCESS,
         Err(refusal) => {
@@ -254,7 +294,9 @@ impl Command {
                 Ok(())
             }
             Self::Sandbox(args) => sandbox::run(args),
-            Self::Man { all: Some(folder), .. } => manual::all_pages(&folder),
+            Self::Man {
+                all: Some(folder), ..
+            } => manual::all_pages(&folder),
             Self::Man { command, .. } => manual::man(command.as_deref()),
             Self::Completions { shell } => {
                 manual::completions(shell);
@@ -267,14 +309,20 @@ impl Command {
 /// Suggests a command for common guesses that are not similar to its name.
 fn suggest(error: &mut clap::Error) {
     let text_of = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
-    if text_of(ContextKind::InvalidArg) == "--to" && text_of(ContextKind::Usage).contains(" send ") {
+    if text_of(ContextKind::InvalidArg) == "--to" && text_of(ContextKind::Usage).contains(" send ")
+    {
         let tip = "`send` reads a spreadsheet. For one message, use `onceward enqueue --to`";
         error.remove(ContextKind::SuggestedArg);
         error.remove(ContextKind::Usage);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![tip.into()]),
+        );
     }
 
-    let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else { return };
+    let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else {
+        return;
+    };
     let meant = match given.as_str() {
         "stop" => "pause",
         "start" => "resume",
@@ -283,26 +331,47 @@ fn suggest(error: &mut clap::Error) {
         "optout" | "optouts" | "opt-out" | "opt-outs" | "unsubscribe" => "suppress",
         _ => return,
     };
-    error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(vec![meant.to_owned()]));
+    error.insert(
+        ContextKind::SuggestedSubcommand,
+        ContextValue::Strings(vec![meant.to_owned()]),
+    );
 }
 
 /// The clap definition, with the commands grouped in the help.
 fn table() -> clap::Command {
     let table = Cli::command();
     let line = |command: &clap::Command| {
-        format!("  {:<12}{}\n", command.get_name(), command.get_about().cloned().unwrap_or_default())
+        format!(
+            "  {:<12}{}\n",
+            command.get_name(),
+            command.get_about().cloned().unwrap_or_default()
+        )
     };
     let mut short = String::new();
     for (group, names) in GROUPS {
-        let lines: String = names.iter().filter_map(|name| table.find_subcommand(name)).map(line).collect();
+        let lines: String = names
+            .iter()
+            .filter_map(|name| table.find_subcommand(name))
+            .map(line)
+            .collect();
         short += &format!("{}\n{lines}\n", console::style(format!("{group}:")).bold());
     }
-    let is_listed =
-        |command: &&clap::Command| GROUPS.iter().any(|(_, names)| names.contains(&command.get_name()));
-    let more: String = table.get_subcommands().filter(|command| !is_listed(command)).map(line).collect();
-    let long = format!("{short}{}\n{more}\n{EXIT_CODES}", console::style("More:").bold());
-    let short =
-        short + "`onceward COMMAND --help` explains a command, and `onceward --help` lists all commands.";
+    let is_listed = |command: &&clap::Command| {
+        GROUPS
+            .iter()
+            .any(|(_, names)| names.contains(&command.get_name()))
+    };
+    let more: String = table
+        .get_subcommands()
+        .filter(|command| !is_listed(command))
+        .map(line)
+        .collect();
+    let long = format!(
+        "{short}{}\n{more}\n{EXIT_CODES}",
+        console::style("More:").bold()
+    );
+    let short = short
+        + "`onceward COMMAND --help` explains a command, and `onceward --help` lists all commands.";
     table
         .help_template("{about}\n\n{usage-heading} {usage}{after-help}\n\n{options}")
         .after_help(short)
@@ -327,23 +396,36 @@ mod tests {
 
     #[test]
     fn a_guess_at_opt_outs_leads_to_suppress_alone() {
-        let mut error = table().try_get_matches_from(["onceward", "optout"]).expect_err("no such command");
+        let mut error = table()
+            .try_get_matches_from(["onceward", "optout"])
+            .expect_err("no such command");
         suggest(&mut error);
         let text = error.to_string();
-        assert!(text.contains("suppress") && !text.contains("adopt"), "{text}");
+        assert!(
+            text.contains("suppress") && !text.contains("adopt"),
+            "{text}"
+        );
     }
 
     #[test]
     fn sending_to_one_number_leads_to_enqueue() {
-        let mut error =
-            table().try_get_matches_from(["onceward", "send", "--to", "1"]).expect_err("no such flag");
+        let mut error = table()
+            .try_get_matches_from(["onceward", "send", "--to", "1"])
+            .expect_err("no such flag");
         suggest(&mut error);
         let text = error.to_string();
-        assert!(text.contains("enqueue") && !text.contains("--at-column"), "{text}");
+        assert!(
+            text.contains("enqueue") && !text.contains("--at-column"),
+            "{text}"
+        );
     }
 
     #[test]
     fn cancel_takes_a_confirmation_that_it_does_not_need() {
-        assert!(table().try_get_matches_from(["onceward", "cancel", "--batch", "flu", "--yes"]).is_ok());
+        assert!(
+            table()
+                .try_get_matches_from(["onceward", "cancel", "--batch", "flu", "--yes"])
+                .is_ok()
+        );
     }
 }

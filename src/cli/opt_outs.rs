@@ -31,22 +31,31 @@ pub fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
     let context = || Context::load(settings);
     match what {
         Suppress::Add(request) => add(&context()?, request),
-        Suppress::Remove(request) => report(&context()?.ask(&request)?, |at| request.recipients[at].clone()),
+        Suppress::Remove(request) => report(&context()?.ask(&request)?, |at| {
+            request.recipients[at].clone()
+        }),
         Suppress::List { wanted, json } => list(&context()?, &wanted, json),
         Suppress::Import(args) => super::import::run(settings, args),
     }
 }
 
-/// The shell splits a number with spaces into arguments, which an HTTP destination would accept as ids.
+/// The shell splits a number with spaces into arguments, which an HTTP destination would accept as
+/// ids.
 fn add(context: &Context, mut request: AddOptOuts) -> Result<(), Refusal> {
     let split = strict::take_split_numbers(&mut request.recipients, context.settings.agent.region);
     for number in &split {
-        errln!("{number}: not added, because these are parts of a phone number. Put each number in quotes");
+        errln!(
+            "{number}: not added, because these are parts of a phone number. Put each number in quotes"
+        );
     }
     if !request.recipients.is_empty() {
         report(&context.ask(&request)?, |at| request.recipients[at].clone())?;
     }
-    if split.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::BadData, "")) }
+    if split.is_empty() {
+        Ok(())
+    } else {
+        Err(Refusal::new(Kind::BadData, ""))
+    }
 }
 
 fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refusal> {
@@ -55,14 +64,31 @@ fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refus
         return print::json(&page);
     }
     let rows = page.opt_outs.iter().map(|one| {
-        let covers = [&one.covers.destination, &one.covers.channel, &one.covers.class];
-        let covers = covers.map(|text| if text.is_empty() { "all".to_owned() } else { text.clone() });
+        let covers = [
+            &one.covers.destination,
+            &one.covers.channel,
+            &one.covers.class,
+        ];
+        let covers = covers.map(|text| {
+            if text.is_empty() {
+                "all".to_owned()
+            } else {
+                text.clone()
+            }
+        });
         let since = print::time(one.at_ms, &context.settings.agent.timezone);
         let ends = [since, one.note.clone().unwrap_or_default()];
-        [one.recipient.clone()].into_iter().chain(covers).chain(ends).collect()
+        [one.recipient.clone()]
+            .into_iter()
+            .chain(covers)
+            .chain(ends)
+            .collect()
     });
     if !page.opt_outs.is_empty() {
-        print::table(&["NUMBER", "DESTINATION", "CHANNEL", "CLASS", "SINCE", "NOTE"], rows);
+        print::table(
+            &["NUMBER", "DESTINATION", "CHANNEL", "CLASS", "SINCE", "NOTE"],
+            rows,
+        );
     }
     errln!("{}", page.text);
     Ok(())
@@ -74,5 +100,9 @@ fn report(changed: &OptOutsChanged, name: impl Fn(usize) -> String) -> Result<()
     for (at, why) in &changed.bad {
         errln!("{}: {why}", print::plain(&name(*at)));
     }
-    if changed.bad.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::BadData, "")) }
+    if changed.bad.is_empty() {
+        Ok(())
+    } else {
+        Err(Refusal::new(Kind::BadData, ""))
+    }
 }

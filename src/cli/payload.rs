@@ -19,7 +19,12 @@ pub(super) struct PayloadArgs {
     #[arg(long, value_name = "NAME", group = "content", requires = "key")]
     template: Option<String>,
     /// Value for the placeholder #{NAME} in --template or --text; repeat for each variable
-    #[arg(long = "var", value_name = "NAME=VALUE", requires = "key", conflicts_with = "payload")]
+    #[arg(
+        long = "var",
+        value_name = "NAME=VALUE",
+        requires = "key",
+        conflicts_with = "payload"
+    )]
     variables: Vec<String>,
     /// Message content as JSON: a neutral payload, or the destination's own format
     #[arg(long, value_name = "JSON", group = "content", requires = "key")]
@@ -43,7 +48,11 @@ impl PayloadArgs {
 
     fn neutral(&self) -> Result<String, Refusal> {
         let mut payload = json!({});
-        for (key, value) in [("text", &self.text), ("subject", &self.subject), ("template", &self.template)] {
+        for (key, value) in [
+            ("text", &self.text),
+            ("subject", &self.subject),
+            ("template", &self.template),
+        ] {
             if let Some(value) = value {
                 payload[key] = json!(value);
             }
@@ -59,11 +68,17 @@ impl PayloadArgs {
 pub(super) fn variables(pairs: &[String]) -> Result<BTreeMap<String, String>, Refusal> {
     let mut variables = BTreeMap::new();
     for pair in pairs {
-        let (name, value) = pair
-            .split_once('=')
-            .ok_or_else(|| Refusal::new(Kind::Usage, "--var takes NAME=VALUE, such as --var no=1842"))?;
-        if variables.insert(name.to_owned(), value.to_owned()).is_some() {
-            return Err(Refusal::new(Kind::Usage, format!("--var {name} is given twice")));
+        let (name, value) = pair.split_once('=').ok_or_else(|| {
+            Refusal::new(Kind::Usage, "--var takes NAME=VALUE, such as --var no=1842")
+        })?;
+        if variables
+            .insert(name.to_owned(), value.to_owned())
+            .is_some()
+        {
+            return Err(Refusal::new(
+                Kind::Usage,
+                format!("--var {name} is given twice"),
+            ));
         }
     }
     Ok(variables)

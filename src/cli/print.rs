@@ -1,5 +1,9 @@
 //! Output of commands: tables, JSON and times. Colours and truncation apply only on a terminal.
-#![allow(clippy::print_stdout, clippy::print_stderr, reason = "all other output goes through this module")]
+#![allow(
+    clippy::print_stdout,
+    clippy::print_stderr,
+    reason = "all other output goes through this module"
+)]
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -35,7 +39,13 @@ pub fn error_line(text: &str) {
 
 /// Prints to standard error in colours that do not depend on the terminal's theme.
 pub fn white_on_black(text: &str) {
-    eprintln!("{}", console::style(plain(text)).for_stderr().color256(231).on_color256(16));
+    eprintln!(
+        "{}",
+        console::style(plain(text))
+            .for_stderr()
+            .color256(231)
+            .on_color256(16)
+    );
 }
 
 /// Prints text that already ends with a line break.
@@ -43,7 +53,8 @@ pub fn document(text: &str) {
     print!("{}", plain(text));
 }
 
-/// Prints CSV with CRLF line endings. The output is usually a file, so a full disk is an error rather than a panic.
+/// Prints CSV with CRLF line endings. The output is usually a file, so a full disk is an error
+/// rather than a panic.
 pub fn csv(text: &str) -> Result<(), Refusal> {
     let text: String = text.lines().map(|line| plain(line) + "\r\n").collect();
     Ok(std::io::stdout().write_all(text.as_bytes())?)
@@ -54,13 +65,19 @@ pub fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
 }
 
 pub fn command(purpose: &str, command: &str) {
-    println!("  {} {}", plain(purpose), console::style(plain(command)).bold());
+    println!(
+        "  {} {}",
+        plain(purpose),
+        console::style(plain(command)).bold()
+    );
 }
 
-/// Prints help or a usage error. An error can quote an argument, so it has colours only if all arguments are harmless.
+/// Prints help or a usage error. An error can quote an argument, so it has colours only if all
+/// arguments are harmless.
 pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>) {
     if error.use_stderr()
-        && arguments.any(|argument| plain(&argument.to_string_lossy()) != argument.to_string_lossy())
+        && arguments
+            .any(|argument| plain(&argument.to_string_lossy()) != argument.to_string_lossy())
     {
         error_line(error.to_string().trim_end());
     } else {
@@ -70,8 +87,13 @@ pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>)
 
 pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     let mut table = TabWriter::new(Vec::new()).padding(2).ansi(true);
-    let heads = heads.iter().map(|head| console::style(head).bold().to_string()).collect();
-    let rows = rows.into_iter().map(|row| row.iter().map(|text| cell(text)).collect());
+    let heads = heads
+        .iter()
+        .map(|head| console::style(head).bold().to_string())
+        .collect();
+    let rows = rows
+        .into_iter()
+        .map(|row| row.iter().map(|text| cell(text)).collect());
     for row in std::iter::once::<Vec<String>>(heads).chain(rows) {
         let _ = writeln!(table, "{}", row.join("\t")); // writing to a Vec cannot fail
     }
@@ -79,7 +101,10 @@ pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     let terminal = console::Term::stdout();
     for line in text.lines().map(str::trim_end) {
         match terminal.size_checked() {
-            Some((_, width)) => println!("{}", console::truncate_str(line, usize::from(width), "\u{2026}")),
+            Some((_, width)) => println!(
+                "{}",
+                console::truncate_str(line, usize::from(width), "\u{2026}")
+            ),
             None => println!("{line}"),
         }
     }
@@ -99,7 +124,9 @@ pub fn end_of(text: &str, width: usize) -> String {
     if length <= width || !console::Term::stdout().is_term() {
         return text.to_owned();
     }
-    std::iter::once('\u{2026}').chain(text.chars().skip(length - width + 1)).collect()
+    std::iter::once('\u{2026}')
+        .chain(text.chars().skip(length - width + 1))
+        .collect()
 }
 
 /// The time since `ms`, such as `3 min`.
@@ -108,7 +135,9 @@ pub fn ago(ms: i64) -> String {
 }
 
 pub fn time(ms: i64, zone: &TimeZone) -> String {
-    clock::local(ms, zone).strftime("%Y-%m-%d %H:%M:%S").to_string()
+    clock::local(ms, zone)
+        .strftime("%Y-%m-%d %H:%M:%S")
+        .to_string()
 }
 
 /// Escapes a cell, and colours status words.
@@ -116,7 +145,9 @@ fn cell(text: &str) -> String {
     let text = plain(text).replace('\n', " ");
     let styled = console::style(&text);
     match text.as_str() {
-        "ERROR" | "PARKED" | "FAILED" | "EXPIRED" | "CLOSED" | "TROUBLE" => styled.red().to_string(),
+        "ERROR" | "PARKED" | "FAILED" | "EXPIRED" | "CLOSED" | "TROUBLE" => {
+            styled.red().to_string()
+        }
         "HELD" | "WAITING" | "PAUSED" => styled.yellow().to_string(),
         "SENT" | "OK" | "OPEN" | "ok" => styled.green().to_string(),
         _ => text,
@@ -124,8 +155,8 @@ fn cell(text: &str) -> String {
 }
 
 pub fn json(answer: &impl Serialize) -> Result<(), Refusal> {
-    let text =
-        serde_json::to_string_pretty(answer).map_err(|error| Refusal::new(Kind::Io, error.to_string()))?;
+    let text = serde_json::to_string_pretty(answer)
+        .map_err(|error| Refusal::new(Kind::Io, error.to_string()))?;
     println!("{}", plain(&text));
     Ok(())
 }
@@ -136,5 +167,13 @@ pub fn plain(text: &str) -> String {
         (c.is_control() && c != '\n')
             || matches!(c, '\u{200e}' | '\u{200f}' | '\u{061c}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
     };
-    text.chars().map(|c| if steers(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() }).collect()
+    text.chars()
+        .map(|c| {
+            if steers(c) {
+                format!("\\u{:04x}", u32::from(c))
+            } else {
+                c.to_string()
+            }
+        })
+        .collect()
 }

@@ -7,7 +7,9 @@ const QUIET_ZONE: i32 = 4;
 
 /// The blocks are the light modules. Empty if the text is too long for a QR code.
 pub(super) fn lines(text: &str) -> Vec<String> {
-    let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Low) else { return Vec::new() };
+    let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Low) else {
+        return Vec::new();
+    };
     let positions = || -QUIET_ZONE..code.size() + QUIET_ZONE;
     let block = |x, y| match (code.get_module(x, y), code.get_module(x, y + 1)) {
         (false, false) => '█',
@@ -15,5 +17,8 @@ pub(super) fn lines(text: &str) -> Vec<String> {
         (true, false) => '▄',
         (true, true) => ' ',
     };
-    positions().step_by(2).map(|y| positions().map(|x| block(x, y)).collect()).collect()
+    positions()
+        .step_by(2)
+        .map(|y| positions().map(|x| block(x, y)).collect())
+        .collect()
 }

@@ -1,7 +1,8 @@
 //! Routes a command's request to the agent.
 //!
-//! A running agent is reached over its socket, which also serves group members who cannot read the databases. Without an agent, a query
-//! reads the databases directly. An action starts a temporary agent without workers, which takes the lock and ingests the outboxes first.
+//! A running agent is reached over its socket, which also serves group members who cannot read the
+//! databases. Without an agent, a query reads the databases directly. An action starts a temporary
+//! agent without workers, which takes the lock and ingests the outboxes first.
 
 use std::io::ErrorKind;
 use std::os::unix::net::UnixStream;
@@ -36,14 +37,20 @@ impl Context {
         if let Some(mistakes) = &mistakes {
             errln!("{mistakes}\nContinuing with the valid settings.\n");
         }
-        Ok(Self { mistakes, ..Self::new(settings)? })
+        Ok(Self {
+            mistakes,
+            ..Self::new(settings)?
+        })
     }
 
     /// Uses settings that are already loaded. Root switches to the agent's user here.
     pub fn new(settings: Settings) -> Result<Self, Refusal> {
         user::become_owner_of(&settings.agent.state_dir)?;
         let _ = logging::ZONE.set(settings.agent.timezone.clone());
-        Ok(Self { settings: Arc::new(settings), mistakes: None })
+        Ok(Self {
+            settings: Arc::new(settings),
+            mistakes: None,
+        })
     }
 
     /// Whether an agent is listening on the socket.
@@ -70,14 +77,21 @@ impl Context {
 
     fn answer<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
         if !R::ACTS {
-            return request.answer(&Operator::new(self.settings.clone(), None), &who::this_user());
+            return request.answer(
+                &Operator::new(self.settings.clone(), None),
+                &who::this_user(),
+            );
         }
         if let Some(mistakes) = &self.mistakes {
-            return Err(Refusal::new(Kind::Settings, format!("{mistakes}\nFix the settings first.")));
+            return Err(Refusal::new(
+                Kind::Settings,
+                format!("{mistakes}\nFix the settings first."),
+            ));
         }
         let agent = Agent::start(&self.settings, false)?;
         let operator = Operator::new(self.settings.clone(), Some(agent.dispatcher().clone()));
-        let answer = wait_for_relays(&operator).and_then(|()| request.answer(&operator, &who::this_user()));
+        let answer =
+            wait_for_relays(&operator).and_then(|()| request.answer(&operator, &who::this_user()));
         agent.stop();
         answer
     }
@@ -88,7 +102,11 @@ fn wait_for_relays(operator: &Operator) -> Result<(), Refusal> {
     let (mut least, mut since) = (u32::MAX, clock::mono());
     loop {
         let sources = status::files(operator, &*operator.read()?)?;
-        let waiting: u32 = sources.iter().filter(|one| one.is_ok()).filter_map(|one| one.waiting).sum();
+        let waiting: u32 = sources
+            .iter()
+            .filter(|one| one.is_ok())
+            .filter_map(|one| one.waiting)
+            .sum();
         // Applications may keep inserting, so only a new minimum counts as progress.
         if waiting < least {
             (least, since) = (waiting, clock::mono());
@@ -122,13 +140,24 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
             socket.display()
         ))
     };
-    let body = serde_json::to_vec(request).map_err(|error| Refusal::new(Kind::BadData, error.to_string()))?;
+    let body = serde_json::to_vec(request)
+        .map_err(|error| Refusal::new(Kind::BadData, error.to_string()))?;
     let path = format!("/v1/ask/{}", R::NAME);
     let (status, answer) = AgentStream::new(stream, socket)
-        .and_then(|stream| onceward_wire::post(stream, &path, &[("Onceward-User", &who::this_user())], &body))
+        .and_then(|stream| {
+            onceward_wire::post(
+                stream,
+                &path,
+                &[("Onceward-User", &who::this_user())],
+                &body,
+            )
+        })
         .map_err(|error| broken(&error))?;
     if status == 200 {
-        return serde_json::from_slice(&answer).map(Some).map_err(|error| broken(&error));
+        return serde_json::from_slice(&answer)
+            .map(Some)
+            .map_err(|error| broken(&error));
     }
-    Err(serde_json::from_slice(&answer).unwrap_or_else(|_| broken(&String::from_utf8_lossy(&answer).trim())))
+    Err(serde_json::from_slice(&answer)
+        .unwrap_or_else(|_| broken(&String::from_utf8_lossy(&answer).trim())))
 }

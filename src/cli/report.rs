@@ -34,24 +34,40 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     } else {
         print_tables(&usage);
     }
-    sheet.caveats(&usage).iter().for_each(|caveat| errln!("{caveat}"));
+    sheet
+        .caveats(&usage)
+        .iter()
+        .for_each(|caveat| errln!("{caveat}"));
     Ok(())
 }
 
 fn print_tables(usage: &Usage) {
-    outln!("{} sent in {} ({}).", usage.total.sent, usage.month, usage.timezone);
+    outln!(
+        "{} sent in {} ({}).",
+        usage.total.sent,
+        usage.month,
+        usage.timezone
+    );
     if usage.rows.is_empty() {
         return;
     }
     let rows = usage.rows.iter().map(|UsageRow { group, counts }| {
-        [&group.day, &group.kind, &group.destination, &group.message_type]
-            .into_iter()
-            .cloned()
-            .chain(counts.columns())
-            .collect()
+        [
+            &group.day,
+            &group.kind,
+            &group.destination,
+            &group.message_type,
+        ]
+        .into_iter()
+        .cloned()
+        .chain(counts.columns())
+        .collect()
     });
     outln!();
-    print::table(&[&["DAY", "KIND", "DESTINATION", "TYPE"][..], &COUNTS].concat(), rows);
+    print::table(
+        &[&["DAY", "KIND", "DESTINATION", "TYPE"][..], &COUNTS].concat(),
+        rows,
+    );
     let totals = usage.totals_by(|group| format!("{} {}", group.destination, group.message_type));
     let totals = totals.into_iter().chain([("all".to_owned(), usage.total)]);
     outln!();

@@ -21,8 +21,26 @@ pub(super) struct Args {
     note: Option<String>,
 }
 
-pub(super) fn run(context: &Context, Args { message, at, source, note }: Args) -> Result<(), Refusal> {
+pub(super) fn run(
+    context: &Context,
+    Args {
+        message,
+        at,
+        source,
+        note,
+    }: Args,
+) -> Result<(), Refusal> {
     let not_before_ms = future(&at, &context.settings.agent.timezone)?;
-    outln!("{}", context.ask(&Reschedule { message, not_before_ms, source, note })?.text);
+    outln!(
+        "{}",
+        context
+            .ask(&Reschedule {
+                message,
+                not_before_ms,
+                source,
+                note
+            })?
+            .text
+    );
     Ok(())
 }

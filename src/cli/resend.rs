@@ -37,9 +37,19 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
-    let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
-    let has_filter = filter != Filter { source: args.source.clone(), ..Filter::default() }.into();
-    let Selection { filter, meant_before_ms } = filter;
+    let filter = args
+        .filters
+        .build(args.source.clone(), &context.settings.agent.timezone)?;
+    let has_filter = filter
+        != Filter {
+            source: args.source.clone(),
+            ..Filter::default()
+        }
+        .into();
+    let Selection {
+        filter,
+        meant_before_ms,
+    } = filter;
     let all = (args.all || has_filter).then_some(filter);
     let request = Resend {
         messages: Vec::new(),
@@ -50,14 +60,25 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         note: args.note,
     };
     if args.all && !has_filter && !args.dry_run && !args.yes {
-        let plan = context.ask(&Resend { dry_run: true, ..request.clone() })?;
+        let plan = context.ask(&Resend {
+            dry_run: true,
+            ..request.clone()
+        })?;
         if plan.changed > 0 {
             return Err(Refusal::new(
                 Kind::Usage,
-                format!("{} Add a filter such as --since, or confirm with --yes", plan.text),
+                format!(
+                    "{} Add a filter such as --since, or confirm with --yes",
+                    plan.text
+                ),
             ));
         }
         return ids::report(plan);
     }
-    ids::apply(args.messages, |messages| context.ask(&Resend { messages, ..request.clone() }))
+    ids::apply(args.messages, |messages| {
+        context.ask(&Resend {
+            messages,
+            ..request.clone()
+        })
+    })
 }

@@ -35,14 +35,19 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
             !matches!(refusal.kind, Kind::Settings | Kind::NotFound),
         );
     })?;
-    log::info!("onceward {} is ready. Settings: {}", env!("CARGO_PKG_VERSION"), path.display());
+    log::info!(
+        "onceward {} is ready. Settings: {}",
+        env!("CARGO_PKG_VERSION"),
+        path.display()
+    );
     notify_systemd(&[NotifyState::Ready, NotifyState::Status("Started.")]);
 
     let watchdog = sd_notify::watchdog_enabled();
     let tick = watchdog.map_or(STATUS_INTERVAL, |timeout| timeout / 3);
     let mut died = false;
     while !died && !signal.wait(tick)? {
-        // A response proves that the dispatcher is alive. Without one, the watchdog restarts the agent.
+        // A response proves that the dispatcher is alive. Without one, the watchdog restarts the
+        // agent.
         died = !agent.is_alive();
         notify_systemd(&[NotifyState::Watchdog]);
         let operator = agent.operator();
@@ -74,13 +79,15 @@ fn start(settings: Settings) -> Result<Embedded, Refusal> {
     Embedded::start_with(&Arc::new(settings))
 }
 
-/// SIGTERM, SIGINT and SIGHUP (the terminal is gone), as bytes in a socket that can be read with a timeout.
+/// SIGTERM, SIGINT and SIGHUP (the terminal is gone), as bytes in a socket that can be read with a
+/// timeout.
 struct Signal(UnixStream);
 
 impl Signal {
     fn listen() -> std::io::Result<Self> {
         let (receiver, sender) = UnixStream::pair()?;
-        // A second signal exits at once. That is safe, because the next start recovers the messages in flight.
+        // A second signal exits at once. That is safe, because the next start recovers the messages
+        // in flight.
         let second = Arc::new(AtomicBool::new(false));
         for signal in [SIGTERM, SIGINT, SIGHUP] {
             signal_hook::flag::register_conditional_default(signal, second.clone())?;
@@ -94,7 +101,11 @@ impl Signal {
         self.0.set_read_timeout(Some(timeout))?;
         match (&self.0).read(&mut [0]) {
             Ok(_) => Ok(true),
-            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => Ok(false),
+            Err(error)
+                if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) =>
+            {
+                Ok(false)
+            }
             Err(error) => Err(error),
         }
     }

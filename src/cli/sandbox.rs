@@ -20,7 +20,8 @@ pub struct Args {
     /// Inject a fault, such as status=500,every=10; can be repeated
     #[arg(long = "fault", value_name = "FAULT")]
     faults: Vec<Fault>,
-    /// Select a fault by the recipient's last digits (listed by --help). Takes precedence over --fault
+    /// Select a fault by the recipient's last digits (listed by --help). Takes precedence over
+    /// --fault
     #[arg(long)]
     magic: bool,
     /// Accept only these credentials [default: accept any]
@@ -36,21 +37,44 @@ pub struct Args {
 
 pub fn run(args: Args) -> Result<(), Refusal> {
     let login = match args.login.as_deref().map(|login| login.split_once(':')) {
-        Some(None) => return Err(Refusal::new(Kind::Usage, "--login: expected ACCOUNT:PASSWORD")),
-        login => login.flatten().map(|(account, password)| (account.to_owned(), password.to_owned())),
+        Some(None) => {
+            return Err(Refusal::new(
+                Kind::Usage,
+                "--login: expected ACCOUNT:PASSWORD",
+            ));
+        }
+        login => login
+            .flatten()
+            .map(|(account, password)| (account.to_owned(), password.to_owned())),
     };
     stop_on_signals()?;
 
     // Only the first matching fault is injected, and a --fault may match every message.
-    let mut faults = if args.magic { magic_faults() } else { Vec::new() };
+    let mut faults = if args.magic {
+        magic_faults()
+    } else {
+        Vec::new()
+    };
     faults.extend(args.faults);
-    let options = Options { listen: args.listen, faults, login, webhook: args.webhook, ..Options::default() };
-    let sandbox =
-        Sandbox::start(options).map_err(|error| Refusal::unavailable(format!("{}: {error}", args.listen)))?;
+    let options = Options {
+        listen: args.listen,
+        faults,
+        login,
+        webhook: args.webhook,
+        ..Options::default()
+    };
+    let sandbox = Sandbox::start(options)
+        .map_err(|error| Refusal::unavailable(format!("{}: {error}", args.listen)))?;
     let _mark = sandbox_mark::set(sandbox.address())?;
     sandbox.set_webhook_secret(&args.webhook_secret.unwrap_or_default());
-    outln!("Sandbox vendor on http://{}. No message is delivered.", sandbox.address());
-    outln!("Received requests: http://{}/sandbox/arrivals", sandbox.address());
+    outln!(
+        "Sandbox vendor on http://{}. No message is delivered.",
+        sandbox.address()
+    );
+    outln!(
+        "Received requests: http://{}/sandbox/arrivals",
+        sandbox.address()
+    );
     loop {
         std::thread::park();
     }
@@ -60,7 +84,11 @@ pub fn run(args: Args) -> Result<(), Refusal> {
 fn stop_on_signals() -> std::io::Result<()> {
     if std::process::id() == 1 {
         for signal in [SIGTERM, SIGINT] {
-            signal_hook::flag::register_conditional_shutdown(signal, 0, Arc::new(AtomicBool::new(true)))?;
+            signal_hook::flag::register_conditional_shutdown(
+                signal,
+                0,
+                Arc::new(AtomicBool::new(true)),
+            )?;
         }
     }
     Ok(())

@@ -20,7 +20,11 @@ pub(super) struct Unused<'a> {
 impl<'a> Unused<'a> {
     pub(super) fn new(context: &'a Context, is_preview: bool) -> Self {
         let is_seen = is_preview || stdin().is_terminal() || stderr().is_terminal();
-        Self { context: (!is_seen).then_some(context), inputs: Vec::new(), has_any: false }
+        Self {
+            context: (!is_seen).then_some(context),
+            inputs: Vec::new(),
+            has_any: false,
+        }
     }
 
     pub(super) fn add(&mut self, input: UnusedInput) {

@@ -10,7 +10,8 @@ use crate::operations::messages::vendor_list::{Finding, Settlements};
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Refusal, SettleFromList};
 
-// Clap waives `requires` if the required argument conflicts with a given one, so the whole group excludes the ids.
+// Clap waives `requires` if the required argument conflicts with a given one, so the whole group
+// excludes the ids.
 #[derive(clap::Args)]
 #[group(conflicts_with_all = ["messages", "source"], requires = "from")]
 pub struct ListArgs {
@@ -37,10 +38,27 @@ pub struct ListArgs {
     json: bool,
 }
 
-pub fn run(settings: &Path, file: &Path, args: ListArgs, note: Option<String>) -> Result<(), Refusal> {
+pub fn run(
+    settings: &Path,
+    file: &Path,
+    args: ListArgs,
+    note: Option<String>,
+) -> Result<(), Refusal> {
     let Input { reader, name, .. } = Input::open(file)?;
-    let file = FileBytes(UPLOAD.read(reader).map_err(|error| unreadable(&name, &error))?);
-    let ListArgs { dry_run, result_column, sent_values, failed_values, assume_sent, json, .. } = args;
+    let file = FileBytes(
+        UPLOAD
+            .read(reader)
+            .map_err(|error| unreadable(&name, &error))?,
+    );
+    let ListArgs {
+        dry_run,
+        result_column,
+        sent_values,
+        failed_values,
+        assume_sent,
+        json,
+        ..
+    } = args;
     let done = Context::load(settings)?.ask(&SettleFromList {
         file,
         dry_run,
@@ -89,10 +107,18 @@ fn print_matches(done: &Settlements) {
 }
 
 fn print_summary(done: &Settlements) {
-    let [sent, failed, unclear, proposed] =
-        [Finding::Sent, Finding::Failed, Finding::Unclear, Finding::Proposed]
-            .map(|finding| done.count(finding));
-    let verb = if done.dry_run { "Would settle" } else { "Settled" };
+    let [sent, failed, unclear, proposed] = [
+        Finding::Sent,
+        Finding::Failed,
+        Finding::Unclear,
+        Finding::Proposed,
+    ]
+    .map(|finding| done.count(finding));
+    let verb = if done.dry_run {
+        "Would settle"
+    } else {
+        "Settled"
+    };
     outln!(
         "{verb} {sent} as SENT and {failed} as FAILED. Still open: {unclear} unclear, {proposed} proposed, {} not in the list.",
         done.absent

@@ -1,4 +1,5 @@
-//! Adapters: each encodes a message for one kind of vendor, makes one request, and classifies the response.
+//! Adapters: each encodes a message for one kind of vendor, makes one request, and classifies the
+//! response.
 
 pub use crate::adapters::{Fetched, NoReports, Prepared, ReportSource, Unfit, Vendor, http, token};
 #[doc(hidden)]
@@ -10,8 +11,11 @@ pub mod fitness {
     pub use crate::policy::fitness::check;
 }
 
-/// Builds the adapter of a destination without connecting. Fails if the CA file or the proxy is unusable.
-pub fn build(settings: &crate::config::DestinationSettings) -> Result<std::sync::Arc<dyn Vendor>, String> {
+/// Builds the adapter of a destination without connecting. Fails if the CA file or the proxy is
+/// unusable.
+pub fn build(
+    settings: &crate::config::DestinationSettings,
+) -> Result<std::sync::Arc<dyn Vendor>, String> {
     Ok(crate::adapters::build(settings)?)
 }
 
@@ -23,7 +27,12 @@ pub mod bizppurio {
     pub mod reports {
         /// Parses a webhook body with one report or a list. `None` if it is not JSON.
         pub fn read_body(body: &[u8]) -> Option<Vec<crate::model::reports::Report>> {
-            Some(crate::adapters::bizppurio::reports::read_all(body)?.into_iter().map(Into::into).collect())
+            Some(
+                crate::adapters::bizppurio::reports::read_all(body)?
+                    .into_iter()
+                    .map(Into::into)
+                    .collect(),
+            )
         }
     }
 }

@@ -25,7 +25,10 @@ use crate::store::inbox::DestinationRow;
 use crate::store::inbox::Selection;
 use crate::store::inbox::{Arrival, Filter, Inbox, Matches, ReportsTaken, Turn};
 
-const PLAIN: Scope<'static> = Scope { is_neutral: false, secrets: &BTreeMap::new() };
+const PLAIN: Scope<'static> = Scope {
+    is_neutral: false,
+    secrets: &BTreeMap::new(),
+};
 
 impl Delivery {
     /// The status that this report gives a message, if it changes.
@@ -54,10 +57,14 @@ impl Template {
 }
 
 impl SettingsError {
-    /// Whether the only problems are missing secrets that only the service receives (`credential:`, `env:`).
+    /// Whether the only problems are missing secrets that only the service receives (`credential:`,
+    /// `env:`).
     pub fn is_for_the_service(&self) -> bool {
-        let for_it =
-            |problem: &Problem| ["(credential:", "(env:"].iter().any(|kind| problem.what.starts_with(kind));
+        let for_it = |problem: &Problem| {
+            ["(credential:", "(env:"]
+                .iter()
+                .any(|kind| problem.what.starts_with(kind))
+        };
         matches!(self, Self::Wrong(_, problems) if problems.iter().all(for_it))
     }
 }
@@ -70,7 +77,8 @@ impl Environment {
 }
 
 impl Inbox {
-    /// Reopens the file and makes its WAL durable. Call it after a failed commit, which may still have been written.
+    /// Reopens the file and makes its WAL durable. Call it after a failed commit, which may still
+    /// have been written.
     pub fn reopen(&mut self) -> Result<(), DbError> {
         self.distrust_wal();
         self.reconnect()
@@ -86,7 +94,10 @@ impl Filter {
 
 impl Turn<'_> {
     /// The message that should be looked up next.
-    pub fn next_lookup(&self, destination: &DestinationName) -> rusqlite::Result<Option<(i64, MessageId)>> {
+    pub fn next_lookup(
+        &self,
+        destination: &DestinationName,
+    ) -> rusqlite::Result<Option<(i64, MessageId)>> {
         self.next_lookup_except(destination, &[])
     }
 
@@ -96,10 +107,14 @@ impl Turn<'_> {
         destination: &DestinationName,
         reports: &[Report],
     ) -> rusqlite::Result<ReportsTaken> {
-        self.take_vendor_reports(destination, &reports.iter().cloned().map(Into::into).collect::<Vec<_>>())
+        self.take_vendor_reports(
+            destination,
+            &reports.iter().cloned().map(Into::into).collect::<Vec<_>>(),
+        )
     }
 
-    /// Ingests a message, blocked until [`Turn::confirm`]. Unless it arrives HELD, it does not wait for others with its `ordering_key`.
+    /// Ingests a message, blocked until [`Turn::confirm`]. Unless it arrives HELD, it does not wait
+    /// for others with its `ordering_key`.
     pub fn take_over_shared(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
         self.take_over_shared_rendered(source, arrival, None)
     }
@@ -121,13 +136,28 @@ impl Operator {
     /// Why nothing is sent while no agent runs.
     pub fn not_running(&self) -> Option<String> {
         match Obstacles::now(self) {
-            Ok(obstacles) => obstacles.causes().into_iter().find(|(cause, _)| *cause == "not_running")?.1,
-            Err(_) => self.dispatcher.is_none().then(|| "the agent is not running".into()),
+            Ok(obstacles) => {
+                obstacles
+                    .causes()
+                    .into_iter()
+                    .find(|(cause, _)| *cause == "not_running")?
+                    .1
+            }
+            Err(_) => self
+                .dispatcher
+                .is_none()
+                .then(|| "the agent is not running".into()),
         }
     }
 
-    /// Stores the reports of a webhook call. They are durable on success; otherwise the vendor must post them again.
-    pub fn take_reports(&self, destination: &str, secret: &str, body: &[u8]) -> Result<(), Refusal> {
+    /// Stores the reports of a webhook call. They are durable on success; otherwise the vendor must
+    /// post them again.
+    pub fn take_reports(
+        &self,
+        destination: &str,
+        secret: &str,
+        body: &[u8],
+    ) -> Result<(), Refusal> {
         let request = WebhookRequest {
             method: "POST",
             path: &[secret],
@@ -142,21 +172,34 @@ impl Operator {
 impl Changes<'_> {
     /// Applies the change to all matching messages.
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
-        self.all_where(&Versions::new(VersionRule::Independent), &filter.clone().into(), |_| true, done)
+        self.all_where(
+            &Versions::new(VersionRule::Independent),
+            &filter.clone().into(),
+            |_| true,
+            done,
+        )
     }
 }
 
 impl Obstacles<'_> {
     /// A warning for each destination that is the sandbox vendor.
     pub fn practice(&self) -> impl Iterator<Item = String> {
-        let practice = self.operator.settings.destinations.iter().filter(|one| one.is_practice());
+        let practice = self
+            .operator
+            .settings
+            .destinations
+            .iter()
+            .filter(|one| one.is_practice());
         practice.map(|one| format!("{} is {PRACTICE}.", one.name))
     }
 
     /// A warning for each destination whose delivery reports cannot be fetched.
     pub fn without_reports(&self) -> impl Iterator<Item = String> {
         let told = |one: &DestinationRow| {
-            Some((one.name.clone(), words::reason(one.reports.as_deref()?).to_owned()))
+            Some((
+                one.name.clone(),
+                words::reason(one.reports.as_deref()?).to_owned(),
+            ))
         };
         self.all
             .iter()
@@ -166,6 +209,8 @@ impl Obstacles<'_> {
 
     /// Whether the reports of this destination cannot be fetched.
     pub fn lacks_reports(&self, name: &str) -> bool {
-        self.all.iter().any(|one| one.name == name && one.reports.is_some())
+        self.all
+            .iter()
+            .any(|one| one.name == name && one.reports.is_some())
     }
 }

@@ -1,4 +1,5 @@
-//! Operator queries and actions, as typed [`Request`]s. The hidden modules are the paths of release 0.1.0.
+//! Operator queries and actions, as typed [`Request`]s. The hidden modules are the paths of release
+//! 0.1.0.
 
 use std::path::Path;
 
@@ -48,12 +49,14 @@ pub mod backup {
     pub use crate::recovery::backup::backup;
     use crate::recovery::restore::run;
 
-    /// Restores a backup. The existing databases are merged into it and set aside. The agent and all applications that use the
-    /// outbox must be stopped. Nothing is sent until `adopt`.
+    /// Restores a backup. The existing databases are merged into it and set aside. The agent and
+    /// all applications that use the outbox must be stopped. Nothing is sent until `adopt`.
     ///
-    /// Returns the number of opt-outs that are newer than the backup, or `None` if the previous `outbox.db` is unreadable.
+    /// Returns the number of opt-outs that are newer than the backup, or `None` if the previous
+    /// `outbox.db` is unreadable.
     pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
-        run(state_dir, folder).map(|restored| restored.has_all_opt_outs.then_some(restored.opt_outs))
+        run(state_dir, folder)
+            .map(|restored| restored.has_all_opt_outs.then_some(restored.opt_outs))
     }
 }
 
@@ -72,8 +75,8 @@ pub mod init {
     pub use crate::operations::maintenance::init::{Made, cannot, make_folder};
     use crate::operations::maintenance::init::{Owner, init_for};
 
-    /// Creates the missing state files. If run as root, it gives them to the service user and continues as that user.
-    /// `secret` is a file beside the settings that only the agent may read.
+    /// Creates the missing state files. If run as root, it gives them to the service user and
+    /// continues as that user. `secret` is a file beside the settings that only the agent may read.
     pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
         init_for(Owner::Service, state_dir, &[secret.to_owned()])
     }
@@ -88,7 +91,10 @@ pub mod words {
 
     /// Whether a message is held because another agent, or a copy of this one, may have sent it.
     pub fn may_be_sent(reason: Option<&str>) -> bool {
-        matches!(code(reason), Some(ReasonCode::Adopted | ReasonCode::MayBeSent))
+        matches!(
+            code(reason),
+            Some(ReasonCode::Adopted | ReasonCode::MayBeSent)
+        )
     }
 }
 

@@ -1,4 +1,5 @@
-//! The opt-out list in memory, and changes to it without the agent's index. All of this assumes region KR.
+//! The opt-out list in memory, and changes to it without the agent's index. All of this assumes
+//! region KR.
 
 use std::collections::HashMap;
 use std::sync::{Arc, PoisonError};
@@ -18,13 +19,19 @@ use crate::store::outbox::suppress::search::Matches;
 impl OptOuts {
     /// An empty list that extends `first`.
     pub fn beyond(first: Arc<OptOuts>) -> Self {
-        Self { first: Some(first), by_recipient: HashMap::new() }
+        Self {
+            first: Some(first),
+            by_recipient: HashMap::new(),
+        }
     }
 
     /// Adds an opt-out. The recipient may be in any spelling.
     pub fn add(&mut self, recipient: &str, opt_out: OptOut) {
         for key in recipient::keys(recipient, Region::KOREA) {
-            self.by_recipient.entry(key.into()).or_default().push(opt_out.clone());
+            self.by_recipient
+                .entry(key.into())
+                .or_default()
+                .push(opt_out.clone());
         }
     }
 
@@ -37,14 +44,19 @@ impl OptOuts {
             return None;
         }
         let keys = keys(message, Region::KOREA);
-        keys.iter().find_map(|key| judge(self.by_recipient.get(key.as_str())?, message))
+        keys.iter()
+            .find_map(|key| judge(self.by_recipient.get(key.as_str())?, message))
     }
 }
 
 impl OptOutList {
     /// The result of the last [`Self::current`].
     pub fn last_known(&self) -> Arc<OptOuts> {
-        self.loaded.lock().unwrap_or_else(PoisonError::into_inner).1.clone()
+        self.loaded
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .1
+            .clone()
     }
 
     /// Loads the whole list into memory, for library users. The agent never calls this.
@@ -75,13 +87,19 @@ pub fn add(
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
     let mut added = 0;
     for text in recipients {
-        let row = OptOutRow::new(&recipient::stored_form(text, Region::KOREA), opt_out, note, at_ms);
+        let row = OptOutRow::new(
+            &recipient::stored_form(text, Region::KOREA),
+            opt_out,
+            note,
+            at_ms,
+        );
         added += usize::from(rows::insert(&tx, &row)?);
     }
     tx.commit().map(|()| added)
 }
 
-/// Removes the opt-outs with exactly this scope that are not newer than `until_ms`. Returns how many recipients had one.
+/// Removes the opt-outs with exactly this scope that are not newer than `until_ms`. Returns how
+/// many recipients had one.
 pub fn remove(
     outbox: &mut Connection,
     recipients: &[&str],

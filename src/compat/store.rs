@@ -1,4 +1,5 @@
-//! The public modules `inbox` and `outbox`: those of `store`, and the released functions that the agent no longer calls.
+//! The public modules `inbox` and `outbox`: those of `store`, and the released functions that the
+//! agent no longer calls.
 
 /// The agent's database, `inbox.db`, which owns the state of every message.
 pub mod inbox {
@@ -70,13 +71,22 @@ pub mod outbox {
             use crate::store::outbox::sqlite::install::install_as;
             use crate::store::outbox::sqlite::waiting::list_before;
 
-            /// Up to `max` rows after `id`, each with its initial status: its final status in the outbox, or else HELD.
-            pub fn rows_after(path: &Path, id: i64, max: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
+            /// Up to `max` rows after `id`, each with its initial status: its final status in the
+            /// outbox, or else HELD.
+            pub fn rows_after(
+                path: &Path,
+                id: i64,
+                max: u32,
+            ) -> Result<Vec<(Row, InitialStatus)>, DbError> {
                 let initial = |state| match state {
                     RowState::Ended(status, reason) => InitialStatus::Ended(status, reason),
-                    RowState::Removed => InitialStatus::Ended(Status::Cancelled, Some(REMOVED.into())),
+                    RowState::Removed => {
+                        InitialStatus::Ended(Status::Cancelled, Some(REMOVED.into()))
+                    }
                     RowState::Open { holds, .. } => InitialStatus::Hold(
-                        Holds::parse(Some(&holds)).with(&Holds::parse(Some(MAY_BE_SENT))).to_string(),
+                        Holds::parse(Some(&holds))
+                            .with(&Holds::parse(Some(MAY_BE_SENT)))
+                            .to_string(),
                     ),
                 };
                 Ok(states_after(path, id, max, 0)?
@@ -85,9 +95,11 @@ pub mod outbox {
                     .collect())
             }
 
-            /// Creates the outbox tables in an application's file. Returns the agent that owns the outbox: `agent` if it is new.
+            /// Creates the outbox tables in an application's file. Returns the agent that owns the
+            /// outbox: `agent` if it is new.
             pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> {
-                install_as(path, name, agent, None).map(|installed| installed.owner.unwrap_or_default())
+                install_as(path, name, agent, None)
+                    .map(|installed| installed.owner.unwrap_or_default())
             }
 
             /// The matching rows that are not yet ingested, newest first.

@@ -1,4 +1,5 @@
-//! Loads and validates the settings. The keys and their defaults are defined in `src/settings/` and `src/adapters/`.
+//! Loads and validates the settings. The keys and their defaults are defined in `src/settings/` and
+//! `src/adapters/`.
 
 mod references;
 mod reread;
@@ -33,8 +34,8 @@ pub use crate::settings::secret::Secret;
 use crate::settings::secret::{Reading, Secrets};
 pub(crate) use crate::settings::sections::SharedDatabase;
 pub use crate::settings::sections::{
-    AgentSettings, AlertSettings, ListenSettings, RelaySettings, Repeat, RetentionSettings, RetrySettings,
-    SourceSettings, WindowSettings,
+    AgentSettings, AlertSettings, ListenSettings, RelaySettings, Repeat, RetentionSettings,
+    RetrySettings, SourceSettings, WindowSettings,
 };
 use crate::settings::values::whole;
 pub use crate::settings::values::{Rate, parse_duration};
@@ -92,7 +93,9 @@ pub struct Settings {
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
     /// There is no such file.
-    #[error("{0}: no such file. Create it with `onceward init`, or specify a settings file with --config")]
+    #[error(
+        "{0}: no such file. Create it with `onceward init`, or specify a settings file with --config"
+    )]
     Missing(PathBuf),
     /// The file cannot be read.
     #[error("{0}: cannot be read: {1}")]
@@ -104,7 +107,11 @@ pub enum SettingsError {
 
 fn in_lines(path: &Path, problems: &[Problem]) -> String {
     let line = |Problem { line, place, what }: &Problem| {
-        format!("{}:{line}: {}", path.display(), format!("{place} {what}").trim_start())
+        format!(
+            "{}:{line}: {}",
+            path.display(),
+            format!("{place} {what}").trim_start()
+        )
     };
     problems.iter().map(line).collect::<Vec<_>>().join("\n")
 }
@@ -116,8 +123,9 @@ pub fn find(cli: Option<&Path>, env: Option<&str>) -> PathBuf {
 }
 
 impl Settings {
-    /// Loads the settings without secrets: every [`Secret`] is empty, and only the syntax of its reference is checked. For all commands but
-    /// `run`, because only the service can read a systemd credential.
+    /// Loads the settings without secrets: every [`Secret`] is empty, and only the syntax of its
+    /// reference is checked. For all commands but `run`, because only the service can read a
+    /// systemd credential.
     pub fn load(path: &Path) -> Result<Self, SettingsError> {
         sound(path, read(path, &text(path)?, Reading::Nothing))
     }
@@ -132,15 +140,19 @@ impl Settings {
         text(path).is_ok_and(|text| read(path, &text, Reading::Files).1.is_empty())
     }
 
-    /// Like [`Settings::load`], but uses defaults for invalid keys outside `[agent]` and `[listen]`, so that emergency commands work
-    /// despite a typo.
-    pub fn load_despite_mistakes(path: &Path) -> Result<(Self, Option<SettingsError>), SettingsError> {
+    /// Like [`Settings::load`], but uses defaults for invalid keys outside `[agent]` and
+    /// `[listen]`, so that emergency commands work despite a typo.
+    pub fn load_despite_mistakes(
+        path: &Path,
+    ) -> Result<(Self, Option<SettingsError>), SettingsError> {
         let (settings, problems) = read(path, &text(path)?, Reading::Nothing);
         let vital = ["[agent]", "[listen]"];
-        let is_vital =
-            |place: &str| place.is_empty() || vital.iter().any(|section| place.starts_with(section));
+        let is_vital = |place: &str| {
+            place.is_empty() || vital.iter().any(|section| place.starts_with(section))
+        };
         let is_usable = !problems.iter().any(|problem| is_vital(&problem.place));
-        let mistakes = (!problems.is_empty()).then(|| SettingsError::Wrong(path.to_owned(), problems));
+        let mistakes =
+            (!problems.is_empty()).then(|| SettingsError::Wrong(path.to_owned(), problems));
         match mistakes {
             Some(mistakes) if !is_usable => Err(mistakes),
             mistakes => Ok((settings, mistakes)),
@@ -148,12 +160,15 @@ impl Settings {
     }
 
     pub(crate) fn neutral_destination(&self, name: &str) -> Option<&DestinationSettings> {
-        self.destination(name).filter(|destination| destination.capabilities().neutral.is_some())
+        self.destination(name)
+            .filter(|destination| destination.capabilities().neutral.is_some())
     }
 
     /// The destination of this name.
     pub fn destination(&self, name: &str) -> Option<&DestinationSettings> {
-        self.destinations.iter().find(|destination| destination.name == name)
+        self.destinations
+            .iter()
+            .find(|destination| destination.name == name)
     }
 }
 
@@ -173,8 +188,15 @@ fn text(path: &Path) -> Result<String, SettingsError> {
     })
 }
 
-fn sound(path: &Path, (settings, problems): (Settings, Vec<Problem>)) -> Result<Settings, SettingsError> {
-    if problems.is_empty() { Ok(settings) } else { Err(SettingsError::Wrong(path.to_owned(), problems)) }
+fn sound(
+    path: &Path,
+    (settings, problems): (Settings, Vec<Problem>),
+) -> Result<Settings, SettingsError> {
+    if problems.is_empty() {
+        Ok(settings)
+    } else {
+        Err(SettingsError::Wrong(path.to_owned(), problems))
+    }
 }
 
 fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem>) {
@@ -182,7 +204,15 @@ fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem
     let (settings, problems) = read_text(text, secrets);
     // Absolute, because the agent reloads the file for `onceward check`.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    (Settings { file, file_as_named: path.to_owned(), text: SourceText::new(text), ..settings }, problems)
+    (
+        Settings {
+            file,
+            file_as_named: path.to_owned(),
+            text: SourceText::new(text),
+            ..settings
+        },
+        problems,
+    )
 }
 
 fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
@@ -190,9 +220,16 @@ fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
     let notes = Notes::new(text);
     for error in errors {
         let at = error.span().map_or(0, |span| span.start);
-        let line = text.lines().nth(text.bytes().take(at).filter(|byte| *byte == b'\n').count());
-        let hint = line.and_then(invisible::character).map(|stray| format!(". The line has {stray}"));
-        notes.syntax_error(at, &format!("{}{}", error.message(), hint.unwrap_or_default()));
+        let line = text
+            .lines()
+            .nth(text.bytes().take(at).filter(|byte| *byte == b'\n').count());
+        let hint = line
+            .and_then(invisible::character)
+            .map(|stray| format!(". The line has {stray}"));
+        notes.syntax_error(
+            at,
+            &format!("{}{}", error.message(), hint.unwrap_or_default()),
+        );
     }
     let settings = all(Section::root(&notes, document.get_ref()), secrets);
     (settings, notes.into_parts().0)
@@ -201,17 +238,29 @@ fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
 fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let agent = AgentSettings::read(root.table("agent"), secrets);
     let state_dir = agent.state_dir.clone();
-    let secrets = Secrets { state_dir: Some(&state_dir), ..secrets };
+    let secrets = Secrets {
+        state_dir: Some(&state_dir),
+        ..secrets
+    };
     let threads = root.table("worker").get("threads", "5", whole(1, 256));
     let sections = root.tables("destination");
     if sections.is_empty() && !root.has("destination") {
-        root.missing("[destination]", "is missing: at least one destination is required");
+        root.missing(
+            "[destination]",
+            "is missing: at least one destination is required",
+        );
     }
     let mut destinations: Vec<DestinationSettings> = Vec::new();
     let mut names = Vec::new();
     for section in sections {
-        let (name, read) =
-            DestinationSettings::read(section, threads, agent.region, secrets, &destinations, &names);
+        let (name, read) = DestinationSettings::read(
+            section,
+            threads,
+            agent.region,
+            secrets,
+            &destinations,
+            &names,
+        );
         names.push(name);
         destinations.extend(read);
     }
@@ -258,14 +307,20 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
 
 /// Every key with its default: what `docs/reference/settings.md` has to list.
 pub fn keys() -> Vec<Key> {
-    let destinations = registry::TYPES
-        .iter()
-        .map(|one| format!("[[destination]]\ntype = '{}'\n{}\n", one.name, one.optional_tables));
+    let destinations = registry::TYPES.iter().map(|one| {
+        format!(
+            "[[destination]]\ntype = '{}'\n{}\n",
+            one.name, one.optional_tables
+        )
+    });
     let text = &(destinations.collect::<String>()
         + "[[route]]\n[[source]]\n[[template]]\nalimtalk = {}\nbrand = {}\n");
     let document = DeTable::parse(text).expect("TOML");
     let notes = Notes::new(text);
-    all(Section::root(&notes, document.get_ref()), Secrets::new(Reading::Nothing, Path::new("")));
+    all(
+        Section::root(&notes, document.get_ref()),
+        Secrets::new(Reading::Nothing, Path::new("")),
+    );
     notes.into_parts().1
 }
 

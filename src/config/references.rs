@@ -7,27 +7,50 @@ use crate::settings::postgres_url::PostgresUrl;
 use crate::settings::secret::Reading;
 
 impl Settings {
-    /// Every secret and file that the settings name, sorted and without duplicates. None of them is opened, so they need not exist.
-    /// A relative path is joined to the folder of [`Settings::file`], and may contain `..` or links.
+    /// Every secret and file that the settings name, sorted and without duplicates. None of them is
+    /// opened, so they need not exist. A relative path is joined to the folder of
+    /// [`Settings::file`], and may contain `..` or links.
     pub(crate) fn references(&self) -> Vec<Reference> {
         // Every secret passes through one parser, so a new key cannot be missed.
         let secrets = RefCell::default();
-        let (settings, _) = read(&self.file, self.text.as_str(), Reading::References(&secrets));
+        let (settings, _) = read(
+            &self.file,
+            self.text.as_str(),
+            Reading::References(&secrets),
+        );
         let mut found = secrets.take();
 
         let mut certificates = vec![settings.alert.ca_file];
         certificates.extend(settings.events.webhook.map(|webhook| webhook.ca_file));
-        certificates.extend(settings.destinations.into_iter().map(|destination| destination.ca_file));
+        certificates.extend(
+            settings
+                .destinations
+                .into_iter()
+                .map(|destination| destination.ca_file),
+        );
         for source in settings.sources {
-            let Ok(url) = PostgresUrl::parse(&source.url, source.ca_file.as_deref()) else { continue };
+            let Ok(url) = PostgresUrl::parse(&source.url, source.ca_file.as_deref()) else {
+                continue;
+            };
             certificates.extend([source.ca_file, url.tls.ca_file]);
             if let Some(client) = url.tls.client {
                 certificates.push(Some(client.chain));
                 found.push(Reference::SecretFile(client.key));
             }
         }
-        found.extend(certificates.into_iter().flatten().map(Reference::Certificate));
-        found.extend(settings.alert.command.first().map(|program| Reference::Program(program.into())));
+        found.extend(
+            certificates
+                .into_iter()
+                .flatten()
+                .map(Reference::Certificate),
+        );
+        found.extend(
+            settings
+                .alert
+                .command
+                .first()
+                .map(|program| Reference::Program(program.into())),
+        );
         found.sort();
         found.dedup();
         found
@@ -69,19 +92,39 @@ mod tests {
             ca_file = 'events.pem'
         ";
         std::fs::write(at("onceward.toml"), text).expect("written");
-        let mut expected =
-            vec![Credential("shop".into()), Variable("TOKEN".into()), Program("/bin/notify".into())];
+        let mut expected = vec![
+            Credential("shop".into()),
+            Variable("TOKEN".into()),
+            Program("/bin/notify".into()),
+        ];
         expected.extend(
-            ["proxy", "hook", "secrets/events", "/elsewhere/token", "/tls/client.key"]
-                .map(at)
-                .map(SecretFile),
+            [
+                "proxy",
+                "hook",
+                "secrets/events",
+                "/elsewhere/token",
+                "/tls/client.key",
+            ]
+            .map(at)
+            .map(SecretFile),
         );
         expected.extend(
-            ["vendor.pem", "alert.pem", "events.pem", "/tls/ca.pem", "/tls/client.pem"]
-                .map(at)
-                .map(Certificate),
+            [
+                "vendor.pem",
+                "alert.pem",
+                "events.pem",
+                "/tls/ca.pem",
+                "/tls/client.pem",
+            ]
+            .map(at)
+            .map(Certificate),
         );
         expected.sort();
-        assert_eq!(Settings::load(&at("onceward.toml")).expect("valid").references(), expected);
+        assert_eq!(
+            Settings::load(&at("onceward.toml"))
+                .expect("valid")
+                .references(),
+            expected
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Reading the settings again: for a reload, for changed secrets, and for the alert about a failed start.
+//! Reading the settings again: for a reload, for changed secrets, and for the alert about a failed
+//! start.
 
 use std::fmt;
 use std::path::Path;
@@ -7,7 +8,8 @@ use std::sync::Arc;
 use super::{AlertSettings, Problem, Settings, SettingsError, SourceSettings, read, text};
 use crate::settings::secret::Reading;
 
-/// The text that the settings were read from. Comparisons ignore it, because a new comment changes no setting.
+/// The text that the settings were read from. Comparisons ignore it, because a new comment changes
+/// no setting.
 #[derive(Clone, Default)]
 pub(crate) struct SourceText(Arc<str>);
 
@@ -34,52 +36,82 @@ impl fmt::Debug for SourceText {
 }
 
 impl Settings {
-    /// Whatever is valid in a settings file that may be invalid or missing, without secrets. All other keys have their defaults.
+    /// Whatever is valid in a settings file that may be invalid or missing, without secrets. All
+    /// other keys have their defaults.
     pub(crate) fn salvage(path: &Path) -> Self {
         read(path, &text(path).unwrap_or_default(), Reading::Nothing).0
     }
 
-    /// Gives the keys that only a restart can apply their `running` values, and names those that differed.
+    /// Gives the keys that only a restart can apply their `running` values, and names those that
+    /// differed.
     pub(crate) fn keep_fixed_keys_of(&mut self, running: &Self) -> Vec<&'static str> {
         fn keep<T: Clone + PartialEq>(new: &mut T, running: &T) -> bool {
             std::mem::replace(new, running.clone()) != *running
         }
         let mut sources = running.sources.clone();
         for source in &mut sources {
-            let is_same = |new: &&SourceSettings| (&new.name, &new.url) == (&source.name, &source.url);
+            let is_same =
+                |new: &&SourceSettings| (&new.name, &new.url) == (&source.name, &source.url);
             if let Some(new) = self.sources.iter().find(is_same) {
                 source.password.clone_from(&new.password);
             }
         }
-        self.destinations.iter_mut().for_each(|destination| destination.region = running.agent.region);
+        self.destinations
+            .iter_mut()
+            .for_each(|destination| destination.region = running.agent.region);
         let keys = [
-            ("[agent] state_dir", keep(&mut self.agent.state_dir, &running.agent.state_dir)),
-            ("[agent] region", keep(&mut self.agent.region, &running.agent.region)),
-            ("[listen] socket", keep(&mut self.listen.socket, &running.listen.socket)),
-            ("[listen] http", keep(&mut self.listen.http, &running.listen.http)),
+            (
+                "[agent] state_dir",
+                keep(&mut self.agent.state_dir, &running.agent.state_dir),
+            ),
+            (
+                "[agent] region",
+                keep(&mut self.agent.region, &running.agent.region),
+            ),
+            (
+                "[listen] socket",
+                keep(&mut self.listen.socket, &running.listen.socket),
+            ),
+            (
+                "[listen] http",
+                keep(&mut self.listen.http, &running.listen.http),
+            ),
             ("[[source]]", keep(&mut self.sources, &sources)),
         ];
-        keys.into_iter().filter_map(|(key, differed)| differed.then_some(key)).collect()
+        keys.into_iter()
+            .filter_map(|(key, differed)| differed.then_some(key))
+            .collect()
     }
 
-    /// These settings with the secrets of the named destinations as they are now, or `None` if those are unchanged or unreadable.
-    /// Edits of the settings file have no effect here, because they may be unfinished.
+    /// These settings with the secrets of the named destinations as they are now, or `None` if
+    /// those are unchanged or unreadable. Edits of the settings file have no effect here, because
+    /// they may be unfinished.
     pub(crate) fn with_current_secrets(&self, names: &[String]) -> Option<Self> {
         let (mut current, problems) = read(&self.file_as_named, self.text.as_str(), Reading::All);
         let lines = (1..).zip(self.text.as_str().lines());
         let starts = Vec::from_iter(
-            lines.filter(|(_, text)| text.trim_start().starts_with("[[destination]]")).map(|(line, _)| line),
+            lines
+                .filter(|(_, text)| text.trim_start().starts_with("[[destination]]"))
+                .map(|(line, _)| line),
         );
         // If the sections are written in another way, a problem may be about any of them.
         let is_unreadable = |index: usize| {
-            problems.iter().filter(|problem| problem.place.starts_with("[[destination]]")).any(|problem| {
-                starts.len() != self.destinations.len()
-                    || starts.partition_point(|start| *start <= problem.line) == index + 1
-            })
+            problems
+                .iter()
+                .filter(|problem| problem.place.starts_with("[[destination]]"))
+                .any(|problem| {
+                    starts.len() != self.destinations.len()
+                        || starts.partition_point(|start| *start <= problem.line) == index + 1
+                })
         };
         current.keep_fixed_keys_of(self);
         let mut settings = self.clone();
-        for (index, (old, new)) in settings.destinations.iter_mut().zip(current.destinations).enumerate() {
+        for (index, (old, new)) in settings
+            .destinations
+            .iter_mut()
+            .zip(current.destinations)
+            .enumerate()
+        {
             if names.contains(&old.name) && !is_unreadable(index) {
                 *old = new;
             }
@@ -89,18 +121,25 @@ impl Settings {
 }
 
 impl AlertSettings {
-    /// The `[alert]` section of `text`, which is or was the content of the file `path`. Invalid keys have their defaults.
+    /// The `[alert]` section of `text`, which is or was the content of the file `path`. Invalid
+    /// keys have their defaults.
     pub(crate) fn from_text(path: &Path, text: &str) -> Self {
         read(path, text, Reading::All).0.alert
     }
 }
 
 impl SettingsError {
-    /// Says where the errors are, for an alert. The full text quotes values, which may be phone numbers or misplaced secrets.
+    /// Says where the errors are, for an alert. The full text quotes values, which may be phone
+    /// numbers or misplaced secrets.
     pub(crate) fn outline(&self) -> String {
-        let Self::Wrong(path, problems) = self else { return self.to_string() };
-        let place =
-            |problem: &Problem| format!("line {} {}", problem.line, problem.place).trim_end().to_owned();
+        let Self::Wrong(path, problems) = self else {
+            return self.to_string();
+        };
+        let place = |problem: &Problem| {
+            format!("line {} {}", problem.line, problem.place)
+                .trim_end()
+                .to_owned()
+        };
         let places: Vec<String> = problems.iter().take(5).map(place).collect();
         format!("{} has errors: {}", path.display(), places.join(", "))
     }

@@ -40,7 +40,10 @@ pub(crate) struct MaxAge {
 impl MaxAge {
     pub(super) fn read(section: &Section<'_>, route: &Route) -> Option<Self> {
         let age = section.get("max_age", "''", unless_empty(duration("1s", "3650d")))?;
-        Some(Self { route: route.clone(), age })
+        Some(Self {
+            route: route.clone(),
+            age,
+        })
     }
 }
 
@@ -57,11 +60,20 @@ pub(super) fn keeps_first(section: &Section<'_>) -> bool {
 impl Route {
     pub(super) fn read(section: &Section<'_>, destinations: &[String], above: &[Self]) -> Self {
         let kind = section.required("kind", "\"GRADE_*\"", some_text);
-        let destination =
-            section.required("destination", "\"bizppurio\"", |value| destination_name(value, destinations));
-        if let Some(first) = above.iter().find(|route| route.kind == "*" || route.kind == kind) {
-            section
-                .problem("kind", format!("is unreachable: the earlier route {:?} matches first", first.kind));
+        let destination = section.required("destination", "\"bizppurio\"", |value| {
+            destination_name(value, destinations)
+        });
+        if let Some(first) = above
+            .iter()
+            .find(|route| route.kind == "*" || route.kind == kind)
+        {
+            section.problem(
+                "kind",
+                format!(
+                    "is unreachable: the earlier route {:?} matches first",
+                    first.kind
+                ),
+            );
         }
         Self { kind, destination }
     }
@@ -83,8 +95,9 @@ impl Fallback {
         if destination == route.destination {
             section.problem("fallback", "must differ from the route's destination");
         }
-        let mut both =
-            destinations.iter().filter(|one| one.name == destination || one.name == route.destination);
+        let mut both = destinations
+            .iter()
+            .filter(|one| one.name == destination || one.name == route.destination);
         if let Some(plain) = both.find(|one| one.capabilities().neutral.is_none()) {
             section.problem(
                 "fallback",
@@ -94,7 +107,11 @@ impl Fallback {
                 ),
             );
         }
-        Some(Self { route: route.clone(), destination, after })
+        Some(Self {
+            route: route.clone(),
+            destination,
+            after,
+        })
     }
 }
 
@@ -104,8 +121,8 @@ fn destination_name(value: &DeValue<'_>, destinations: &[String]) -> Result<Stri
     if destinations.contains(&name) || destinations.iter().any(String::is_empty) {
         return Ok(name);
     }
-    let hint =
-        nearest(&name, destinations.iter().map(String::as_str)).map(|near| format!("; did you mean {near}?"));
+    let hint = nearest(&name, destinations.iter().map(String::as_str))
+        .map(|near| format!("; did you mean {near}?"));
     let expected = format!("the name of a [[destination]]: {}", destinations.join(", "));
     Err(wrong(value, &expected) + &hint.unwrap_or_default())
 }

@@ -25,22 +25,56 @@ pub(crate) struct Preset {
 
 impl Preset {
     pub fn all() -> impl Iterator<Item = Self> {
-        registry::TYPES.iter().copied().map(Self::of).chain(PRESETS.iter().map(Self::of_http))
+        registry::TYPES
+            .iter()
+            .copied()
+            .map(Self::of)
+            .chain(PRESETS.iter().map(Self::of_http))
     }
 
-    fn of_http(HttpPreset { name, url, sandbox_path, keys, secrets }: &HttpPreset) -> Self {
-        let advice = format!("# The mock vendor, `onceward sandbox`. To send real messages, use {url}");
-        let keys =
-            format!("type = \"http\"\n{advice}\nurl = \"http://127.0.0.1:7790{sandbox_path}\"\n{keys}");
-        Self { name, keys, secrets }
+    fn of_http(
+        HttpPreset {
+            name,
+            url,
+            sandbox_path,
+            keys,
+            secrets,
+        }: &HttpPreset,
+    ) -> Self {
+        let advice =
+            format!("# The mock vendor, `onceward sandbox`. To send real messages, use {url}");
+        let keys = format!(
+            "type = \"http\"\n{advice}\nurl = \"http://127.0.0.1:7790{sandbox_path}\"\n{keys}"
+        );
+        Self {
+            name,
+            keys,
+            secrets,
+        }
     }
 
-    fn of(AdapterType { name, default_url, sample, sample_secrets, .. }: &AdapterType) -> Self {
-        let advice = if default_url.is_some() { "remove this line" } else { "enter your vendor's URL" };
+    fn of(
+        AdapterType {
+            name,
+            default_url,
+            sample,
+            sample_secrets,
+            ..
+        }: &AdapterType,
+    ) -> Self {
+        let advice = if default_url.is_some() {
+            "remove this line"
+        } else {
+            "enter your vendor's URL"
+        };
         let url = format!(
             "url = \"http://127.0.0.1:7790\"    # the mock vendor, `onceward sandbox`; {advice} to send real messages"
         );
-        Self { name, keys: format!("type = \"{name}\"\n{url}\n{sample}"), secrets: sample_secrets }
+        Self {
+            name,
+            keys: format!("type = \"{name}\"\n{url}\n{sample}"),
+            secrets: sample_secrets,
+        }
     }
 
     /// The text of the settings file.
@@ -51,7 +85,10 @@ impl Preset {
             .replace("@KEYS@", self.keys.trim_end())
             .replace("@STATE_DIR@", &quoted(state_dir))
             .replace("@SOCKET@", &quoted(socket))
-            .replace("@TIMEZONE@", &system_zone().unwrap_or_else(|| "Asia/Seoul".into()))
+            .replace(
+                "@TIMEZONE@",
+                &system_zone().unwrap_or_else(|| "Asia/Seoul".into()),
+            )
     }
 }
 
@@ -61,7 +98,8 @@ impl Default for Preset {
     }
 }
 
-/// The system's time zone, unless it is UTC or similar: many servers use UTC wherever their customers are.
+/// The system's time zone, unless it is UTC or similar: many servers use UTC wherever their
+/// customers are.
 fn system_zone() -> Option<String> {
     let zone = TimeZone::try_system().ok()?;
     let name = zone.iana_name()?;

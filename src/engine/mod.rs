@@ -1,5 +1,5 @@
-//! The path of a message. A [`relay`] moves it from an outbox to the inbox, the [`dispatcher`] claims it when its [`destination`] has
-//! capacity, and a [`worker`] makes the request.
+//! The path of a message. A [`relay`] moves it from an outbox to the inbox, the [`dispatcher`]
+//! claims it when its [`destination`] has capacity, and a [`worker`] makes the request.
 
 pub mod destination;
 pub mod dispatcher;

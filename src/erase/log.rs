@@ -10,13 +10,23 @@ use crate::store::outbox::follow::{Log, Mirror, SqliteLog};
 const PAGE_ROWS: u32 = 256;
 
 impl Sweep<'_> {
-    /// Names the rows, and returns how many of them the relay has yet to copy. Call this before searching the mirror.
-    pub(super) fn log(&mut self, source: &str, file: &Path, mirror: &Path) -> Result<usize, Refusal> {
+    /// Names the rows, and returns how many of them the relay has yet to copy. Call this before
+    /// searching the mirror.
+    pub(super) fn log(
+        &mut self,
+        source: &str,
+        file: &Path,
+        mirror: &Path,
+    ) -> Result<usize, Refusal> {
         let (mut log, mut rows, mut after) = (SqliteLog::new(file), Vec::new(), Some(i64::MIN));
         while let Some(last) = after {
             let page = log.page(last, PAGE_ROWS)?;
             after = page.rows.last().filter(|_| !page.is_last).map(|row| row.id);
-            rows.extend(page.rows.into_iter().filter(|row| row.is_about(&self.customer)));
+            rows.extend(
+                page.rows
+                    .into_iter()
+                    .filter(|row| row.is_about(&self.customer)),
+            );
         }
         if !rows.is_empty() {
             let ids = Vec::from_iter(rows.iter().map(|row| row.id.to_string())).join(", ");
@@ -24,7 +34,9 @@ impl Sweep<'_> {
         }
         let unread = Mirror::unread(mirror, &mut log, rows)?;
         for row in &unread {
-            self.seen.entry((source.to_owned(), row.key())).or_insert(Effect::Cancels);
+            self.seen
+                .entry((source.to_owned(), row.key()))
+                .or_insert(Effect::Cancels);
         }
         Ok(unread.len())
     }

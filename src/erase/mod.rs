@@ -1,5 +1,6 @@
-//! `erase`: removes one customer's number and texts. Each step is atomic and can be repeated, and the inbox comes first, so an
-//! interrupted run has stopped the messages and is completed by running it again.
+//! `erase`: removes one customer's number and texts. Each step is atomic and can be repeated, and
+//! the inbox comes first, so an interrupted run has stopped the messages and is completed by
+//! running it again.
 
 mod log;
 mod outcome;
@@ -45,12 +46,19 @@ impl Request for Erase {
         let customer = RecipientSearch::whole(&self.to, operator.settings.agent.region)
             .map_err(|error| Refusal::in_field(Kind::BadData, "to", error.to_string()))?;
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
+            return Err(Refusal::new(
+                Kind::Conflict,
+                format!("{why}. Run `onceward adopt` first"),
+            ));
         }
 
         let by = By::new(who, Did::Erase, None);
         let mut sweep = Sweep::new(operator, customer.clone(), by.clone(), self.confirm);
-        let with_conditions = if self.confirm { erase_conditions(operator, &customer)? } else { Vec::new() };
+        let with_conditions = if self.confirm {
+            erase_conditions(operator, &customer)?
+        } else {
+            Vec::new()
+        };
         let found = sweep.pass()?;
         // Searches accept the last digits. Here they must not pass for a customer without messages.
         if found == 0 && matches!(self.to.trim().parse::<u32>(), Ok(..1_000_000)) {
@@ -70,10 +78,16 @@ impl Request for Erase {
             operator.write(move |turn| {
                 turn.erase_unused(&customer)?;
                 turn.erase_left_out()?;
-                turn.audit(&by, &target, None, None).and_then(|()| turn.request_rebuild())
+                turn.audit(&by, &target, None, None)
+                    .and_then(|()| turn.request_rebuild())
             })?;
             let _ = kill::point("erase-before-rebuild");
-            match purge::erase(operator, Method::InPlace { rebuild_bytes_max: u64::MAX }) {
+            match purge::erase(
+                operator,
+                Method::InPlace {
+                    rebuild_bytes_max: u64::MAX,
+                },
+            ) {
                 Ok(paths) => blocked = paths,
                 Err(refusal) => sweep.leave(Remainder::FileBytes, &refusal.text),
             }
@@ -91,9 +105,16 @@ impl Request for Erase {
     }
 }
 
-/// Messages move between the stores meanwhile, and requests in flight have to end. Only a pass that finds nothing proves the result.
+/// Messages move between the stores meanwhile, and requests in flight have to end. Only a pass that
+/// finds nothing proves the result.
 fn repeat_until_clean(operator: &Operator, sweep: &mut Sweep<'_>) -> Result<(), Refusal> {
-    let longest = operator.settings.destinations.iter().map(|one| one.timeout).max().unwrap_or_default();
+    let longest = operator
+        .settings
+        .destinations
+        .iter()
+        .map(|one| one.timeout)
+        .max()
+        .unwrap_or_default();
     let deadline = clock::mono() + longest + GRACE;
     while sweep.pass()? > 0 {
         if clock::mono() > deadline {

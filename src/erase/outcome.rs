@@ -45,7 +45,10 @@ pub(crate) enum Remainder {
 
 impl Remainder {
     pub(crate) fn needs_repeat(self) -> bool {
-        matches!(self, Self::InFlight | Self::Unreachable | Self::FileBytes | Self::WaitingElsewhere)
+        matches!(
+            self,
+            Self::InFlight | Self::Unreachable | Self::FileBytes | Self::WaitingElsewhere
+        )
     }
 
     pub(super) fn with(self, detail: &str) -> Leftover {
@@ -67,6 +70,10 @@ impl Remainder {
             Self::Jobs => format!("{detail} can bring the customer's messages back. Erase again after it has run."),
             Self::Replica => "A replica, such as Litestream's, still has the data. Once the erasure is complete with Litestream stopped, delete the replica and the hidden .*-litestream folder beside each database, and start Litestream again.".into(),
         };
-        Leftover { code: self, detail: detail.to_owned(), text }
+        Leftover {
+            code: self,
+            detail: detail.to_owned(),
+            text,
+        }
     }
 }

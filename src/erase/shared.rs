@@ -1,4 +1,5 @@
-//! The part of a pass that covers a PostgreSQL outbox. Only its owner can stop a claimed message, so other agents get a cancel request.
+//! The part of a pass that covers a PostgreSQL outbox. Only its owner can stop a claimed message,
+//! so other agents get a cancel request.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,8 @@ use crate::operations::text::words;
 use crate::store::inbox;
 use crate::store::outbox::shared::{SharedRow, SharedStore};
 
-/// `erase` does not wait for an agent that has been silent for longer. Such an agent applies its requests before it sends again.
+/// `erase` does not wait for an agent that has been silent for longer. Such an agent applies its
+/// requests before it sends again.
 const RUNNING_WITHIN_MS: i64 = 20_000;
 
 pub(super) struct RemoteCancel {
@@ -28,13 +30,21 @@ impl Sweep<'_> {
     /// Returns how many rows it found, and how many answers of running agents it still expects.
     pub(super) fn shared(&mut self, source: &str) -> Result<usize, Refusal> {
         let (mut server, this) = self.operator.connect(source)?;
-        let others: Vec<_> = server.agents(&this)?.into_iter().filter(|agent| !agent.is_this).collect();
+        let others: Vec<_> = server
+            .agents(&this)?
+            .into_iter()
+            .filter(|agent| !agent.is_this)
+            .collect();
         for agent in &others {
             self.leave(Remainder::OtherAgent, words::host(&agent.id));
         }
         self.leave(Remainder::Postgres, source);
         let since_ms = clock::wall_ms() - RUNNING_WITHIN_MS;
-        let is_running = |id: &str| others.iter().any(|one| one.id == id && one.seen_at_ms > Some(since_ms));
+        let is_running = |id: &str| {
+            others
+                .iter()
+                .any(|one| one.id == id && one.seen_at_ms > Some(since_ms))
+        };
         let mut server = server.with_patience(BULK_TIMEOUT);
         let rows = server.rows_of_customer(&self.customer, &this)?;
         // Before the wipe, after which a repeated run could not find the rows.
@@ -59,17 +69,24 @@ impl Sweep<'_> {
                     continue;
                 }
                 // The request may have come too late.
-                Some(_) if status != Status::Cancelled => drop(self.seen.insert(key, Effect::on(status))),
+                Some(_) if status != Status::Cancelled => {
+                    drop(self.seen.insert(key, Effect::on(status)))
+                }
                 _ => drop(self.seen.entry(key).or_insert(Effect::on(status))),
             }
             reachable.push(row);
         }
-        // Even without rows: an earlier attempt may have wiped them in a commit that has not reached the standby.
+        // Even without rows: an earlier attempt may have wiped them in a commit that has not
+        // reached the standby.
         if self.writes {
             self.finish_rows(server.as_mut(), &this, &reachable)?;
             server.wipe(&reachable)?;
         }
-        for owner in self.owners_without_answer(server.as_mut(), source)?.iter().filter(|id| is_running(id)) {
+        for owner in self
+            .owners_without_answer(server.as_mut(), source)?
+            .iter()
+            .filter(|id| is_running(id))
+        {
             self.leave(Remainder::WaitingElsewhere, words::host(owner));
             awaited += 1;
         }
@@ -77,10 +94,13 @@ impl Sweep<'_> {
     }
 
     fn has_requested(&self, source: &str, key: &str) -> bool {
-        self.remote_cancels.iter().any(|one| one.source == source && one.key == key)
+        self.remote_cancels
+            .iter()
+            .any(|one| one.source == source && one.key == key)
     }
 
-    /// Includes messages that a vendor has had, because their rows do not show a waiting copy or a later retry.
+    /// Includes messages that a vendor has had, because their rows do not show a waiting copy or a
+    /// later retry.
     fn cancel_elsewhere(
         &mut self,
         server: &mut dyn SharedStore,
@@ -90,7 +110,12 @@ impl Sweep<'_> {
     ) -> Result<(), Refusal> {
         let owners: BTreeMap<&str, &str> = rows
             .iter()
-            .filter(|row| !matches!(row.record.status, Status::Cancelled | Status::Skipped | Status::Expired))
+            .filter(|row| {
+                !matches!(
+                    row.record.status,
+                    Status::Cancelled | Status::Skipped | Status::Expired
+                )
+            })
             .filter_map(|row| Some((row.record.message.dedup_key.as_str(), row.agent.as_deref()?)))
             .filter(|(key, owner)| *owner != this && !self.has_requested(source, key))
             .collect();
@@ -98,7 +123,11 @@ impl Sweep<'_> {
             return Ok(());
         }
         for (key, request) in server.request_cancels(&Vec::from_iter(owners.keys().copied()))? {
-            let owner = owners.get(key.as_str()).copied().unwrap_or_default().to_owned();
+            let owner = owners
+                .get(key.as_str())
+                .copied()
+                .unwrap_or_default()
+                .to_owned();
             self.remote_cancels.push(RemoteCancel {
                 source: source.to_owned(),
                 key,
@@ -115,8 +144,14 @@ impl Sweep<'_> {
         source: &str,
     ) -> Result<Vec<String>, Refusal> {
         let mut owners = Vec::new();
-        for cancel in self.remote_cancels.iter_mut().filter(|one| one.source == source) {
-            let Some(request) = cancel.unanswered else { continue };
+        for cancel in self
+            .remote_cancels
+            .iter_mut()
+            .filter(|one| one.source == source)
+        {
+            let Some(request) = cancel.unanswered else {
+                continue;
+            };
             match server.decision(request)? {
                 Some(_) => cancel.unanswered = None,
                 None => owners.push(cancel.owner.clone()),
@@ -132,15 +167,21 @@ impl Sweep<'_> {
         rows: &[SharedRow],
     ) -> Result<(), Refusal> {
         let open = rows.iter().filter(|row| !row.record.status.is_finished());
-        let ids: Vec<String> = open.map(|row| row.record.message.message_id.to_string()).collect();
-        // A running agent ingests unclaimed rows on hold. A later pass cancels them in the inbox, which gives each its event.
+        let ids: Vec<String> = open
+            .map(|row| row.record.message.message_id.to_string())
+            .collect();
+        // A running agent ingests unclaimed rows on hold. A later pass cancels them in the inbox,
+        // which gives each its event.
         if self.operator.settings.with_secrets && !ids.is_empty() {
             server.fetch(&ids, this, legacy::FETCHED)?;
         }
         let reader = self.operator.read()?;
         for id in &ids {
             let records = inbox::records(&reader, &inbox::named(&reader, id, None)?)?;
-            for record in records.iter().filter(|record| record.wiped && record.status.is_finished()) {
+            for record in records
+                .iter()
+                .filter(|record| record.wiped && record.status.is_finished())
+            {
                 server.finish_own(record, this)?;
             }
         }

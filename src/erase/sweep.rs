@@ -54,7 +54,12 @@ pub(super) struct Sweep<'a> {
 }
 
 impl<'a> Sweep<'a> {
-    pub(super) fn new(operator: &'a Operator, customer: RecipientSearch, by: By, writes: bool) -> Self {
+    pub(super) fn new(
+        operator: &'a Operator,
+        customer: RecipientSearch,
+        by: By,
+        writes: bool,
+    ) -> Self {
         Self {
             operator,
             customer,
@@ -76,10 +81,14 @@ impl<'a> Sweep<'a> {
         for source in sources.iter().map(|source| source.state()) {
             let erased = match source.kind() {
                 SourceKind::File => {
-                    let source = Source { name: source.name.clone(), path: source.path.clone().into() };
+                    let source = Source {
+                        name: source.name.clone(),
+                        path: source.path.clone().into(),
+                    };
                     if let Some(file) = followed_file(&*operator.read()?, &source.name)? {
                         let unread = self.log(&source.name, Path::new(&file), &source.path);
-                        found += unread.unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
+                        found += unread
+                            .unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
                     }
                     self.file(&source)
                 }
@@ -88,10 +97,13 @@ impl<'a> Sweep<'a> {
             };
             found += erased.unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
         }
-        for mirror in
-            files::of_removed(&operator.settings.agent.state_dir, &inbox::sources(&*operator.read()?)?)
-        {
-            found += self.file(&mirror).unwrap_or_else(|refusal| self.unreachable(&mirror.name, &refusal));
+        for mirror in files::of_removed(
+            &operator.settings.agent.state_dir,
+            &inbox::sources(&*operator.read()?)?,
+        ) {
+            found += self
+                .file(&mirror)
+                .unwrap_or_else(|refusal| self.unreachable(&mirror.name, &refusal));
         }
         Ok(found)
     }
@@ -108,15 +120,21 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Names the program that has blocked the truncation of a file's WAL. Any such reader may be replicating the file.
+    /// Names the program that has blocked the truncation of a file's WAL. Any such reader may be
+    /// replicating the file.
     pub(super) fn leave_file(&mut self, path: &Path, is_blocked: bool) {
         if is_blocked {
-            let locked = DbError::Locked { path: path.to_owned(), holder: db::holder::in_words(path) };
+            let locked = DbError::Locked {
+                path: path.to_owned(),
+                holder: db::holder::in_words(path),
+            };
             self.leave(Remainder::FileBytes, &locked.to_string());
         }
         // Litestream keeps copies of pages in this folder, also after it has stopped.
-        let cache =
-            path.with_file_name(format!(".{}-litestream", path.file_name().unwrap_or_default().display()));
+        let cache = path.with_file_name(format!(
+            ".{}-litestream",
+            path.file_name().unwrap_or_default().display()
+        ));
         if is_blocked || cache.exists() {
             self.leave(Remainder::Replica, "");
         }
@@ -126,12 +144,16 @@ impl<'a> Sweep<'a> {
         let ids = inbox::privacy::erase::find(&*self.operator.read()?, &self.customer)?;
         for batch in ids.chunks(MESSAGES_PER_TURN) {
             for record in inbox::records(&*self.operator.read()?, batch)? {
-                self.seen.insert((record.source, record.message.dedup_key), Effect::on(record.status));
+                self.seen.insert(
+                    (record.source, record.message.dedup_key),
+                    Effect::on(record.status),
+                );
             }
             if self.writes {
                 let (batch, by) = (batch.to_vec(), self.by.clone());
-                let erased: Vec<_> =
-                    self.operator.write(move |turn| batch.iter().map(|id| turn.erase(*id, &by)).collect())?;
+                let erased: Vec<_> = self
+                    .operator
+                    .write(move |turn| batch.iter().map(|id| turn.erase(*id, &by)).collect())?;
                 self.correct(erased);
             }
         }
@@ -143,8 +165,15 @@ impl<'a> Sweep<'a> {
 
     /// A message that seemed to wait may have been sent meanwhile, or may have been in doubt.
     fn correct(&mut self, erased: Vec<Option<Record>>) {
-        for record in erased.into_iter().flatten().filter(|record| record.status != Status::Cancelled) {
-            self.seen.insert((record.source, record.message.dedup_key), Effect::on(record.status));
+        for record in erased
+            .into_iter()
+            .flatten()
+            .filter(|record| record.status != Status::Cancelled)
+        {
+            self.seen.insert(
+                (record.source, record.message.dedup_key),
+                Effect::on(record.status),
+            );
         }
     }
 
@@ -153,8 +182,14 @@ impl<'a> Sweep<'a> {
         let eraser = Eraser::open(source, &inbox::agent_id(&*self.operator.read()?)?)?;
         let rows = eraser.find(&self.customer).map_err(in_file)?;
         for row in &rows {
-            let effect = if row.is_open { Effect::Cancels } else { Effect::None };
-            self.seen.entry((source.name.clone(), key_in_inbox(row.place, &row.message))).or_insert(effect);
+            let effect = if row.is_open {
+                Effect::Cancels
+            } else {
+                Effect::None
+            };
+            self.seen
+                .entry((source.name.clone(), key_in_inbox(row.place, &row.message)))
+                .or_insert(effect);
         }
         if self.writes {
             for batch in rows.chunks(MESSAGES_PER_TURN) {
@@ -165,14 +200,19 @@ impl<'a> Sweep<'a> {
             }
             eraser.delete_corrections(&self.customer).map_err(in_file)?;
         }
-        // VACUUM can renumber the rows of an application's own tables, so that decision is not ours.
+        // VACUUM can renumber the rows of an application's own tables, so that decision is not
+        // ours.
         if source.name != OWN {
             self.leave(Remainder::ApplicationFile, &source.name);
         }
         if source.name != OWN && !files::is_mirror(&source.path) {
-            let is_blocked = |result: &rusqlite::Result<()>| result.as_ref().is_err_and(db::is_busy);
-            let truncated =
-                if self.writes { retry_truncation(|| eraser.truncate_wal(), is_blocked) } else { Ok(()) };
+            let is_blocked =
+                |result: &rusqlite::Result<()>| result.as_ref().is_err_and(db::is_busy);
+            let truncated = if self.writes {
+                retry_truncation(|| eraser.truncate_wal(), is_blocked)
+            } else {
+                Ok(())
+            };
             self.leave_file(&source.path, is_blocked(&truncated));
             if let Some(error) = truncated.err().filter(|error| !db::is_busy(error)) {
                 self.leave(Remainder::FileBytes, &in_file(error).to_string());
@@ -182,14 +222,22 @@ impl<'a> Sweep<'a> {
     }
 
     /// For each row that is open, its erased message in the inbox.
-    fn erase_open(&self, source: &str, mut rows: Vec<CustomerRow>) -> Result<Vec<Option<Record>>, Refusal> {
-        rows.iter_mut().for_each(|row| route::assign(&mut row.message, &self.operator.settings.routes));
+    fn erase_open(
+        &self,
+        source: &str,
+        mut rows: Vec<CustomerRow>,
+    ) -> Result<Vec<Option<Record>>, Refusal> {
+        rows.iter_mut()
+            .for_each(|row| route::assign(&mut row.message, &self.operator.settings.routes));
         let (source, by) = (source.to_owned(), self.by.clone());
         self.operator.write(move |turn| {
             let erase = |row: &CustomerRow| match row.is_open {
-                true => {
-                    turn.erase_arrival(&source, &row.message, matches!(row.place, Place::Conflict(_)), &by)
-                }
+                true => turn.erase_arrival(
+                    &source,
+                    &row.message,
+                    matches!(row.place, Place::Conflict(_)),
+                    &by,
+                ),
                 false => Ok(None),
             };
             rows.iter().map(erase).collect()
@@ -204,10 +252,14 @@ impl<'a> Sweep<'a> {
             self.leave(Remainder::RemovedSource, source);
         }
         let count = |effect| seen.values().filter(|one| **one == effect).count();
-        let keys = seen.keys().filter(|(_, key)| self.customer.occurs_in(key)).count();
-        for (remainder, count) in
-            [(Remainder::Keys, keys), (Remainder::UnknownOutcomes, count(Effect::StaysUnknown))]
-        {
+        let keys = seen
+            .keys()
+            .filter(|(_, key)| self.customer.occurs_in(key))
+            .count();
+        for (remainder, count) in [
+            (Remainder::Keys, keys),
+            (Remainder::UnknownOutcomes, count(Effect::StaysUnknown)),
+        ] {
             if count > 0 {
                 self.leave(remainder, &count.to_string());
             }
@@ -223,7 +275,10 @@ impl<'a> Sweep<'a> {
             erased: self.writes,
             messages: seen.len() as u32,
             cancelled: count(Effect::Cancels) as u32,
-            complete: !self.leftovers.iter().any(|leftover| leftover.code.needs_repeat()),
+            complete: !self
+                .leftovers
+                .iter()
+                .any(|leftover| leftover.code.needs_repeat()),
             leftovers: self.leftovers,
         })
     }

@@ -1,11 +1,13 @@
-//! Recognises text that was damaged on its way out of a database or a spreadsheet. Each test is a guess.
+//! Recognises text that was damaged on its way out of a database or a spreadsheet. Each test is a
+//! guess.
 
 use encoding_rs::WINDOWS_1252;
 use serde_json::Value;
 
 use crate::base::text::pattern::is_match;
 
-/// Damage from an earlier conversion: an escaped control character, question marks in place of a name's letters, or UTF-8 that was read as Western text.
+/// Damage from an earlier conversion: an escaped control character, question marks in place of a
+/// name's letters, or UTF-8 that was read as Western text.
 pub(crate) fn is_garbled(text: &str) -> bool {
     has_escaped_control(text) || is_lost_name(text) || is_read_as_western(text)
 }
@@ -43,10 +45,13 @@ fn has_lost_letters(text: &str) -> bool {
     stand_for_a_word || stand_in_a_word
 }
 
-/// Only the beginnings of Latin and East Asian letters count, because `É®` and `ß…` are valid UTF-8 too.
+/// Only the beginnings of Latin and East Asian letters count, because `É®` and `ß…` are valid UTF-8
+/// too.
 fn has_part_read_as_western(text: &str) -> bool {
     let mut parts = text.split(|c: char| c.is_ascii() || ('가'..='힣').contains(&c));
-    parts.any(|part| part.starts_with(|c| matches!(c, 'Â'..='Å' | 'à'..='ï')) && is_read_as_western(part))
+    parts.any(|part| {
+        part.starts_with(|c| matches!(c, 'Â'..='Å' | 'à'..='ï')) && is_read_as_western(part)
+    })
 }
 
 /// [`is_in_text`] for each string of a payload.

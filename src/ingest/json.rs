@@ -1,4 +1,5 @@
-//! Parses messages from JSON. Errors name the field and what to write there, and never repeat a value.
+//! Parses messages from JSON. Errors name the field and what to write there, and never repeat a
+//! value.
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -24,7 +25,10 @@ pub(crate) struct Invalid {
 }
 
 fn message_or_key(text: &str) -> Result<NewMessage, Invalid> {
-    message(text).map_err(|error| Invalid { key: key_in(text), error })
+    message(text).map_err(|error| Invalid {
+        key: key_in(text),
+        error,
+    })
 }
 
 fn key_in(text: &str) -> Option<String> {
@@ -40,24 +44,33 @@ pub(crate) fn line(line: &Line) -> Option<Result<NewMessage, Invalid>> {
     match line.text.as_deref().map(str::trim) {
         Ok("") => None,
         Ok(text) => Some(message_or_key(text)),
-        Err(error) => Some(Err(Invalid { key: None, error: FieldError::new("", error.to_string()) })),
+        Err(error) => Some(Err(Invalid {
+            key: None,
+            error: FieldError::new("", error.to_string()),
+        })),
     }
 }
 
-/// The messages in a request body: JSON objects in any layout, or JSON lines of which some are unreadable.
+/// The messages in a request body: JSON objects in any layout, or JSON lines of which some are
+/// unreadable.
 pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, Invalid>>, String> {
     let error = match objects(bytes) {
         Ok(messages) => return Ok(messages),
         Err(error) => format!("not JSON: {error}"),
     };
-    let lines: Vec<Line> =
-        Lines::new(bytes, limits::MESSAGE_FILE).and_then(Iterator::collect).map_err(|_| &error)?;
+    let lines: Vec<Line> = Lines::new(bytes, limits::MESSAGE_FILE)
+        .and_then(Iterator::collect)
+        .map_err(|_| &error)?;
     let decoded: Result<Vec<&str>, _> = lines.iter().map(|line| line.text.as_deref()).collect();
     if let Ok(Ok(messages)) = decoded.map(|lines| objects(lines.join("\n").as_bytes())) {
         return Ok(messages);
     }
     let messages: Vec<_> = lines.iter().filter_map(line).collect();
-    if messages.iter().any(Result::is_ok) { Ok(messages) } else { Err(error) }
+    if messages.iter().any(Result::is_ok) {
+        Ok(messages)
+    } else {
+        Err(error)
+    }
 }
 
 fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, Invalid>>> {
@@ -68,27 +81,37 @@ fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, Invalid>>>
 }
 
 pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FieldError> {
-    let mut json =
-        serde_json::Deserializer::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes));
+    let mut json = serde_json::Deserializer::from_slice(
+        bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes),
+    );
     let value = serde_path_to_error::deserialize(&mut json).map_err(|error| explain(&error))?;
-    json.end().map_err(|_| FieldError::new("", "has more text after the JSON value"))?;
+    json.end()
+        .map_err(|_| FieldError::new("", "has more text after the JSON value"))?;
     Ok(value)
 }
 
 /// serde describes an error only as text, with Rust's type names and the offending value.
 fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError {
     let text = error.inner().to_string();
-    let text = text.rsplit_once(" at line ").map_or(text.as_str(), |(text, _)| text);
+    let text = text
+        .rsplit_once(" at line ")
+        .map_or(text.as_str(), |(text, _)| text);
     if !error.inner().is_data() {
         return FieldError::new(
             "",
-            format!("is not a JSON object: {text} at column {}", error.inner().column()),
+            format!(
+                "is not a JSON object: {text} at column {}",
+                error.inner().column()
+            ),
         );
     }
-    let expected = text.rsplit_once(", expected ").map_or("", |(_, expected)| expected);
+    let expected = text
+        .rsplit_once(", expected ")
+        .map_or("", |(_, expected)| expected);
     let name = text.split('`').nth(1).unwrap_or_default();
     // The bridges log this error, and some producers use recipients as keys.
-    let may_be_a_recipient = name.contains('@') || name.chars().filter(|one| one.is_numeric()).count() > 3;
+    let may_be_a_recipient =
+        name.contains('@') || name.chars().filter(|one| one.is_numeric()).count() > 3;
     let field = if may_be_a_recipient {
         format!("the name before column {}", error.inner().column())
     } else {
@@ -97,13 +120,18 @@ fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError 
     match text.split(" `").next() {
         Some("missing field") => FieldError::new(&field, "is missing"),
         Some("duplicate field") => FieldError::new(&field, "appears twice"),
-        Some("unknown field") if expected.is_empty() => FieldError::new(&field, "is not a known field"),
+        Some("unknown field") if expected.is_empty() => {
+            FieldError::new(&field, "is not a known field")
+        }
         Some("unknown field") => {
             FieldError::new(&field, format!("is not a known field; expected {expected}"))
         }
         _ => {
             let path = error.path().to_string();
-            FieldError::new(path.trim_matches('.'), format!("must be {}", in_json_terms(&path, expected)))
+            FieldError::new(
+                path.trim_matches('.'),
+                format!("must be {}", in_json_terms(&path, expected)),
+            )
         }
     }
 }
@@ -111,7 +139,9 @@ fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError 
 fn in_json_terms<'a>(field: &str, expected: &'a str) -> &'a str {
     match expected {
         _ if field.ends_with("priority") => "a whole number from 0 to 9, without quotes",
-        _ if field.ends_with("_ms") => "whole milliseconds since 1970, without quotes, like 1798761600000",
+        _ if field.ends_with("_ms") => {
+            "whole milliseconds since 1970, without quotes, like 1798761600000"
+        }
         "u8" | "u16" | "u32" | "u64" | "usize" | "i32" | "i64" => "a whole number, without quotes",
         "a string" | "path string" => "a string in double quotes",
         "a boolean" => "true or false, without quotes",
@@ -138,7 +168,11 @@ mod tests {
             ("kind", "01012345678", "the name before column 37"),
             ("recipient", "kind", "kind"),
             (r#""01012345678""#, "1012345678", "recipient"),
-            ("}}", r#"},"priority":"a, expected 1012345678"}"#, "priority"),
+            (
+                "}}",
+                r#"},"priority":"a, expected 1012345678"}"#,
+                "priority",
+            ),
             ("}}", r#"},"expires_at_ms":1.5}"#, "expires_at_ms"),
             ("}}", "}", ""),
             (GOOD, "[]", ""),
@@ -148,7 +182,9 @@ mod tests {
             let error = message(&GOOD.replace(from, to)).expect_err(to);
             assert_eq!(error.field, field);
             assert!(
-                !["1012345678", "u8", "i64", "struct"].iter().any(|word| error.problem.contains(word)),
+                !["1012345678", "u8", "i64", "struct"]
+                    .iter()
+                    .any(|word| error.problem.contains(word)),
                 "{error}"
             );
         }
@@ -157,18 +193,29 @@ mod tests {
     #[test]
     fn a_whole_number_may_have_any_notation() {
         for time in ["1798642800123", "1798642800123.000000", "1.798642800123e12"] {
-            let line = GOOD.replace("}}", &format!(r#"}},"not_before_ms": {time} ,"expires_at_ms":null}}"#));
-            assert_eq!(message(&line).expect(time).not_before_ms, Some(1_798_642_800_123));
+            let line = GOOD.replace(
+                "}}",
+                &format!(r#"}},"not_before_ms": {time} ,"expires_at_ms":null}}"#),
+            );
+            assert_eq!(
+                message(&line).expect(time).not_before_ms,
+                Some(1_798_642_800_123)
+            );
         }
     }
 
     #[test]
     fn a_truncated_line_never_affects_the_others() {
         for_seeds(200, |random| {
-            let truncated: String = GOOD.chars().take(random.usize(1..GOOD.chars().count())).collect();
+            let truncated: String = GOOD
+                .chars()
+                .take(random.usize(1..GOOD.chars().count()))
+                .collect();
             let messages = body(&save(&format!("{GOOD}\n{truncated}\n\n{GOOD}"), random)).unwrap();
-            let keys: Vec<_> =
-                messages.iter().map(|one| Some(one.as_ref().ok()?.dedup_key.as_str())).collect();
+            let keys: Vec<_> = messages
+                .iter()
+                .map(|one| Some(one.as_ref().ok()?.dedup_key.as_str()))
+                .collect();
             assert_eq!(keys, [Some("예약:1"), None, Some("예약:1")]);
         });
     }

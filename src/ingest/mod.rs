@@ -1,5 +1,5 @@
-//! Parses, validates and routes all input: outbox rows, `enqueue`, the API, the bridges and lists. Input that cannot be read as its author
-//! meant it is refused with a reason.
+//! Parses, validates and routes all input: outbox rows, `enqueue`, the API, the bridges and lists.
+//! Input that cannot be read as its author meant it is refused with a reason.
 
 pub(crate) mod damage;
 pub(crate) mod json;

@@ -48,22 +48,33 @@ pub struct NewMessage {
     #[schemars(range(max = 9))]
     pub priority: Option<u8>,
     /// Earliest send time, UTC milliseconds. By default, immediately.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "whole_number")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "whole_number"
+    )]
     pub not_before_ms: Option<i64>,
     /// Deadline, UTC milliseconds.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "whole_number")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "whole_number"
+    )]
     pub expires_at_ms: Option<i64>,
     /// W3C trace context.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<String>,
 }
 
-/// Also one that is written like `1798642800000.000000`, as PostgreSQL prints the result of a calculation.
+/// Also one that is written like `1798642800000.000000`, as PostgreSQL prints the result of a
+/// calculation.
 fn whole_number<'de, D: Deserializer<'de>>(json: D) -> Result<Option<i64>, D::Error> {
     const EXACT_MAX: f64 = (1_u64 << 53) as f64;
 
     // serde_json's own conversion to a float can be off in the last digit.
-    let Some(text) = Option::<Box<RawValue>>::deserialize(json)? else { return Ok(None) };
+    let Some(text) = Option::<Box<RawValue>>::deserialize(json)? else {
+        return Ok(None);
+    };
     if let Ok(number) = text.get().parse() {
         return Ok(Some(number));
     }
@@ -107,15 +118,19 @@ impl NewMessage {
         }
     }
 
-    /// Checks the rules that do not depend on an agent's settings. The error starts with the name of the invalid field.
+    /// Checks the rules that do not depend on an agent's settings. The error starts with the name
+    /// of the invalid field.
     pub fn validate(&self) -> Result<(), String> {
-        self.to_message(clock::wall_ms()).map(drop).map_err(|error| error.to_string())
+        self.to_message(clock::wall_ms())
+            .map(drop)
+            .map_err(|error| error.to_string())
     }
 
     pub(crate) fn to_message(&self, now_ms: i64) -> Result<Message, FieldError> {
         validate::name("dedup_key", &self.dedup_key)?;
         let message = Message {
-            message_id: MessageId::new("ow-000000000000000000000000000"), // the outbox makes one of this length
+            // the outbox makes one of this length
+            message_id: MessageId::new("ow-000000000000000000000000000"),
             dedup_key: self.dedup_key.clone(),
             kind: self.kind.clone(),
             class: validate::class(self.class.as_deref())?,
@@ -139,7 +154,10 @@ impl NewMessage {
         if self.expires_at_ms.is_some_and(|ms| ms <= now_ms) {
             return Err(bad("expires_at_ms", "is in the past".into()));
         }
-        if self.expires_at_ms.is_some_and(|ms| ms <= message.not_before_ms) {
+        if self
+            .expires_at_ms
+            .is_some_and(|ms| ms <= message.not_before_ms)
+        {
             return Err(bad(
                 "expires_at_ms",
                 "is not after the send time, so the message could never be sent".into(),
@@ -148,29 +166,55 @@ impl NewMessage {
         let given = message.destination.clone();
         route::assign(&mut message, &settings.routes);
         match message.destination.as_str() {
-            "" => return Err(bad("kind", format!("has no [[route]] in the settings: {}", self.kind))),
+            "" => {
+                return Err(bad(
+                    "kind",
+                    format!("has no [[route]] in the settings: {}", self.kind),
+                ));
+            }
             name if settings.destination(name).is_none() => {
-                return Err(bad("destination", format!("is not in the settings: {name:?}")));
+                return Err(bad(
+                    "destination",
+                    format!("is not in the settings: {name:?}"),
+                ));
             }
             _ => {}
         }
         let refusal = |unfit: Unfit| {
             let Reason { code, detail } = Reason::parse(&unfit.reason);
             match code {
-                ReasonCode::InvalidRecipient => bad("recipient", number::without_label(detail).to_owned()),
+                ReasonCode::InvalidRecipient => {
+                    bad("recipient", number::without_label(detail).to_owned())
+                }
                 // The field's name is printed before the detail, so it is not repeated.
-                _ => bad("payload", detail.strip_prefix("payload ").unwrap_or(detail).to_owned()),
+                _ => bad(
+                    "payload",
+                    detail.strip_prefix("payload ").unwrap_or(detail).to_owned(),
+                ),
             }
         };
-        let outgoing = render::render(settings, &message).map_err(refusal)?.apply(message.clone());
+        let outgoing = render::render(settings, &message)
+            .map_err(refusal)?
+            .apply(message.clone());
         let fit = fitness::check(settings, &outgoing).map_err(refusal)?;
         // A Korean vendor's spelling would mean another number in another region.
         let region = content::region(&outgoing.payload).unwrap_or(settings.agent.region);
         let may_respell = region == Region::KOREA || !render::is_neutral(settings, &message);
         message.destination = given; // routes may change until it is taken over
-        message.recipient = fit.recipient.filter(|_| may_respell).unwrap_or(message.recipient);
-        let odd = fit.sizes.iter().filter(|size| size.outside_ksx1001 > 0).map(ToString::to_string);
+        message.recipient = fit
+            .recipient
+            .filter(|_| may_respell)
+            .unwrap_or(message.recipient);
+        let odd = fit
+            .sizes
+            .iter()
+            .filter(|size| size.outside_ksx1001 > 0)
+            .map(ToString::to_string);
         let remarks = odd.chain(render::warnings(settings, &outgoing)).collect();
-        Ok(Accepted { message, outgoing, remarks })
+        Ok(Accepted {
+            message,
+            outgoing,
+            remarks,
+        })
     }
 }

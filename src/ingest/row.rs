@@ -1,4 +1,5 @@
-//! Turns an outbox row of any store into a message. An invalid row becomes a message too, so that it can be parked and shown.
+//! Turns an outbox row of any store into a message. An invalid row becomes a message too, so that
+//! it can be parked and shown.
 
 use super::validate::{self, FieldError};
 use crate::base::clock;
@@ -39,15 +40,25 @@ pub(crate) struct ParsedRow {
 
 impl RawRow {
     pub(crate) fn parse(self) -> ParsedRow {
-        let required = [("kind", &self.kind), ("recipient", &self.recipient), ("payload", &self.payload)];
+        let required = [
+            ("kind", &self.kind),
+            ("recipient", &self.recipient),
+            ("payload", &self.payload),
+        ];
         let missing = required
             .iter()
             .find(|(_, text)| text.is_none())
             .map(|(field, _)| FieldError::new(field, "is NULL"));
-        let (class, priority) = (validate::class(self.class.as_deref()), validate::priority(self.priority));
+        let (class, priority) = (
+            validate::class(self.class.as_deref()),
+            validate::priority(self.priority),
+        );
         let (key_error, dedup_key) = match self.dedup_key {
             Key::Text(key) => (validate::name("dedup_key", &key).err(), key),
-            Key::Encoded(key) => (Some(FieldError::new("dedup_key", "is not readable text")), key),
+            Key::Encoded(key) => (
+                Some(FieldError::new("dedup_key", "is not readable text")),
+                key,
+            ),
         };
         let created_at_ms = self.created_at_ms.unwrap_or_else(clock::wall_ms);
         let message = Message {
@@ -65,7 +76,8 @@ impl RawRow {
             created_at_ms,
             traceparent: self.traceparent,
         };
-        // The key comes last: it is the only fault that still allows a release, so it must not hide another.
+        // The key comes last: it is the only fault that still allows a release, so it must not hide
+        // another.
         let errors = [
             self.unreadable,
             missing,
@@ -76,7 +88,11 @@ impl RawRow {
         ];
         ParsedRow {
             message,
-            damage: errors.into_iter().flatten().next().map(|error| ReasonCode::Damaged.with(error)),
+            damage: errors
+                .into_iter()
+                .flatten()
+                .next()
+                .map(|error| ReasonCode::Damaged.with(error)),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The rules for the columns of a message. The outbox triggers check most of them on INSERT, but not on UPDATE, and an
-//! application can drop a trigger.
+//! The rules for the columns of a message. The outbox triggers check most of them on INSERT, but
+//! not on UPDATE, and an application can drop a trigger.
 
 use crate::model::message::{Class, Message};
 
@@ -20,12 +20,19 @@ pub(crate) struct FieldError {
 
 impl FieldError {
     pub(crate) fn new(field: &str, problem: impl Into<String>) -> Self {
-        Self { field: field.to_owned(), problem: problem.into() }
+        Self {
+            field: field.to_owned(),
+            problem: problem.into(),
+        }
     }
 }
 
 fn require(is_valid: bool, field: &str, problem: &str) -> Result<(), FieldError> {
-    if is_valid { Ok(()) } else { Err(FieldError::new(field, problem)) }
+    if is_valid {
+        Ok(())
+    } else {
+        Err(FieldError::new(field, problem))
+    }
 }
 
 pub(super) fn class(text: Option<&str>) -> Result<Class, FieldError> {
@@ -45,7 +52,11 @@ pub(crate) fn name(field: &str, text: &str) -> Result<(), FieldError> {
         field,
         "must be text of 1 to 200 characters",
     )?;
-    require(field == "ordering_key" || !text.contains('\0'), field, "must not contain a NUL")
+    require(
+        field == "ordering_key" || !text.contains('\0'),
+        field,
+        "must not contain a NUL",
+    )
 }
 
 /// All columns except `dedup_key`, whose stored form may be longer than the original.
@@ -57,17 +68,37 @@ pub(super) fn content(message: &Message) -> Result<(), FieldError> {
         "recipient",
         "must be text of at most 200 characters",
     )?;
-    require(!recipient.contains('\0'), "recipient", "must not contain a NUL")?;
-    require(message.payload.len() <= PAYLOAD_BYTES_MAX, "payload", "must be JSON text of at most 64 KiB")?;
-    message.ordering_key.iter().try_for_each(|key| name("ordering_key", key))?;
+    require(
+        !recipient.contains('\0'),
+        "recipient",
+        "must not contain a NUL",
+    )?;
+    require(
+        message.payload.len() <= PAYLOAD_BYTES_MAX,
+        "payload",
+        "must be JSON text of at most 64 KiB",
+    )?;
+    message
+        .ordering_key
+        .iter()
+        .try_for_each(|key| name("ordering_key", key))?;
     let id = message.message_id.as_str();
-    let is_valid_id = (1..=32).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic());
-    require(is_valid_id, "message_id", "must have 1 to 32 ASCII characters and no spaces")?;
+    let is_valid_id =
+        (1..=32).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic());
+    require(
+        is_valid_id,
+        "message_id",
+        "must have 1 to 32 ASCII characters and no spaces",
+    )?;
 
     let problem = "must be milliseconds since 1970 (13 digits, like 1798761600000), not seconds, a duration or calendar digits";
     let is_time = |ms| is_epoch_ms(ms, message.created_at_ms);
     require(is_time(message.not_before_ms), "not_before_ms", problem)?;
-    require(message.expires_at_ms.is_none_or(is_time), "expires_at_ms", problem)
+    require(
+        message.expires_at_ms.is_none_or(is_time),
+        "expires_at_ms",
+        problem,
+    )
 }
 
 fn is_epoch_ms(ms: i64, created_at_ms: i64) -> bool {
@@ -104,8 +135,17 @@ mod tests {
         ] {
             assert!(is_epoch_ms(ms, now_ms), "{ms}");
         }
-        let calendar = [20350105, 2035010509, 203501050900, 20350105090000, 20350105090000000];
-        for ms in calendar.into_iter().chain([46_000, 3_600_000, now_ms / 1_000, now_ms * 1_000]) {
+        let calendar = [
+            20350105,
+            2035010509,
+            203501050900,
+            20350105090000,
+            20350105090000000,
+        ];
+        for ms in calendar
+            .into_iter()
+            .chain([46_000, 3_600_000, now_ms / 1_000, now_ms * 1_000])
+        {
             assert!(!is_epoch_ms(ms, now_ms), "{ms}");
         }
         assert!(is_epoch_ms(190_000, 10_000) && !is_epoch_ms(203501050900, 10_000));

@@ -74,7 +74,9 @@ impl Request for EnqueueJob {
     type Answer = Succeeded<LinesReport>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
-        Run::watch(operator, &self.0, jobs::ENQUEUE, |run, output| enqueue(run, output, &self.0.session))
+        Run::watch(operator, &self.0, jobs::ENQUEUE, |run, output| {
+            enqueue(run, output, &self.0.session)
+        })
     }
 }
 
@@ -100,15 +102,25 @@ impl Request for PreviewJob {
         let mut report = report(operator, &review, is_new_job, |_| true)?;
         // A run's output goes to a journal, and a key may have a number in it.
         for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
-            error.text.extend(line.key.iter().map(|key| format!(" (key {key})")));
+            error
+                .text
+                .extend(line.key.iter().map(|key| format!(" (key {key})")));
         }
 
         for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
-            let JobLine { message, rendered, .. } = prepare(message, settings);
-            let Some(outgoing) = rendered.map(|rendered| rendered.apply(message.clone())) else { continue };
+            let JobLine {
+                message, rendered, ..
+            } = prepare(message, settings);
+            let Some(outgoing) = rendered.map(|rendered| rendered.apply(message.clone())) else {
+                continue;
+            };
             let preview = Preview::of(&message, &outgoing, settings);
             let payload = preview.texts.is_empty().then_some(outgoing.payload);
-            report.previews.push(LinePreview { key: outgoing.dedup_key, preview, payload });
+            report.previews.push(LinePreview {
+                key: outgoing.dedup_key,
+                preview,
+                payload,
+            });
         }
         Ok(findings.preview(job.as_ref(), report))
     }
@@ -120,10 +132,13 @@ fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesR
 
     let has_other_zone = session.has_other_zone_than(&run.job);
     run.job.time_zone = session.time_zone.clone().or(run.job.time_zone.take());
-    run.job.is_new |= has_other_zone || review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
+    run.job.is_new |=
+        has_other_zone || review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
     review.require_period()?;
 
-    let report = report(operator, &review, run.job.is_new, |line| !run.reported.contains(&line.digest))?;
+    let report = report(operator, &review, run.job.is_new, |line| {
+        !run.reported.contains(&line.digest)
+    })?;
     if report.is_in_doubt {
         doubt_invalid_keys(run, &review)?;
     }
@@ -141,20 +156,29 @@ fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesR
     run.job.is_new &= review.new.is_empty();
     run.job.oldest_key_ms = review.oldest_key_ms;
     run.findings = review.findings();
-    run.findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
+    run.findings
+        .warn_if(has_other_zone, job_warning::ZONE_CHANGED);
 
     let origin = run.origin();
-    for InvalidLine { digest, key, error, .. } in review.invalid_lines {
-        run.invalid.insert(digest, UnusedInput::new(&origin, key.as_deref(), &error.field, &error.problem));
+    for InvalidLine {
+        digest, key, error, ..
+    } in review.invalid_lines
+    {
+        run.invalid.insert(
+            digest,
+            UnusedInput::new(&origin, key.as_deref(), &error.field, &error.problem),
+        );
     }
     Ok(report)
 }
 
-/// No run sees a key in the last tenth of its retention if the timer has stopped meanwhile, or if retention was shortened.
+/// No run sees a key in the last tenth of its retention if the timer has stopped meanwhile, or if
+/// retention was shortened.
 fn may_have_lost_keys(job: &Job, operator: &Operator) -> Result<bool, Refusal> {
     let retention_ms = clock::ms(operator.settings.retention.keys);
-    let is_past_retention =
-        job.oldest_key_ms.is_some_and(|since_ms| clock::wall_ms() - since_ms >= retention_ms);
+    let is_past_retention = job
+        .oldest_key_ms
+        .is_some_and(|since_ms| clock::wall_ms() - since_ms >= retention_ms);
     Ok(is_past_retention && lines::may_have_forgotten_keys(&*operator.read()?)?)
 }
 
@@ -164,7 +188,10 @@ fn report(
     is_new_job: bool,
     is_shown: impl Fn(&&InvalidLine) -> bool,
 ) -> Result<LinesReport, Refusal> {
-    let error = |line: &InvalidLine| Refusal { line: Some(line.number), ..line.error.clone().into() };
+    let error = |line: &InvalidLine| Refusal {
+        line: Some(line.number),
+        ..line.error.clone().into()
+    };
     Ok(LinesReport {
         new: review.new.len() as u32,
         known: review.known,
@@ -172,8 +199,19 @@ fn report(
         invalid: review.invalid,
         is_new_job,
         is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
-        errors: review.invalid_lines.iter().filter(is_shown).take(SHOWN_MAX).map(error).collect(),
-        damaged_lines: review.damaged.iter().take(DAMAGED_SHOWN_MAX).copied().collect(),
+        errors: review
+            .invalid_lines
+            .iter()
+            .filter(is_shown)
+            .take(SHOWN_MAX)
+            .map(error)
+            .collect(),
+        damaged_lines: review
+            .damaged
+            .iter()
+            .take(DAMAGED_SHOWN_MAX)
+            .copied()
+            .collect(),
         previews: Vec::new(),
     })
 }
@@ -181,7 +219,11 @@ fn report(
 /// Stores the record too, so that a job with messages is always watched.
 fn insert(run: &Run<'_>, messages: &[Message]) -> Result<(), Refusal> {
     check_can_queue(run.operator)?;
-    let lines = Vec::from_iter(messages.iter().map(|message| prepare(message, &run.operator.settings)));
+    let lines = Vec::from_iter(
+        messages
+            .iter()
+            .map(|message| prepare(message, &run.operator.settings)),
+    );
     let job = run.job.clone();
 
     run.operator.write(move |turn| {
@@ -195,8 +237,13 @@ fn insert(run: &Run<'_>, messages: &[Message]) -> Result<(), Refusal> {
 }
 
 fn doubt_invalid_keys(run: &Run<'_>, review: &Review) -> Result<(), Refusal> {
-    let keys =
-        Vec::from_iter(review.invalid_lines.iter().filter_map(|line| line.key.as_deref()).map(digest_of));
+    let keys = Vec::from_iter(
+        review
+            .invalid_lines
+            .iter()
+            .filter_map(|line| line.key.as_deref())
+            .map(digest_of),
+    );
     let job = run.job.clone();
     run.operator.write(move |turn| {
         turn.store_job(&job)?;
@@ -207,13 +254,17 @@ fn doubt_invalid_keys(run: &Run<'_>, review: &Review) -> Result<(), Refusal> {
 fn check_can_queue(operator: &Operator) -> Result<(), Refusal> {
     let state_dir = &operator.settings.agent.state_dir;
     if disk::is_low(state_dir) {
-        return Err(Refusal::try_again("the disk is nearly full, and nothing is taken until there is room"));
+        return Err(Refusal::try_again(
+            "the disk is nearly full, and nothing is taken until there is room",
+        ));
     }
 
-    let owner = adopt::served_by(&Source { name: OWN.into(), path: own_path(state_dir) })?;
+    let owner = adopt::served_by(&Source {
+        name: OWN.into(),
+        path: own_path(state_dir),
+    })?;
     if owner != Some(inbox::agent_id(&*operator.read()?)?) {
-        let text =
-            "outbox.db belongs to another agent, which may have sent these keys. Run `onceward adopt` first";
+        let text = "outbox.db belongs to another agent, which may have sent these keys. Run `onceward adopt` first";
         return Err(Refusal::new(Kind::Conflict, text));
     }
     Ok(())
@@ -226,5 +277,9 @@ fn prepare(line: &Message, settings: &Settings) -> JobLine {
     if message.not_before_ms <= 0 {
         message.not_before_ms = message.created_at_ms; // as an outbox row without a time has
     }
-    JobLine { rendered: render::render(settings, &message).ok(), message, named_destination }
+    JobLine {
+        rendered: render::render(settings, &message).ok(),
+        message,
+        named_destination,
+    }
 }

@@ -39,12 +39,17 @@ pub(crate) struct PreviewListJob {
 impl Request for SendJob {
     const NAME: &'static str = "send_job";
     const ACTS: bool = true;
-    /// `None` if a later run has overtaken this one. Its older list would bring back cancelled appointments.
+    /// `None` if a later run has overtaken this one. Its older list would bring back cancelled
+    /// appointments.
     type Answer = Succeeded<Option<ListReport>>;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
         Run::watch(operator, &self.run, jobs::SEND, |run, file| {
-            if run.is_overtaken { Ok(None) } else { self.send(run, file, who).map(Some) }
+            if run.is_overtaken {
+                Ok(None)
+            } else {
+                self.send(run, file, who).map(Some)
+            }
         })
     }
 }
@@ -68,7 +73,8 @@ impl Request for PreviewListJob {
 
 impl SendJob {
     fn send(&self, run: &mut Run<'_>, file: &[u8], who: &str) -> Result<ListReport, Refusal> {
-        // If the agent stops during the update, an older list must still find that this one has come first.
+        // If the agent stops during the update, an older list must still find that this one has
+        // come first.
         run.store()?;
 
         let mut report = self.options.upload(run.operator, file, None, who)?;
@@ -78,26 +84,40 @@ impl SendJob {
         }
 
         // Before the update, so that a crash in it cannot lose the alert.
-        if self.options.cancel_most && report.update.as_ref().is_some_and(|update| update.cancels_most) {
+        if self.options.cancel_most
+            && report
+                .update
+                .as_ref()
+                .is_some_and(|update| update.cancels_most)
+        {
             run.job.cancelled_at_ms = Some(clock::wall_ms());
             run.store()?;
         }
 
         if report.has_work() {
-            report = self.options.upload(run.operator, file, report.confirmation.as_deref(), who)?;
+            report =
+                self.options
+                    .upload(run.operator, file, report.confirmation.as_deref(), who)?;
         }
         if *report.queued.get_or_insert(0) > 0 {
             run.job.last_new_ms = Some(clock::wall_ms());
         }
 
         run.findings = findings(run.operator, &self.options, file, &report)?;
-        run.findings.warnings.extend(report.warnings.iter().map(|warning| warning.code.clone()));
+        run.findings
+            .warnings
+            .extend(report.warnings.iter().map(|warning| warning.code.clone()));
         self.note_invalid_rows(run, file, &report)?;
         Ok(report)
     }
 
     /// A row has no key, and its number changes from run to run. So its cells identify it.
-    fn note_invalid_rows(&self, run: &mut Run<'_>, file: &[u8], report: &ListReport) -> Result<(), Refusal> {
+    fn note_invalid_rows(
+        &self,
+        run: &mut Run<'_>,
+        file: &[u8],
+        report: &ListReport,
+    ) -> Result<(), Refusal> {
         let key = |digest: &Digest| format!("{}:{}", self.options.key(), hex(digest));
 
         // A past appointment needs no reminder, but a missed send time is a lost message.
@@ -106,18 +126,37 @@ impl SendJob {
             .iter()
             .filter(|row| row.remark.code == "TOO_LATE" && self.options.before.is_none());
         let problems = BTreeMap::from_iter(
-            report.problems.iter().chain(late).rev().map(|problem| (problem.row, problem)),
+            report
+                .problems
+                .iter()
+                .chain(late)
+                .rev()
+                .map(|problem| (problem.row, problem)),
         );
 
         if !problems.is_empty() {
-            let sheets = self.options.sheets(file, run.operator.settings.agent.region)?;
-            let sheet = sheets.iter().find(|sheet| sheet.name == report.sheet.as_deref().unwrap_or_default());
+            let sheets = self
+                .options
+                .sheets(file, run.operator.settings.agent.region)?;
+            let sheet = sheets
+                .iter()
+                .find(|sheet| sheet.name == report.sheet.as_deref().unwrap_or_default());
             for row in sheet.iter().flat_map(|sheet| sheet.rows()) {
-                let Some(problem) = problems.get(&row.number) else { continue };
+                let Some(problem) = problems.get(&row.number) else {
+                    continue;
+                };
                 let digest = digest_of_row(&row);
-                // A missed message stays missed when its row is gone, so its key is one that no run ends.
-                let suffix = if problem.remark.code == "TOO_LATE" { unused::MISSED } else { "" };
-                run.invalid.insert(digest, problem.as_unused(&run.origin(), &(key(&digest) + suffix)));
+                // A missed message stays missed when its row is gone, so its key is one that no run
+                // ends.
+                let suffix = if problem.remark.code == "TOO_LATE" {
+                    unused::MISSED
+                } else {
+                    ""
+                };
+                run.invalid.insert(
+                    digest,
+                    problem.as_unused(&run.origin(), &(key(&digest) + suffix)),
+                );
             }
         }
         Ok(())
@@ -130,14 +169,17 @@ fn findings(
     file: &[u8],
     report: &ListReport,
 ) -> Result<Findings, Refusal> {
-    let is_misread =
-        options.format.is_none() && is_misread(file, &options.sheets(file, operator.settings.agent.region)?);
+    let is_misread = options.format.is_none()
+        && is_misread(file, &options.sheets(file, operator.settings.agent.region)?);
     // A query may select past appointments, free slots and rows that a condition excludes.
     let is_expected =
         |row: &RowRemark| ["TOO_LATE", "FREE_SLOT", "EXCLUDED"].contains(&row.remark.code.as_str());
     let leaves_out_rows = !report.unreminded.is_empty() || !report.left_out.iter().all(is_expected);
 
-    let mut findings = Findings { has_lines: report.file_rows() > 0, ..Findings::default() };
+    let mut findings = Findings {
+        has_lines: report.file_rows() > 0,
+        ..Findings::default()
+    };
     findings.warn_if(report.has_damaged_text, job_warning::DAMAGED_TEXT);
     findings.warn_if(is_misread, job_warning::MISREAD_ROWS);
     findings.warn_if(report.invalid > 0, job_warning::INVALID_INPUT);
@@ -145,12 +187,18 @@ fn findings(
     Ok(findings)
 }
 
-/// Whether reading the output as CSV has joined or cut the rows that the program meant. `mariadb -B` neither quotes nor escapes a CR.
+/// Whether reading the output as CSV has joined or cut the rows that the program meant.
+/// `mariadb -B` neither quotes nor escapes a CR.
 fn is_misread(file: &[u8], sheets: &[Sheet]) -> bool {
     let [sheet] = sheets else { return false };
-    let Ok(text) = str::from_utf8(file) else { return !sheet.joined_rows.is_empty() };
+    let Ok(text) = str::from_utf8(file) else {
+        return !sheet.joined_rows.is_empty();
+    };
 
-    let has_tabs = text.lines().next().is_some_and(|headings| headings.contains('\t'));
+    let has_tabs = text
+        .lines()
+        .next()
+        .is_some_and(|headings| headings.contains('\t'));
     let ends_lines_with_cr = !text.contains('\n');
     let has_bare_cr = |part: &str| !ends_lines_with_cr && part.replace("\r\n", "").contains('\r');
     if !has_tabs {
@@ -169,7 +217,11 @@ fn may_repeat_lost_run(run: &Run<'_>, report: &ListReport) -> Result<bool, Refus
     }
 
     let now_ms = clock::wall_ms();
-    let has_due_rows = report.hours.values().next().is_none_or(|(first_ms, _)| *first_ms <= now_ms);
+    let has_due_rows = report
+        .hours
+        .values()
+        .next()
+        .is_none_or(|(first_ms, _)| *first_ms <= now_ms);
     let accounted_ms = missing::last_accounted_ms(&*run.operator.read()?)?;
     Ok(has_due_rows && accounted_ms > Some(now_ms - LOST_JOB_MS))
 }

@@ -1,5 +1,6 @@
-//! Watched jobs. A command runs the program, and hands its whole output to the agent in one request. `lines.rs` queues the messages of
-//! `enqueue --job`, `list.rs` uploads the list of `send --job`, and `run.rs` keeps the job's record for both.
+//! Watched jobs. A command runs the program, and hands its whole output to the agent in one
+//! request. `lines.rs` queues the messages of `enqueue --job`, `list.rs` uploads the list of
+//! `send --job`, and `run.rs` keeps the job's record for both.
 
 mod lines;
 mod list;

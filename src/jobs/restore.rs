@@ -1,11 +1,13 @@
-//! After a restore, a job selects the lost period's events again, also those that somebody has cancelled or erased meanwhile.
+//! After a restore, a job selects the lost period's events again, also those that somebody has
+//! cancelled or erased meanwhile.
 
 use rusqlite::{Connection, Result};
 
 use crate::store::inbox::jobs;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 
-/// What can still bring back lost messages, as the subject of a sentence. `None` if no period is missing.
+/// What can still bring back lost messages, as the subject of a sentence. `None` if no period is
+/// missing.
 pub(crate) fn yet_to_run(inbox: &Connection) -> Result<Option<String>> {
     if MissingPeriod::read(inbox)?.is_none() {
         return Ok(None);
@@ -15,6 +17,9 @@ pub(crate) fn yet_to_run(inbox: &Connection) -> Result<Option<String>> {
     Ok(Some(if names.is_empty() {
         "A job or an upload that is newer than the backup".to_owned()
     } else {
-        format!("A job that has not run since the restore ({})", names.join(", "))
+        format!(
+            "A job that has not run since the restore ({})",
+            names.join(", ")
+        )
     }))
 }

@@ -1,4 +1,5 @@
-//! Sorts the lines of a job into new, known and invalid ones, and writes nothing. Most lines are known, so a key is looked up first.
+//! Sorts the lines of a job into new, known and invalid ones, and writes nothing. Most lines are
+//! known, so a key is looked up first.
 
 use std::collections::HashMap;
 
@@ -78,7 +79,10 @@ impl Review {
         };
 
         let unreadable = |error| {
-            Refusal::new(Kind::BadData, format!("the program's output is not readable text: {error}"))
+            Refusal::new(
+                Kind::BadData,
+                format!("the program's output is not readable text: {error}"),
+            )
         };
         for line in Lines::new(output, limits::UPLOAD).map_err(unreadable)? {
             reviewer.line(&line.map_err(unreadable)?)?;
@@ -97,7 +101,10 @@ impl Review {
     }
 
     pub(super) fn findings(&self) -> Findings {
-        let mut findings = Findings { has_lines: self.has_lines(), ..Findings::default() };
+        let mut findings = Findings {
+            has_lines: self.has_lines(),
+            ..Findings::default()
+        };
         findings.warn_if(!self.damaged.is_empty(), job_warning::DAMAGED_TEXT);
         findings.warn_if(self.has_doubtful_text, job_warning::DOUBTFUL_TEXT);
         findings.warn_if(self.invalid > 0, job_warning::INVALID_INPUT);
@@ -118,7 +125,8 @@ impl Review {
 fn is_json(line: &Line) -> bool {
     match &line.text {
         Ok(text) | Err(LineError::Encoding { lossy: text }) => {
-            text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
+            text.trim_start().starts_with(['{', '['])
+                && serde_json::from_str::<IgnoredAny>(text).is_ok()
         }
         Err(LineError::TooLong) => true,
     }
@@ -126,9 +134,14 @@ fn is_json(line: &Line) -> bool {
 
 impl Reviewer<'_> {
     fn line(&mut self, line: &Line) -> rusqlite::Result<()> {
-        let Some(parsed) = ingest::json::line(line) else { return Ok(()) };
+        let Some(parsed) = ingest::json::line(line) else {
+            return Ok(());
+        };
         self.review.has_json = self.review.has_json || parsed.is_ok() || is_json(line);
-        if parsed.as_ref().is_ok_and(|message| damage::is_in_payload(message.payload.get())) {
+        if parsed
+            .as_ref()
+            .is_ok_and(|message| damage::is_in_payload(message.payload.get()))
+        {
             self.review.damaged.push(line.number);
         }
 
@@ -165,21 +178,29 @@ impl Reviewer<'_> {
             self.review.has_expiring_key |= self.last_tenth.contains(self.inbox, known)?;
         }
 
-        let since_ms = known.as_ref().and_then(|known| self.last_tenth.retained_since_ms(known));
+        let since_ms = known
+            .as_ref()
+            .and_then(|known| self.last_tenth.retained_since_ms(known));
         let since_ms = since_ms.unwrap_or(self.now_ms);
-        self.review.oldest_key_ms = Some(self.review.oldest_key_ms.unwrap_or(since_ms).min(since_ms));
+        self.review.oldest_key_ms =
+            Some(self.review.oldest_key_ms.unwrap_or(since_ms).min(since_ms));
         Ok(known)
     }
 
     /// `None` for a repeat. A line that could not be sent, as after its deadline, is one too.
     fn conflict(&self, line: &NewMessage, known: &KnownKey) -> rusqlite::Result<Option<Message>> {
-        let Some(stored) = &known.fingerprint else { return Ok(None) };
+        let Some(stored) = &known.fingerprint else {
+            return Ok(None);
+        };
         if *stored == fingerprint::of_parts(&line.kind, &line.recipient, &line.payload_text()) {
             return Ok(None);
         }
 
         // The stored number has the destination's spelling.
-        let Ok(message) = line.accept(self.settings, self.now_ms).map(|accepted| accepted.message) else {
+        let Ok(message) = line
+            .accept(self.settings, self.now_ms)
+            .map(|accepted| accepted.message)
+        else {
             return Ok(None);
         };
         if *stored == fingerprint::of(&message) || lines::has_conflict(self.inbox, &message)? {
@@ -204,7 +225,10 @@ impl Reviewer<'_> {
             Some(_) => self.review.conflicts.push(message),
             None => {
                 self.seen.insert(message.dedup_key.clone(), content);
-                self.review.new.push(Message { message_id: lines::message_id(&message), ..message });
+                self.review.new.push(Message {
+                    message_id: lines::message_id(&message),
+                    ..message
+                });
             }
         }
     }
@@ -222,7 +246,12 @@ impl Reviewer<'_> {
                     digest_of(&format!("{count} {text}"))
                 }
             };
-            self.review.invalid_lines.push(InvalidLine { number: line.number, digest, key, error });
+            self.review.invalid_lines.push(InvalidLine {
+                number: line.number,
+                digest,
+                key,
+                error,
+            });
         }
     }
 }

@@ -33,7 +33,11 @@ impl Findings {
     pub(super) fn preview<T>(mut self, job: Option<&Job>, report: T) -> Succeeded<T> {
         let has_printed = self.has_lines || job.is_some_and(|job| job.has_printed);
         self.warn_if(!has_printed, job_warning::NEVER_PRINTED);
-        Succeeded { report, gap_ms: None, warnings: self.warnings }
+        Succeeded {
+            report,
+            gap_ms: None,
+            warnings: self.warnings,
+        }
     }
 }
 
@@ -65,12 +69,16 @@ impl<'a> Run<'a> {
         let mut run = Self::begin(operator, request, command)?;
 
         let outcome = match &request.output {
-            Ok(output) => request.session.check_clock(&run.job).and_then(|()| work(&mut run, &output.0)),
+            Ok(output) => request
+                .session
+                .check_clock(&run.job)
+                .and_then(|()| work(&mut run, &output.0)),
             Err(why) => Err(Refusal::new(Kind::No, format!("{why}. Nothing was queued"))),
         };
         match outcome {
             Ok(report) => {
-                run.findings.warn_if(request.has_error_output, job_warning::ERROR_OUTPUT);
+                run.findings
+                    .warn_if(request.has_error_output, job_warning::ERROR_OUTPUT);
                 run.succeed(report)
             }
             Err(refusal) => {
@@ -91,7 +99,8 @@ impl<'a> Run<'a> {
             ));
         }
 
-        let mut job = jobs::named(&reader, &request.name)?.unwrap_or_else(|| Job::new(&request.name));
+        let mut job =
+            jobs::named(&reader, &request.name)?.unwrap_or_else(|| Job::new(&request.name));
         // A run whose file is unreadable does not know these.
         if request.output.is_ok() || job.command.is_empty() {
             job.command = command.to_owned();
@@ -122,12 +131,23 @@ impl<'a> Run<'a> {
 
     fn succeed<T>(self, report: T) -> Result<Succeeded<T>, Refusal> {
         let origin = self.origin();
-        let Self { operator, mut job, reported, invalid, mut findings, is_overtaken } = self;
+        let Self {
+            operator,
+            mut job,
+            reported,
+            invalid,
+            mut findings,
+            is_overtaken,
+        } = self;
         job.has_printed |= findings.has_lines;
         if is_overtaken {
             // The later run has left the outcome that counts.
             operator.write(move |turn| turn.store_job(&job))?;
-            return Ok(Succeeded { report, gap_ms: None, warnings: findings.warnings });
+            return Ok(Succeeded {
+                report,
+                gap_ms: None,
+                warnings: findings.warnings,
+            });
         }
 
         let gap_ms = end_gap(&mut job);
@@ -138,7 +158,9 @@ impl<'a> Run<'a> {
         findings.warn_if(!job.has_printed, job_warning::NEVER_PRINTED);
 
         let digests = Vec::from_iter(invalid.keys().copied());
-        let unreported = invalid.iter().filter(|(digest, _)| !reported.contains(*digest));
+        let unreported = invalid
+            .iter()
+            .filter(|(digest, _)| !reported.contains(*digest));
         let unreported = Vec::from_iter(unreported.map(|(_, line)| line.clone()));
         let invalid = Vec::from_iter(invalid.into_values());
 
@@ -149,7 +171,11 @@ impl<'a> Run<'a> {
             turn.note_unused(OWN, &unreported)?;
             turn.keep_only_unused(&origin, &invalid)
         })?;
-        Ok(Succeeded { report, gap_ms, warnings: findings.warnings })
+        Ok(Succeeded {
+            report,
+            gap_ms,
+            warnings: findings.warnings,
+        })
     }
 }
 
@@ -167,5 +193,8 @@ fn end_gap(job: &mut Job) -> Option<i64> {
 }
 
 pub(super) fn digest_of(text: &str) -> Digest {
-    *digest(&SHA256, text.as_bytes()).as_ref().first_chunk().expect("a digest has 32 bytes")
+    *digest(&SHA256, text.as_bytes())
+        .as_ref()
+        .first_chunk()
+        .expect("a digest has 32 bytes")
 }

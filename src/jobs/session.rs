@@ -14,9 +14,13 @@ const RUN_MAX_MS: i64 = 3_600_000;
 impl Session {
     /// Under a clock that is far behind, a query for recent events selects all old ones.
     pub(super) fn check_clock(&self, job: &Job) -> Result<(), Refusal> {
-        let Some(success_ms) = job.last_success_ms() else { return Ok(()) };
+        let Some(success_ms) = job.last_success_ms() else {
+            return Ok(());
+        };
         let now_ms = clock::wall_ms();
-        let queried_ms = self.wall_ms.map_or(now_ms, |started_ms| started_ms.min(now_ms));
+        let queried_ms = self
+            .wall_ms
+            .map_or(now_ms, |started_ms| started_ms.min(now_ms));
 
         // A confirmation does not cover the time before the clock was corrected.
         let was_corrected = now_ms - queried_ms > RUN_MAX_MS;

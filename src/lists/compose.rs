@@ -1,5 +1,5 @@
-//! Turns a row into a message. The payload has the finished text instead of a template's name, so neither an edited template nor
-//! another server's settings can change what was previewed.
+//! Turns a row into a message. The payload has the finished text instead of a template's name, so
+//! neither an edited template nor another server's settings can change what was previewed.
 
 use std::collections::BTreeSet;
 
@@ -62,13 +62,22 @@ impl<'a> Composer<'a> {
         names: &Names,
         settings: &Settings,
     ) -> Result<Self, ListError> {
-        let template =
-            template(options.template.as_ref(), options.text.as_ref(), options.subject.as_ref(), settings)?;
+        let template = template(
+            options.template.as_ref(),
+            options.text.as_ref(),
+            options.subject.as_ref(),
+            settings,
+        )?;
         let with_column = |name: String| mailing.column_titled(&name).map(|column| (name, column));
-        let kind = options.kind.as_deref().or(batch.kind.as_deref()).unwrap_or(DEFAULT_KIND);
+        let kind = options
+            .kind
+            .as_deref()
+            .or(batch.kind.as_deref())
+            .unwrap_or(DEFAULT_KIND);
         validate::name("kind", kind).map_err(Refusal::from)?;
         let blank = Message {
-            message_id: MessageId::new("ow-000000000000000000000000000"), // the outbox assigns one of this length
+            // the outbox assigns one of this length
+            message_id: MessageId::new("ow-000000000000000000000000000"),
             dedup_key: batch.key(),
             kind: kind.to_owned(),
             class: if options.advertising || batch.is_advertising {
@@ -93,8 +102,11 @@ impl<'a> Composer<'a> {
             created_at_ms: crate::base::clock::wall_ms(),
             traceparent: None,
         };
-        let variables: Vec<_> =
-            template.variable_names().into_iter().map(with_column).collect::<Result<_, _>>()?;
+        let variables: Vec<_> = template
+            .variable_names()
+            .into_iter()
+            .map(with_column)
+            .collect::<Result<_, _>>()?;
         let key_columns = key_columns(&mailing, options, batch)?;
         let row_times = RowTimes::new(options, &mailing, &settings.agent.timezone)?;
         let mut used = Vec::from_iter(
@@ -104,7 +116,12 @@ impl<'a> Composer<'a> {
                 .chain(key_columns.iter().copied())
                 .chain(mailing.filter.columns()),
         );
-        used.extend(row_times.iter().flat_map(|times| &times.columns).chain([&mailing.phone_column]));
+        used.extend(
+            row_times
+                .iter()
+                .flat_map(|times| &times.columns)
+                .chain([&mailing.phone_column]),
+        );
         mailing.check_columns(&used)?;
         Ok(Self {
             name_columns: mailing.name_columns(),
@@ -126,21 +143,38 @@ impl<'a> Composer<'a> {
     pub(super) fn roles(&self, column: u32) -> Vec<&'static str> {
         let roles = [
             ("recipient", column == self.mailing.phone_column),
-            ("variable", self.variables.iter().any(|(_, used)| *used == column)),
+            (
+                "variable",
+                self.variables.iter().any(|(_, used)| *used == column),
+            ),
             ("time", self.is_time(column)),
             ("key", self.key_columns.contains(&column)),
-            ("filter", self.mailing.filter.columns().any(|used| used == column)),
+            (
+                "filter",
+                self.mailing.filter.columns().any(|used| used == column),
+            ),
             ("name", self.name_columns.contains(&column)),
         ];
-        let roles = Vec::from_iter(roles.into_iter().filter_map(|(role, applies)| applies.then_some(role)));
-        if roles.is_empty() { vec!["ignored"] } else { roles }
+        let roles = Vec::from_iter(
+            roles
+                .into_iter()
+                .filter_map(|(role, applies)| applies.then_some(role)),
+        );
+        if roles.is_empty() {
+            vec!["ignored"]
+        } else {
+            roles
+        }
     }
 
     pub(super) fn sheet_row(&self, row: &Row<'_>) -> SheetRow {
         let kept = |text: &str| text.chars().take(KEPT_CHARS_MAX).collect::<String>();
-        let name =
-            Vec::from_iter(self.name_columns.iter().filter_map(|column| mailing::value(row, *column).ok()))
-                .join(" ");
+        let name = Vec::from_iter(
+            self.name_columns
+                .iter()
+                .filter_map(|column| mailing::value(row, *column).ok()),
+        )
+        .join(" ");
         let key_cell = self.key_cells(row).join(" ");
         SheetRow {
             number: Some(row.number),
@@ -156,7 +190,11 @@ impl<'a> Composer<'a> {
 
     /// The key from a row's number and key cells, whatever its other cells have.
     pub(super) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
-        Some(RowKey::new(&self.secret, self.number(row).ok()?.e164(), &self.key_cells(row)))
+        Some(RowKey::new(
+            &self.secret,
+            self.number(row).ok()?.e164(),
+            &self.key_cells(row),
+        ))
     }
 
     pub(super) fn key_of_number(&self, number: &Number) -> RowKey {
@@ -165,33 +203,47 @@ impl<'a> Composer<'a> {
 
     /// For the sheet row of an appointment that has no message here.
     pub(super) fn spare_key(&self, number: &Number, at: DateTime, person: Person) -> RowKey {
-        RowKey::of_appointment(&self.secret, number.e164(), at, person.name.unwrap_or(0) as u32 | 1 << 31)
+        RowKey::of_appointment(
+            &self.secret,
+            number.e164(),
+            at,
+            person.name.unwrap_or(0) as u32 | 1 << 31,
+        )
     }
 
     /// A key for a row's appointment. The first choice is made from its key cells, if it has any.
     ///
-    /// In `outbox.db` it includes the time. Otherwise a visit whose record a restore has lost would share its key and id with the
-    /// customer's next one. A shared outbox has random ids, and its other servers may run release 0.3.0, which knows only the cells.
+    /// In `outbox.db` it includes the time. Otherwise a visit whose record a restore has lost would
+    /// share its key and id with the customer's next one. A shared outbox has random ids, and its
+    /// other servers may run release 0.3.0, which knows only the cells.
     pub(super) fn appointment_key(&self, row: &Row<'_>, at: DateTime, choice: u32) -> RowKey {
         let number = self.number(row).expect("the row was checked before");
         match choice.checked_sub(u32::from(!self.key_columns.is_empty())) {
             None => {
                 let key = RowKey::new(&self.secret, number.e164(), &self.key_cells(row));
-                if self.is_shared { key } else { key.at_time(&self.secret, at) }
+                if self.is_shared {
+                    key
+                } else {
+                    key.at_time(&self.secret, at)
+                }
             }
             Some(choice) => RowKey::of_appointment(&self.secret, number.e164(), at, choice),
         }
     }
 
     pub(super) fn key_cells<'r>(&self, row: &Row<'r>) -> Vec<&'r str> {
-        self.key_columns.iter().map(|column| row.text_in(*column).unwrap_or_default()).collect()
+        self.key_columns
+            .iter()
+            .map(|column| row.text_in(*column).unwrap_or_default())
+            .collect()
     }
 
     pub(super) fn person(&self, row: &Row<'_>) -> Person {
         Person::of(&self.sheet_row(row))
     }
 
-    /// A row's name is its name cell, else the other cells that its text quotes, else its key cells.
+    /// A row's name is its name cell, else the other cells that its text quotes, else its key
+    /// cells.
     pub(super) fn identity(&self, row: &Row<'_>) -> Identity {
         let SheetRow { name, key_cell, .. } = self.sheet_row(row);
         let name = name
@@ -209,20 +261,31 @@ impl<'a> Composer<'a> {
 
     /// [`Self::other_values`], in an order that does not depend on the text's.
     pub(super) fn quoted(&self, row: &Row<'_>) -> String {
-        let mut values = Vec::from_iter(self.other_values(row).iter().map(|value| mark::fold_name(value)));
+        let mut values = Vec::from_iter(
+            self.other_values(row)
+                .iter()
+                .map(|value| mark::fold_name(value)),
+        );
         values.sort_unstable();
         values.join("|")
     }
 
     /// Whether equal texts are for equal names.
     pub(super) fn shows_name(&self) -> bool {
-        self.name_columns.iter().all(|column| self.variables.iter().any(|(_, quoted)| quoted == column))
+        self.name_columns
+            .iter()
+            .all(|column| self.variables.iter().any(|(_, quoted)| quoted == column))
     }
 
     /// [`Self::sheet_row`] with its appointment.
     pub(super) fn booking(&self, row: &Row<'_>) -> SheetRow {
-        let appointment = self.appointment(row).map(|(_, appointment)| appointment.at.to_string());
-        SheetRow { appointment, ..self.sheet_row(row) }
+        let appointment = self
+            .appointment(row)
+            .map(|(_, appointment)| appointment.at.to_string());
+        SheetRow {
+            appointment,
+            ..self.sheet_row(row)
+        }
     }
 
     pub(super) fn has_appointments(&self) -> bool {
@@ -236,32 +299,47 @@ impl<'a> Composer<'a> {
     }
 
     fn is_time(&self, column: u32) -> bool {
-        self.row_times.as_ref().is_some_and(|times| times.columns.contains(&column))
+        self.row_times
+            .as_ref()
+            .is_some_and(|times| times.columns.contains(&column))
     }
 
     /// Whether the text quotes every cell of the row's time.
     pub(super) fn shows_time(&self) -> bool {
         let is_quoted = |column: &u32| self.variables.iter().any(|(_, quoted)| quoted == column);
-        self.row_times.as_ref().is_some_and(|times| times.columns.iter().all(is_quoted))
+        self.row_times
+            .as_ref()
+            .is_some_and(|times| times.columns.iter().all(is_quoted))
     }
 
     /// What the text says other than the number and the time, which can be spelled in many ways.
     pub(super) fn other_values(&self, row: &Row<'_>) -> Vec<String> {
         let columns = self.variables.iter().map(|(_, column)| *column);
-        let columns = columns.filter(|column| *column != self.mailing.phone_column && !self.is_time(*column));
-        columns.map(|column| row.text_in(column).unwrap_or_default().to_owned()).collect()
+        let columns =
+            columns.filter(|column| *column != self.mailing.phone_column && !self.is_time(*column));
+        columns
+            .map(|column| row.text_in(column).unwrap_or_default().to_owned())
+            .collect()
     }
 
-    /// The used columns, except those that only leave out some values. They may have another word for the same thing.
+    /// The used columns, except those that only leave out some values. They may have another word
+    /// for the same thing.
     pub(super) fn decided_columns(&self) -> Vec<u32> {
-        self.used.iter().copied().filter(|column| !self.mailing.filter.passes_any_other(*column)).collect()
+        self.used
+            .iter()
+            .copied()
+            .filter(|column| !self.mailing.filter.passes_any_other(*column))
+            .collect()
     }
 
-    /// A row of an appointment book without a name and a number. Without a column of names, any cell with letters may be one.
+    /// A row of an appointment book without a name and a number. Without a column of names, any
+    /// cell with letters may be one.
     pub(super) fn is_free_slot(&self, row: &Row<'_>) -> bool {
         let may_be_name = |cell: &Cell<'_>| match self.name_columns[..] {
             [] => {
-                !self.is_time(cell.column) && !cell.is_from_above && cell.text.contains(char::is_alphabetic)
+                !self.is_time(cell.column)
+                    && !cell.is_from_above
+                    && cell.text.contains(char::is_alphabetic)
             }
             _ => self.name_columns.contains(&cell.column),
         };
@@ -283,11 +361,19 @@ impl<'a> Composer<'a> {
 
         let time = |row: &Row<'_>| self.appointment(row).map(|(_, appointment)| appointment.at);
         let is_struck = |row: &Row<'_>| {
-            self.used.iter().filter_map(|column| row.cell_in(*column)).any(|cell| cell.is_struck)
+            self.used
+                .iter()
+                .filter_map(|column| row.cell_in(*column))
+                .any(|cell| cell.is_struck)
         };
-        let above =
-            self.mailing.sheet().rows_from(row.number - 1).next().filter(|above| above.number < row.number);
-        let above = above.filter(|above| self.mailing.filter.excludes(above).is_none() && !is_struck(above));
+        let above = self
+            .mailing
+            .sheet()
+            .rows_from(row.number - 1)
+            .next()
+            .filter(|above| above.number < row.number);
+        let above = above
+            .filter(|above| self.mailing.filter.excludes(above).is_none() && !is_struck(above));
         above
             .as_ref()
             .and_then(time)
@@ -296,7 +382,8 @@ impl<'a> Composer<'a> {
     }
 
     pub(super) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {
-        self.mailing.check_width(row, &self.used).is_ok() && self.mailing.check_structure(row).is_ok()
+        self.mailing.check_width(row, &self.used).is_ok()
+            && self.mailing.check_structure(row).is_ok()
     }
 
     /// Says which cell and character make a text unfit, if the reason is a character.
@@ -305,9 +392,14 @@ impl<'a> Composer<'a> {
             return RowRemark::from_reason(row.number, reason);
         };
         let has_it = |column: &u32| {
-            row.text_in(*column).is_some_and(|text| normalize::for_unicode(text).contains(character))
+            row.text_in(*column)
+                .is_some_and(|text| normalize::for_unicode(text).contains(character))
         };
-        let column = self.variables.iter().map(|(_, column)| *column).find(has_it);
+        let column = self
+            .variables
+            .iter()
+            .map(|(_, column)| *column)
+            .find(has_it);
         RowRemark {
             row: row.number,
             name: None,
@@ -322,31 +414,54 @@ impl<'a> Composer<'a> {
         &self,
         row: &Row<'_>,
     ) -> Result<(RowKey, Message, Option<Appointment>), Vec<RowRemark>> {
-        self.mailing.check_structure(row).map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
+        self.mailing
+            .check_structure(row)
+            .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
         self.mailing
             .check_width(row, &self.used)
             .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
         let mut problems = std::collections::BTreeMap::new();
-        let number =
-            self.number(row).map_err(|remark| problems.insert(self.mailing.phone_column, remark)).ok();
+        let number = self
+            .number(row)
+            .map_err(|remark| problems.insert(self.mailing.phone_column, remark))
+            .ok();
         let mut cell = |column| {
-            mailing::value(row, column).map_err(|remark| problems.insert(column, remark)).unwrap_or_default()
+            mailing::value(row, column)
+                .map_err(|remark| problems.insert(column, remark))
+                .unwrap_or_default()
         };
         let values = self
             .variables
             .iter()
             .map(|(name, column)| {
-                (name.clone(), normalize::for_unicode(mailing::without_text_mark(cell(*column))))
+                (
+                    name.clone(),
+                    normalize::for_unicode(mailing::without_text_mark(cell(*column))),
+                )
             })
             .collect();
         let key_cells = Vec::from_iter(self.key_columns.iter().copied().map(cell));
         let (timing, appointment) = self
             .row_times
             .as_ref()
-            .and_then(|times| times.of(row).map_err(|problem| problems.extend([problem])).ok())
+            .and_then(|times| {
+                times
+                    .of(row)
+                    .map_err(|problem| problems.extend([problem]))
+                    .ok()
+            })
             .unzip();
-        for cell in self.mailing.filter.columns().filter_map(|column| row.cell_in(column)) {
-            problems.extend(mailing::check_readable(cell).err().map(|remark| (cell.column, remark)));
+        for cell in self
+            .mailing
+            .filter
+            .columns()
+            .filter_map(|column| row.cell_in(column))
+        {
+            problems.extend(
+                mailing::check_readable(cell)
+                    .err()
+                    .map(|remark| (cell.column, remark)),
+            );
         }
         let Some(number) = number.filter(|_| problems.is_empty()) else {
             let in_cell = |(column, remark)| RowRemark {
@@ -382,7 +497,9 @@ impl<'a> Composer<'a> {
 
     pub(super) fn number(&self, row: &Row<'_>) -> Result<Number, Remark> {
         let (number, first) = (self.mailing.number(row, self.region), self.first_region);
-        if first != self.region && self.mailing.number(row, first).ok().as_ref() != number.as_ref().ok() {
+        if first != self.region
+            && self.mailing.number(row, first).ok().as_ref() != number.as_ref().ok()
+        {
             return Err(remark!(
                 "REGION_CHANGED",
                 "this list was started with the region {first}, which has changed. Write the number with + and its country code",
@@ -399,7 +516,14 @@ pub(super) fn character_in(reason: &str) -> Option<char> {
 }
 
 pub(super) fn unfit_character(character: char) -> Remark {
-    let (shown, code) = (if character.is_control() { ' ' } else { character }, u32::from(character));
+    let (shown, code) = (
+        if character.is_control() {
+            ' '
+        } else {
+            character
+        },
+        u32::from(character),
+    );
     remark!(
         "INVALID_CHARACTER",
         "the text has {shown} (U+{code:04X}), which a Korean text message cannot carry. Remove it",
@@ -415,8 +539,10 @@ pub(super) fn template(
 ) -> Result<Template, Remark> {
     match (name, text) {
         (Some(name), None) if subject.is_none() => {
-            let found =
-                settings.templates.iter().find(|template| template.name == normalize::for_unicode(name));
+            let found = settings
+                .templates
+                .iter()
+                .find(|template| template.name == normalize::for_unicode(name));
             found.cloned().ok_or_else(|| {
                 remark!(
                     "NO_TEMPLATE",
@@ -426,7 +552,11 @@ pub(super) fn template(
             })
         }
         (None, Some(text)) => {
-            if subject.into_iter().chain([text]).any(|text| variables::names(text).is_err()) {
+            if subject
+                .into_iter()
+                .chain([text])
+                .any(|text| variables::names(text).is_err())
+            {
                 return Err(remark!(
                     "INVALID_TEXT",
                     "a placeholder is empty or not closed. Write it as #{{name}}",
@@ -435,8 +565,16 @@ pub(super) fn template(
             }
             // Browsers send line breaks as CR LF.
             let text = Some(text.replace("\r\n", "\n"));
-            let content = Neutral { text, subject: subject.cloned(), ..Neutral::default() };
-            Ok(Template { name: String::new(), class: Class::Transactional, content })
+            let content = Neutral {
+                text,
+                subject: subject.cloned(),
+                ..Neutral::default()
+            };
+            Ok(Template {
+                name: String::new(),
+                class: Class::Transactional,
+                content,
+            })
         }
         _ => Err(remark!(
             "INVALID_TEXT",
@@ -452,7 +590,9 @@ pub(super) fn destination(
     settings: &Settings,
 ) -> Result<DestinationName, Remark> {
     match named.or_else(|| route::destination(&settings.routes, kind)) {
-        Some(name) if settings.neutral_destination(name).is_some() => Ok(DestinationName::new(name)),
+        Some(name) if settings.neutral_destination(name).is_some() => {
+            Ok(DestinationName::new(name))
+        }
         Some(name) => Err(remark!(
             "NO_DESTINATION",
             "{name:?} is not a destination that sends text messages. Choose another destination",
@@ -472,9 +612,16 @@ fn key_columns(
     options: &ListOptions,
     batch: &Definition,
 ) -> Result<Vec<u32>, ListError> {
-    let find =
-        |names: &[String]| names.iter().map(|name| mailing.column(name)).collect::<Result<Vec<_>, _>>();
-    let (names, given) = (batch.key_columns(), BTreeSet::from_iter(find(&options.key_columns)?));
+    let find = |names: &[String]| {
+        names
+            .iter()
+            .map(|name| mailing.column(name))
+            .collect::<Result<Vec<_>, _>>()
+    };
+    let (names, given) = (
+        batch.key_columns(),
+        BTreeSet::from_iter(find(&options.key_columns)?),
+    );
     if given.is_empty() || find(&names).is_ok_and(|own| BTreeSet::from_iter(own) == given) {
         return Ok(find(&names)?);
     }

@@ -1,5 +1,6 @@
-//! The code that confirms a preview: `TIME.DIGEST`, then `.xDEADLINE` and, for an update, `.rREVISION`. It carries the times that the
-//! preview showed, because a relative time would be later by now.
+//! The code that confirms a preview: `TIME.DIGEST`, then `.xDEADLINE` and, for an update,
+//! `.rREVISION`. It carries the times that the preview showed, because a relative time would be
+//! later by now.
 
 use ring::digest::Context;
 
@@ -10,21 +11,36 @@ pub(super) fn code(times: Common, mut digest: Context, updates_revision: Option<
     if let Some(deadline_ms) = times.expires_at_ms {
         digest.update(&deadline_ms.to_be_bytes());
     }
-    let time = times.not_before_ms.map_or("now".to_owned(), |time_ms| time_ms.to_string());
-    let deadline = times.expires_at_ms.map(|time_ms| format!(".x{time_ms}")).unwrap_or_default();
-    let revision = updates_revision.map(|revision| format!(".r{revision}")).unwrap_or_default();
-    format!("{time}.{:.32}{deadline}{revision}", hex::encode(digest.finish()))
+    let time = times
+        .not_before_ms
+        .map_or("now".to_owned(), |time_ms| time_ms.to_string());
+    let deadline = times
+        .expires_at_ms
+        .map(|time_ms| format!(".x{time_ms}"))
+        .unwrap_or_default();
+    let revision = updates_revision
+        .map(|revision| format!(".r{revision}"))
+        .unwrap_or_default();
+    format!(
+        "{time}.{:.32}{deadline}{revision}",
+        hex::encode(digest.finish())
+    )
 }
 
 pub(super) fn times(code: &str) -> Common {
     Common {
         not_before_ms: code.split('.').next().and_then(|time| time.parse().ok()),
-        expires_at_ms: code.split_once(".x").and_then(|(_, rest)| rest.split('.').next()?.parse().ok()),
+        expires_at_ms: code
+            .split_once(".x")
+            .and_then(|(_, rest)| rest.split('.').next()?.parse().ok()),
     }
 }
 
-/// The revision that an update must have been previewed against. After a double click or a crash, the only changes since then are its own.
+/// The revision that an update must have been previewed against. After a double click or a crash,
+/// the only changes since then are its own.
 pub(super) fn revision(code: Option<&str>, batch: &Definition) -> u64 {
     let repeated = code.filter(|_| code == batch.last_update.as_deref());
-    repeated.and_then(|code| code.split_once(".r")?.1.parse().ok()).unwrap_or(batch.revision)
+    repeated
+        .and_then(|code| code.split_once(".r")?.1.parse().ok())
+        .unwrap_or(batch.revision)
 }

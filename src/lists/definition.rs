@@ -17,7 +17,11 @@ use crate::model::message::Class;
 use crate::store::outbox::batches::{Definition, Lead, Written};
 
 pub(super) fn key_names(composer: &Composer<'_>) -> Vec<String> {
-    composer.key_columns.iter().map(|column| composer.mailing.name_of(*column)).collect()
+    composer
+        .key_columns
+        .iter()
+        .map(|column| composer.mailing.name_of(*column))
+        .collect()
 }
 
 /// The batch's definition after this upload.
@@ -25,22 +29,45 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     let (mut definition, options) = (batch.definition.clone(), plan.options);
     definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
     // An empty list cannot show that its options fit the batch's columns.
-    if plan.composer.mailing.rows().chain(plan.composer.mailing.sheet().hidden_rows()).next().is_none() {
+    if plan
+        .composer
+        .mailing
+        .rows()
+        .chain(plan.composer.mailing.sheet().hidden_rows())
+        .next()
+        .is_none()
+    {
         return definition;
     }
     if batch.is_new {
         let mut names = key_names(plan.composer).into_iter();
         (definition.key_column, definition.further_key_columns) = (names.next(), names.collect());
     }
-    let times =
-        plan.in_file.values().map(|row| row.timing).chain(plan.members.values().map(|known| known.timing));
-    definition.last_time_ms = times.map(|timing| timing.not_before_ms).chain([plan.now_ms]).max();
+    let times = plan
+        .in_file
+        .values()
+        .map(|row| row.timing)
+        .chain(plan.members.values().map(|known| known.timing));
+    definition.last_time_ms = times
+        .map(|timing| timing.not_before_ms)
+        .chain([plan.now_ms])
+        .max();
     if let Some(before) = options.before.clone() {
         definition.leads = definition.all_leads();
-        definition.leads.insert(Lead { before, at: options.at.clone() });
-        definition.deadlines_ms.extend(definition.expires_at_ms.into_iter().chain(plan.report.expires_at_ms));
+        definition.leads.insert(Lead {
+            before,
+            at: options.at.clone(),
+        });
+        definition.deadlines_ms.extend(
+            definition
+                .expires_at_ms
+                .into_iter()
+                .chain(plan.report.expires_at_ms),
+        );
         let oldest_ms = plan.now_ms - clock::ms(plan.settings.retention.keys);
-        definition.deadlines_ms.retain(|deadline_ms| *deadline_ms > oldest_ms);
+        definition
+            .deadlines_ms
+            .retain(|deadline_ms| *deadline_ms > oldest_ms);
         definition.has_had_sending_day |= [&definition.written.expires, &options.expires]
             .iter()
             .any(|text| text.as_deref() == Some(SENDING_DAY));
@@ -50,19 +77,27 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
         definition.template.clone_from(&options.template);
         definition.expires_at_ms = plan.report.expires_at_ms;
         let mut numbers = plan.in_file.keys().map(|key| key.recipient);
-        let has_several_numbers =
-            numbers.next().zip(numbers.next_back()).is_some_and(|(first, last)| first != last);
+        let has_several_numbers = numbers
+            .next()
+            .zip(numbers.next_back())
+            .is_some_and(|(first, last)| first != last);
         let expires = options.expires.clone().or(definition.written.expires);
-        definition.written = Written { expires, ..options.to_remember(plan.composer, has_several_numbers) };
+        definition.written = Written {
+            expires,
+            ..options.to_remember(plan.composer, has_several_numbers)
+        };
         if batch.is_new || options.at.is_some() || !options.at_columns.is_empty() {
-            (definition.at, definition.not_before_ms) = (options.at.clone(), plan.report.not_before_ms);
+            (definition.at, definition.not_before_ms) =
+                (options.at.clone(), plan.report.not_before_ms);
         }
     }
-    definition.written.has_varied = Some(!batch.is_new && !options.has_conditions_of(&batch.definition));
+    definition.written.has_varied =
+        Some(!batch.is_new && !options.has_conditions_of(&batch.definition));
     definition
 }
 
-/// Whether this upload changes what later ones inherit, so that it must be saved even if it changes no message.
+/// Whether this upload changes what later ones inherit, so that it must be saved even if it changes
+/// no message.
 pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
     let (old, new) = (&batch.definition, &redefine(plan, batch));
     let deadline = |one: &Definition| {
@@ -73,14 +108,19 @@ pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
         let options = ListOptions::of_batch(one.clone());
         (
             RowTimes::columns(&options, &plan.composer.mailing).ok(),
-            options.before.as_deref().and_then(time::lead_time).map(Span::fieldwise),
+            options
+                .before
+                .as_deref()
+                .and_then(time::lead_time)
+                .map(Span::fieldwise),
             options.at.as_deref().and_then(time::time_of_day),
         )
     };
     let upcoming_ms = |one: &Definition| one.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
     let differs = old.is_advertising != new.is_advertising
         || plan.options.has_picked_values
-            && BTreeSet::from_iter(&old.written.conditions) != BTreeSet::from_iter(&new.written.conditions)
+            && BTreeSet::from_iter(&old.written.conditions)
+                != BTreeSet::from_iter(&new.written.conditions)
         || deadline(old) != deadline(new)
         || row_times(old) != row_times(new)
         || old.at != new.at && upcoming_ms(old) != upcoming_ms(new);
@@ -88,15 +128,17 @@ pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
     !batch.is_new && (differs || batch.may_lack_rows && old.all_leads() != new.all_leads())
 }
 
-/// Warns of an update under whose times no later row could be sent, and does not save it unless it has other work. That is no error,
-/// because a scheduled job can run after its own deadline with nothing to do.
+/// Warns of an update under whose times no later row could be sent, and does not save it unless it
+/// has other work. That is no error, because a scheduled job can run after its own deadline with
+/// nothing to do.
 pub(super) fn review_new_times(plan: &mut Plan<'_>, batch: &Definition, times: Common) {
     let upcoming_ms = times.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
     let has_new_times = plan.options.update
         && plan.report.has_new_options
         && (times.expires_at_ms != batch.expires_at_ms || upcoming_ms.is_some());
-    let is_possible =
-        times.expires_at_ms.is_none_or(|deadline_ms| deadline_ms > upcoming_ms.unwrap_or(plan.now_ms));
+    let is_possible = times
+        .expires_at_ms
+        .is_none_or(|deadline_ms| deadline_ms > upcoming_ms.unwrap_or(plan.now_ms));
     if !has_new_times || is_possible {
         return;
     }

@@ -1,4 +1,5 @@
-//! Rows that need a second look before the list is confirmed, collected into one warning for each kind.
+//! Rows that need a second look before the list is confirmed, collected into one warning for each
+//! kind.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,32 +57,63 @@ impl Doubts {
             naming_rows(
                 &Vec::from_iter(rows.iter().map(u32::to_string)),
                 *count,
-                &Remark { code: code.to_owned(), text: english.to_owned(), korean: korean.to_owned() },
+                &Remark {
+                    code: code.to_owned(),
+                    text: english.to_owned(),
+                    korean: korean.to_owned(),
+                },
             )
         })
     }
 }
 
-fn naming_rows(first: &[String], count: usize, Remark { code, text: english, korean }: &Remark) -> Remark {
+fn naming_rows(
+    first: &[String],
+    count: usize,
+    Remark {
+        code,
+        text: english,
+        korean,
+    }: &Remark,
+) -> Remark {
     let list = first.join(", ");
     let named = match (count, count - first.len()) {
         (1, _) => remark!("", "{english}: row {list}", "{korean}: {list}행"),
         (_, 0) => remark!("", "{english}: rows {list}", "{korean}: {list}행"),
-        (_, more) => remark!("", "{english}: rows {list} and {more} more", "{korean}: {list}행 외 {more}개"),
+        (_, more) => remark!(
+            "",
+            "{english}: rows {list} and {more} more",
+            "{korean}: {list}행 외 {more}개"
+        ),
     };
-    Remark { code: code.clone(), ..named }
+    Remark {
+        code: code.clone(),
+        ..named
+    }
 }
 
 impl Plan<'_> {
     /// Adds the rows and their customers' names to a remark. `None` without rows.
     pub(super) fn about_rows(&self, rows: &[u32], remark: &Remark) -> Option<Remark> {
         let first = || rows.iter().take(ROWS_NAMED);
-        let Remark { code, text, korean } =
-            naming_rows(&Vec::from_iter(first().map(u32::to_string)), rows.len(), remark);
-        let names = Vec::from_iter(first().filter_map(|row| self.composer.sheet_row(&self.row(*row)).name))
-            .join(", ");
-        let names = if names.is_empty() { names } else { format!(" ({names})") };
-        (!rows.is_empty()).then(|| Remark { code, text: text + &names, korean: korean + &names })
+        let Remark { code, text, korean } = naming_rows(
+            &Vec::from_iter(first().map(u32::to_string)),
+            rows.len(),
+            remark,
+        );
+        let names =
+            Vec::from_iter(first().filter_map(|row| self.composer.sheet_row(&self.row(*row)).name))
+                .join(", ");
+        let names = if names.is_empty() {
+            names
+        } else {
+            format!(" ({names})")
+        };
+        (!rows.is_empty()).then(|| Remark {
+            code,
+            text: text + &names,
+            korean: korean + &names,
+        })
     }
 
     /// Notes what is odd about a row whose message will be queued or changed.
@@ -89,27 +121,46 @@ impl Plan<'_> {
         let (mailing, zone) = (&self.composer.mailing, &self.settings.agent.timezone);
         let row = self.row(checked.row);
         let time_ms = checked.timing.not_before_ms;
-        let is_overdue = self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
-        let is_requested = !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
+        let is_overdue =
+            self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
+        let is_requested =
+            !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
         let is_held = self.is_held_afterwards(checked);
         let doubts = [
-            (Doubt::Takeover, !is_held && self.pairing.exchanged.contains(&checked.row)),
+            (
+                Doubt::Takeover,
+                !is_held && self.pairing.exchanged.contains(&checked.row),
+            ),
             (Doubt::OtherKey, self.pairing.spared.contains(&checked.row)),
-            (Doubt::HeldAgain, self.pairing.to_hold.contains(&checked.row)),
+            (
+                Doubt::HeldAgain,
+                self.pairing.to_hold.contains(&checked.row),
+            ),
             (
                 Doubt::OtherZone,
                 self.composer.shows_time()
-                    && self.composer.row_times.as_ref().is_some_and(|times| times.has_other_zone(&row)),
+                    && self
+                        .composer
+                        .row_times
+                        .as_ref()
+                        .is_some_and(|times| times.has_other_zone(&row)),
             ),
             (Doubt::Short, mailing.is_short(&row)),
             (
                 Doubt::Landline,
-                mailing.number(&row, self.settings.agent.region).is_ok_and(|number| number.is_landline()),
+                mailing
+                    .number(&row, self.settings.agent.region)
+                    .is_ok_and(|number| number.is_landline()),
             ),
-            (Doubt::TimePassed, is_overdue && !is_held && self.postponed_ms(checked).is_none()),
+            (
+                Doubt::TimePassed,
+                is_overdue && !is_held && self.postponed_ms(checked).is_none(),
+            ),
             (
                 Doubt::EarlyAppointment,
-                checked.appointment.is_some_and(|appointment| (1..7).contains(&appointment.at.hour())),
+                checked
+                    .appointment
+                    .is_some_and(|appointment| (1..7).contains(&appointment.at.hour())),
             ),
             (
                 Doubt::Night,
@@ -126,10 +177,18 @@ impl Plan<'_> {
 
     /// Notes the marks on a row whose message will go, even if it was queued earlier.
     pub(super) fn doubt_marks(&mut self, row: &Row<'_>) {
-        if row.cells.iter().any(|cell| cell.is_struck || cell.flaw == Some(Flaw::PartlyStruck)) {
+        if row
+            .cells
+            .iter()
+            .any(|cell| cell.is_struck || cell.flaw == Some(Flaw::PartlyStruck))
+        {
             self.doubts.note(Doubt::StruckElsewhere, row.number);
         }
-        if self.composer.mailing.says_void(row, &self.composer.decided_columns()) {
+        if self
+            .composer
+            .mailing
+            .says_void(row, &self.composer.decided_columns())
+        {
             self.doubts.note(Doubt::SaysVoid, row.number);
         }
         if self.composer.mailing.begins_like_footer(row) {
@@ -140,13 +199,24 @@ impl Plan<'_> {
     /// A few rows after the only empty one may be a footer in words that are not known.
     pub(super) fn doubt_last_rows(&mut self) {
         let sheet = self.composer.mailing.sheet();
-        let numbers: BTreeSet<u32> =
-            self.composer.mailing.rows().chain(sheet.hidden_rows()).map(|row| row.number).collect();
-        let mut after_gaps = numbers.iter().skip(1).filter(|number| !numbers.contains(&(**number - 1)));
-        let (Some(first), None) = (after_gaps.next(), after_gaps.next()) else { return };
+        let numbers: BTreeSet<u32> = self
+            .composer
+            .mailing
+            .rows()
+            .chain(sheet.hidden_rows())
+            .map(|row| row.number)
+            .collect();
+        let mut after_gaps = numbers
+            .iter()
+            .skip(1)
+            .filter(|number| !numbers.contains(&(**number - 1)));
+        let (Some(first), None) = (after_gaps.next(), after_gaps.next()) else {
+            return;
+        };
         if numbers.range(first..).count() <= FOOTER_ROWS_MAX {
             let rows = Vec::from_iter(self.to_send().map(|row| row.row).filter(|row| row >= first));
-            rows.into_iter().for_each(|row| self.doubts.note(Doubt::AfterGap, row));
+            rows.into_iter()
+                .for_each(|row| self.doubts.note(Doubt::AfterGap, row));
         }
     }
 }

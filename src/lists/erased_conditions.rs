@@ -1,6 +1,8 @@
-//! Erases a customer's name from the conditions that a batch remembers, as in `--where Guardian=NAME`.
+//! Erases a customer's name from the conditions that a batch remembers, as in
+//! `--where Guardian=NAME`.
 //!
-//! A placeholder stays, and makes the next update ask for its conditions. Without it, that update would send to everybody.
+//! A placeholder stays, and makes the next update ask for its conditions. Without it, that update
+//! would send to everybody.
 
 use std::sync::PoisonError;
 
@@ -21,7 +23,8 @@ use crate::store::outbox::batches::{Definition, Written};
 
 const PLACEHOLDER: &str = "=(erased)";
 
-/// Call this before the customer's texts are wiped. Returns the customer's batches whose conditions may be about a person.
+/// Call this before the customer's texts are wiped. Returns the customer's batches whose conditions
+/// may be about a person.
 pub(crate) fn erase_conditions(
     operator: &Operator,
     customer: &RecipientSearch,
@@ -29,7 +32,9 @@ pub(crate) fn erase_conditions(
     let batches = identity::definitions_in_inbox(&*operator.read()?)?;
     let mut names = Vec::new();
     for batch in batches {
-        let Some(personal) = personal_conditions(operator, &batch, customer)? else { continue };
+        let Some(personal) = personal_conditions(operator, &batch, customer)? else {
+            continue;
+        };
         if !personal.is_empty() {
             erase(operator, &batch.name, &personal)?;
         }
@@ -38,19 +43,25 @@ pub(crate) fn erase_conditions(
     Ok(names)
 }
 
-/// Puts an upload's values in place of the erased ones. The batch then still has its own conditions, so a row that fails them is cancelled.
+/// Puts an upload's values in place of the erased ones. The batch then still has its own
+/// conditions, so a row that fails them is cancelled.
 pub(super) fn replace_erased(written: &mut Written, given: &[String]) {
     if given.is_empty() {
         return;
     }
 
-    let erased = Vec::from_iter(written.conditions.extract_if(.., |text| text.ends_with(PLACEHOLDER)));
+    let erased = Vec::from_iter(
+        written
+            .conditions
+            .extract_if(.., |text| text.ends_with(PLACEHOLDER)),
+    );
     for column in erased.iter().map(|text| text.trim_end_matches(PLACEHOLDER)) {
         if let Some(at) = written.filtered.iter().position(|name| name == column) {
             written.filtered.remove(at);
         }
         for text in given {
-            let is_value = Condition::parse(text).is_ok_and(|one| one.is_wanted && one.column == column);
+            let is_value =
+                Condition::parse(text).is_ok_and(|one| one.is_wanted && one.column == column);
             if is_value && !written.conditions.contains(text) {
                 written.conditions.push(text.clone());
                 written.filtered.push(column.to_owned());
@@ -61,7 +72,10 @@ pub(super) fn replace_erased(written: &mut Written, given: &[String]) {
 
 /// Other customers may meet an erased condition by now.
 pub(super) fn require_intact(inherited: &[String]) -> Result<(), Remark> {
-    let Some(column) = inherited.iter().find_map(|text| text.strip_suffix(PLACEHOLDER)) else {
+    let Some(column) = inherited
+        .iter()
+        .find_map(|text| text.strip_suffix(PLACEHOLDER))
+    else {
         return Ok(());
     };
     Err(remark!(
@@ -78,21 +92,26 @@ fn personal_conditions<'a>(
     batch: &'a Definition,
     customer: &RecipientSearch,
 ) -> Result<Option<Vec<Condition<'a>>>, Refusal> {
-    let conditions = batch.written.conditions.iter().filter_map(|text| Condition::parse(text).ok());
+    let conditions = batch
+        .written
+        .conditions
+        .iter()
+        .filter_map(|text| Condition::parse(text).ok());
     let mut conditions = Vec::from_iter(
-        conditions.filter(|one| one.value.len() > 1 && !is_booked(one.value) && !is_void(one.value)),
+        conditions
+            .filter(|one| one.value.len() > 1 && !is_booked(one.value) && !is_void(one.value)),
     );
     if conditions.is_empty() {
         return Ok(None);
     }
 
     let batch_key = &batch.key();
-    let own_keys = Vec::from_iter(
-        customer
-            .keys()
-            .iter()
-            .map(|number| format!("{batch_key}:{}", RowKey::new(&batch.digest_key(), number, &[]))),
-    );
+    let own_keys = Vec::from_iter(customer.keys().iter().map(|number| {
+        format!(
+            "{batch_key}:{}",
+            RowKey::new(&batch.digest_key(), number, &[])
+        )
+    }));
     let mut own_texts = Vec::new();
 
     let mut visit = |member: Member| {
@@ -104,15 +123,21 @@ fn personal_conditions<'a>(
         }
     };
 
-    let query = MemberQuery { batch_key, with_payloads: true };
-    operator.batch_source(OWN).batch_members(query, &mut visit)?;
+    let query = MemberQuery {
+        batch_key,
+        with_payloads: true,
+    };
+    operator
+        .batch_source(OWN)
+        .batch_members(query, &mut visit)?;
     batches::members(&*operator.read()?, query, &mut visit)?;
 
     conditions.retain(|one| one.is_wanted && own_texts.iter().any(|text| quotes(text, one.value)));
     Ok((!own_texts.is_empty()).then_some(conditions))
 }
 
-/// The strings of a payload, one in each line. In JSON, an escape such as `\n` would be a part of the next word.
+/// The strings of a payload, one in each line. In JSON, an escape such as `\n` would be a part of
+/// the next word.
 fn texts_of(payload: &str) -> String {
     fn strings(json: &Value) -> String {
         match json {
@@ -127,7 +152,8 @@ fn texts_of(payload: &str) -> String {
     serde_json::from_str(payload).map_or_else(|_| fold(payload), |json| strings(&json))
 }
 
-/// Whether the text has the value as a word of its own. Korean attaches titles and particles to a name, as in `홍길동님`.
+/// Whether the text has the value as a word of its own. Korean attaches titles and particles to a
+/// name, as in `홍길동님`.
 fn quotes(text: &str, value: &str) -> bool {
     let value = fold(value);
     let is_one_syllable = value.chars().count() == 1;
@@ -135,8 +161,11 @@ fn quotes(text: &str, value: &str) -> bool {
     text.match_indices(&value).any(|(at, _)| {
         let before = &text[..at];
         let after = &text[at + value.len()..];
-        let has_suffix =
-            if is_one_syllable { after.starts_with(['님', '씨']) } else { after.starts_with(is_hangul) };
+        let has_suffix = if is_one_syllable {
+            after.starts_with(['님', '씨'])
+        } else {
+            after.starts_with(is_hangul)
+        };
 
         !continues_word(before, &value) && (has_suffix || !continues_word(&value, after))
     })
@@ -144,7 +173,9 @@ fn quotes(text: &str, value: &str) -> bool {
 
 /// Chinese and Japanese have no spaces, so each of their characters can begin a word.
 fn continues_word(left: &str, right: &str) -> bool {
-    let (Some(last), Some(first)) = (left.chars().next_back(), right.chars().next()) else { return false };
+    let (Some(last), Some(first)) = (left.chars().next_back(), right.chars().next()) else {
+        return false;
+    };
     let is_alphabetic = |letter: char| letter.is_alphanumeric() && letter < '\u{2e80}';
 
     is_hangul(last) && is_hangul(first) || is_alphabetic(last) && is_alphabetic(first)
@@ -156,12 +187,17 @@ fn is_hangul(letter: char) -> bool {
 
 fn erase(operator: &Operator, name: &str, personal: &[Condition<'_>]) -> Result<(), Refusal> {
     let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
-    let copies = identity::local_definitions(operator)?.into_iter().filter(|batch| batch.name == name);
-    let Some(mut batch) = copies.max_by_key(|batch| batch.revision) else { return Ok(()) };
+    let copies = identity::local_definitions(operator)?
+        .into_iter()
+        .filter(|batch| batch.name == name);
+    let Some(mut batch) = copies.max_by_key(|batch| batch.revision) else {
+        return Ok(());
+    };
 
     for text in &mut batch.written.conditions {
         let is_same = |one: &&Condition<'_>| {
-            Condition::parse(text).is_ok_and(|own| (own.column, own.value) == (one.column, one.value))
+            Condition::parse(text)
+                .is_ok_and(|own| (own.column, own.value) == (one.column, one.value))
         };
         if let Some(condition) = personal.iter().find(is_same) {
             *text = format!("{}{PLACEHOLDER}", condition.column);
@@ -192,7 +228,11 @@ mod tests {
             ("尊敬的王伟先生", "王伟", true),
         ] {
             let payload = format!(r#"{{"text": "{text}"}}"#);
-            assert_eq!(quotes(&texts_of(&payload), value), expected, "{value} in {text}");
+            assert_eq!(
+                quotes(&texts_of(&payload), value),
+                expected,
+                "{value} in {text}"
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Foresees which of a batch's messages go on which day, and which are put on hold. Of other messages, it knows only those that were sent.
+//! Foresees which of a batch's messages go on which day, and which are put on hold. Of other
+//! messages, it knows only those that were sent.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -37,7 +38,11 @@ struct Counted(VecDeque<i64>);
 impl Counted {
     fn fills(&mut self, time_ms: i64, quota: Option<Quota>) -> bool {
         let Some(quota) = quota else { return false };
-        while self.0.front().is_some_and(|first_ms| time_ms - first_ms >= clock::ms(quota.window)) {
+        while self
+            .0
+            .front()
+            .is_some_and(|first_ms| time_ms - first_ms >= clock::ms(quota.window))
+        {
             self.0.pop_front();
         }
         self.0.len() >= quota.messages as usize
@@ -50,18 +55,32 @@ impl Plan<'_> {
         let mut going = self.going();
         let is_held = |one: &mut Going| one.row.is_some_and(|row| self.is_held_afterwards(&row));
         let mut held = going.extract_if(.., is_held).count() as u32;
-        let (settings, mut excess, mut days) = (&self.settings.limits, Excess::default(), BTreeMap::new());
-        let (mut texts, mut recipients, mut total) =
-            (BTreeMap::new(), BTreeMap::<_, Counted>::new(), Counted::default());
+        let (settings, mut excess, mut days) =
+            (&self.settings.limits, Excess::default(), BTreeMap::new());
+        let (mut texts, mut recipients, mut total) = (
+            BTreeMap::new(),
+            BTreeMap::<_, Counted>::new(),
+            Counted::default(),
+        );
         if let Some((quota, first)) = settings.total.zip(going.first()) {
             let used = limits::admitted_since(inbox, first.time_ms - clock::ms(quota.window))?;
-            total.0.extend(std::iter::repeat_n(first.time_ms, used as usize));
+            total
+                .0
+                .extend(std::iter::repeat_n(first.time_ms, used as usize));
         }
         for one in &going {
-            let Going { key, content, time_ms, row } = *one;
-            let recipient = recipients.entry(key.recipient).or_insert_with(|| self.sent_to(key));
-            let window =
-                settings.same_text.map(|window| limits::same_text_window(window, time_ms > self.now_ms));
+            let Going {
+                key,
+                content,
+                time_ms,
+                row,
+            } = *one;
+            let recipient = recipients
+                .entry(key.recipient)
+                .or_insert_with(|| self.sent_to(key));
+            let window = settings
+                .same_text
+                .map(|window| limits::same_text_window(window, time_ms > self.now_ms));
             let is_repeat = row.is_some_and(|row| row.repeats_sent_text)
                 || window
                     .zip(texts.get(&(key.recipient, content)))
@@ -77,7 +96,8 @@ impl Plan<'_> {
                 recipient.0.push_back(time_ms);
                 total.0.push_back(time_ms);
                 if row.is_some() || self.kept.contains_key(&key) {
-                    days.entry(self.calendar.day(time_ms)).or_insert((0, time_ms, time_ms));
+                    days.entry(self.calendar.day(time_ms))
+                        .or_insert((0, time_ms, time_ms));
                     days.entry(self.calendar.day(time_ms))
                         .and_modify(|day| *day = (day.0 + 1, day.1, time_ms));
                 }
@@ -88,9 +108,14 @@ impl Plan<'_> {
         }
         self.report.held = held;
         if self.composer.row_times.is_some() {
-            self.report.days = days.iter().map(|(day, (count, ..))| (day.to_string(), *count)).collect();
-            self.report.hours =
-                days.iter().map(|(day, (_, first, last))| (day.to_string(), (*first, *last))).collect();
+            self.report.days = days
+                .iter()
+                .map(|(day, (count, ..))| (day.to_string(), *count))
+                .collect();
+            self.report.hours = days
+                .iter()
+                .map(|(day, (_, first, last))| (day.to_string(), (*first, *last)))
+                .collect();
         }
         Ok(excess)
     }
@@ -112,18 +137,36 @@ impl Plan<'_> {
             row: Some(*row),
         };
         let is_queued = |known: &Known| {
-            known.status == Some(Status::Pending) || known.may_return || known.is_held_only_for_its_row()
+            known.status == Some(Status::Pending)
+                || known.may_return
+                || known.is_held_only_for_its_row()
         };
         let mut earlier: BTreeMap<RowKey, Going> = BTreeMap::new();
-        for (key, known) in self.members.iter().filter(|(_, known)| known.status == Some(Status::Pending)) {
-            let (time_ms, row) =
-                (known.timing.not_before_ms.max(self.now_ms), self.in_file.get(key).copied());
-            earlier.insert(*key, Going { key: *key, content: known.content, time_ms, row });
+        for (key, known) in self
+            .members
+            .iter()
+            .filter(|(_, known)| known.status == Some(Status::Pending))
+        {
+            let (time_ms, row) = (
+                known.timing.not_before_ms.max(self.now_ms),
+                self.in_file.get(key).copied(),
+            );
+            earlier.insert(
+                *key,
+                Going {
+                    key: *key,
+                    content: known.content,
+                    time_ms,
+                    row,
+                },
+            );
         }
         for key in self.update.iter().flat_map(super::update::Update::stopped) {
             earlier.remove(key);
         }
-        let changed = self.to_change().filter(|row| is_queued(&self.members[&row.key]) && !row.is_opted_out);
+        let changed = self
+            .to_change()
+            .filter(|row| is_queued(&self.members[&row.key]) && !row.is_opted_out);
         earlier.extend(changed.map(|row| (row.key, of_row(row))));
         let mut all = Vec::from_iter(earlier.into_values().chain(self.to_send().map(of_row)));
         all.sort_by_key(|one| one.time_ms);
@@ -131,14 +174,24 @@ impl Plan<'_> {
     }
 
     fn sent_to(&self, key: RowKey) -> Counted {
-        let sent = self.members.range(key.siblings()).filter(|(_, known)| known.status == Some(Status::Sent));
+        let sent = self
+            .members
+            .range(key.siblings())
+            .filter(|(_, known)| known.status == Some(Status::Sent));
         let mut times = Vec::from_iter(sent.filter_map(|(_, known)| known.changed_at_ms));
         times.sort_unstable();
         Counted(times.into())
     }
 
     pub(super) fn limit_warnings(&self, excess: &Excess) -> [Option<Remark>; 3] {
-        let (limits, Excess { same_text, per_recipient, total }) = (&self.settings.limits, excess);
+        let (
+            limits,
+            Excess {
+                same_text,
+                per_recipient,
+                total,
+            },
+        ) = (&self.settings.limits, excess);
         [
             limits.total.filter(|_| *total > 0).map(|quota| {
                 remark!(

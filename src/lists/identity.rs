@@ -22,7 +22,8 @@ pub(super) struct Batch {
     pub(super) is_new: bool,
     /// Rows that are new here may have been uploaded and sent in a history that is lost.
     pub(super) may_lack_rows: bool,
-    /// If this server's data was ever restored or moved: until when messages may have gone without a record.
+    /// If this server's data was ever restored or moved: until when messages may have gone without
+    /// a record.
     pub(super) restored_at_ms: Option<i64>,
 }
 
@@ -31,8 +32,12 @@ impl Batch {
     pub(super) fn open(operator: &Operator, options: &ListOptions) -> Result<Self, ListError> {
         let name = BatchName::parse(&options.batch)?;
         require_complete_sources(operator)?;
-        let stored = choose(&name, local_definitions(operator)?, shared_definitions(operator)?)
-            .map_err(ListError::Conflict)?;
+        let stored = choose(
+            &name,
+            local_definitions(operator)?,
+            shared_definitions(operator)?,
+        )
+        .map_err(ListError::Conflict)?;
         let is_new = stored.is_none();
         let mut definition = stored.unwrap_or_else(|| new_definition(operator, &name, options));
         super::erased_conditions::replace_erased(&mut definition.written, &options.conditions);
@@ -42,7 +47,14 @@ impl Batch {
         }
         let (members, marks) = members::load_with_rows(operator, &definition)?;
         let restored_at_ms = restored_at_ms(&*operator.read()?).map_err(Refusal::from)?;
-        let mut batch = Self { definition, members, marks, is_new, may_lack_rows: false, restored_at_ms };
+        let mut batch = Self {
+            definition,
+            members,
+            marks,
+            is_new,
+            may_lack_rows: false,
+            restored_at_ms,
+        };
         let is_confirmed = Witness::confirms(operator, &batch)?;
         if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(
@@ -53,8 +65,11 @@ impl Batch {
                  업체의 발송 내역을 확인하고, 받지 못한 고객에게만 새 이름으로 보내 주세요"
             )));
         }
-        let is_period_missing = MissingPeriod::read(&*operator.read()?).map_err(Refusal::from)?.is_some();
-        batch.may_lack_rows = batch.definition.source == OWN && (is_period_missing || !is_confirmed);
+        let is_period_missing = MissingPeriod::read(&*operator.read()?)
+            .map_err(Refusal::from)?
+            .is_some();
+        batch.may_lack_rows =
+            batch.definition.source == OWN && (is_period_missing || !is_confirmed);
         Ok(batch)
     }
 }
@@ -63,10 +78,16 @@ fn restored_at_ms(inbox: &rusqlite::Connection) -> rusqlite::Result<Option<i64>>
     Ok(inbox::last_adoption_ms(inbox)?.max(inbox::needs_adopt(inbox)?.map(|_| clock::wall_ms())))
 }
 
-/// Stores the next revision everywhere. The shared outbox is first, because it decides between two servers that start the same batch.
-pub(super) fn save(operator: &Operator, batch: &mut Definition, stage: Stage) -> Result<(), Refusal> {
+/// Stores the next revision everywhere. The shared outbox is first, because it decides between two
+/// servers that start the same batch.
+pub(super) fn save(
+    operator: &Operator,
+    batch: &mut Definition,
+    stage: Stage,
+) -> Result<(), Refusal> {
     if batch.revision == 0 {
-        // Otherwise a crash could leave a definition without a witness, as if it came from another machine.
+        // Otherwise a crash could leave a definition without a witness, as if it came from another
+        // machine.
         Witness::record(operator, batch, stage)?;
     }
     batch.revision += 1;
@@ -85,12 +106,16 @@ pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, 
     Ok(all)
 }
 
-/// The keys of the batches that were started twice and then merged. A customer can have two rows in them, which nothing relates.
+/// The keys of the batches that were started twice and then merged. A customer can have two rows in
+/// them, which nothing relates.
 pub(crate) fn with_two_secrets(operator: &Operator) -> Result<BTreeSet<String>, Refusal> {
     let (mut secrets, mut found) = (BTreeMap::new(), BTreeSet::new());
     for batch in local_definitions(operator)? {
         if batch.has_lost_secret
-            || *secrets.entry(batch.key()).or_insert_with(|| batch.secret.clone()) != batch.secret
+            || *secrets
+                .entry(batch.key())
+                .or_insert_with(|| batch.secret.clone())
+                != batch.secret
         {
             found.insert(batch.key());
         }
@@ -98,8 +123,12 @@ pub(crate) fn with_two_secrets(operator: &Operator) -> Result<BTreeSet<String>, 
     Ok(found)
 }
 
-pub(super) fn definitions_in_inbox(inbox: &rusqlite::Connection) -> rusqlite::Result<Vec<Definition>> {
-    Ok(Definition::parse_all(&inbox::lists::batches::definitions(inbox)?))
+pub(super) fn definitions_in_inbox(
+    inbox: &rusqlite::Connection,
+) -> rusqlite::Result<Vec<Definition>> {
+    Ok(Definition::parse_all(&inbox::lists::batches::definitions(
+        inbox,
+    )?))
 }
 
 /// Includes the local batches of other servers, whose source is [`OWN`].
@@ -122,10 +151,17 @@ pub(super) fn latest_definitions(operator: &Operator) -> Result<Vec<Definition>,
     let mut local = local_definitions(operator)?;
     local.retain(|batch| batch.source == OWN);
     local.sort_by_key(|batch| batch.revision);
-    let shared = shared_definitions(operator)?.into_iter().filter(|batch| batch.source != OWN);
-    Ok(BTreeMap::from_iter(local.into_iter().chain(shared).map(|batch| (batch.key(), batch)))
-        .into_values()
-        .collect())
+    let shared = shared_definitions(operator)?
+        .into_iter()
+        .filter(|batch| batch.source != OWN);
+    Ok(BTreeMap::from_iter(
+        local
+            .into_iter()
+            .chain(shared)
+            .map(|batch| (batch.key(), batch)),
+    )
+    .into_values()
+    .collect())
 }
 
 fn require_complete_sources(operator: &Operator) -> Result<(), ListError> {
@@ -148,12 +184,18 @@ fn choose(
     local: Vec<Definition>,
     mut shared: Vec<Definition>,
 ) -> Result<Option<Definition>, Remark> {
-    let local =
-        local.into_iter().filter(|batch| batch.name == name.as_str()).max_by_key(|batch| batch.revision);
+    let local = local
+        .into_iter()
+        .filter(|batch| batch.name == name.as_str())
+        .max_by_key(|batch| batch.revision);
     shared.retain(|batch| batch.name == name.as_str());
     let in_shared_source = shared.iter().find(|batch| batch.source != OWN);
-    let secret = local.as_ref().or(in_shared_source).map(|batch| &batch.secret);
-    if let Some(Definition { host, .. }) = shared.iter().find(|batch| Some(&batch.secret) != secret) {
+    let secret = local
+        .as_ref()
+        .or(in_shared_source)
+        .map(|batch| &batch.secret);
+    if let Some(Definition { host, .. }) = shared.iter().find(|batch| Some(&batch.secret) != secret)
+    {
         return Err(remark!(
             "OTHER_SERVER",
             "a list with this name was started separately on the server {host}. Upload the file there",
@@ -168,8 +210,17 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
     Definition {
         name: name.as_str().to_owned(),
         secret: fingerprint::random::<32>(),
-        source: settings.sources.iter().map(|source| source.name.as_str()).min().unwrap_or(OWN).to_owned(),
-        host: rustix::system::uname().nodename().to_string_lossy().into_owned(),
+        source: settings
+            .sources
+            .iter()
+            .map(|source| source.name.as_str())
+            .min()
+            .unwrap_or(OWN)
+            .to_owned(),
+        host: rustix::system::uname()
+            .nodename()
+            .to_string_lossy()
+            .into_owned(),
         region: settings.agent.region.to_string(),
         key_column: options.key_columns.first().cloned(),
         further_key_columns: options.key_columns.iter().skip(1).cloned().collect(),
@@ -211,11 +262,13 @@ fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
     Ok(())
 }
 
-/// A list of appointments can go on for years, because a reminder that was due within the retention of keys is still known.
+/// A list of appointments can go on for years, because a reminder that was due within the retention
+/// of keys is still known.
 pub(super) fn check_age(operator: &Operator, plan: &Plan<'_>) -> Result<(), ListError> {
     let oldest_ms = plan.now_ms - clock::ms(operator.settings.retention.keys);
     let may_be_forgotten = |row: &Checked| {
-        row.appointment.is_none_or(|own| plan.calendar.first_due_ms(own, row.timing) < oldest_ms)
+        row.appointment
+            .is_none_or(|own| plan.calendar.first_due_ms(own, row.timing) < oldest_ms)
     };
     if is_too_old(operator, plan.calendar.batch) && plan.to_send().any(may_be_forgotten) {
         return Err(ListError::Conflict(too_old()));
@@ -231,7 +284,8 @@ fn too_old() -> Remark {
     )
 }
 
-/// Only this agent's inbox can tell, in the same step as the change, that a message has not been claimed.
+/// Only this agent's inbox can tell, in the same step as the change, that a message has not been
+/// claimed.
 fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListError> {
     if batch.source != OWN {
         return Err(ListError::Conflict(remark!(
@@ -241,7 +295,10 @@ fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListEr
             "여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없습니다. 바뀐 메시지를 취소하고 그 행만 새 이름으로 보내 주세요"
         )));
     }
-    if inbox::needs_adopt(&*operator.read()?).map_err(Refusal::from)?.is_some() {
+    if inbox::needs_adopt(&*operator.read()?)
+        .map_err(Refusal::from)?
+        .is_some()
+    {
         return Err(ListError::Conflict(remark!(
             "NEEDS_ADOPT",
             "the data was restored or moved, so it is not yet known what was sent. Run `onceward adopt` first",

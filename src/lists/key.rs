@@ -1,4 +1,5 @@
-//! The keys of a batch: `batch:NAME:RECIPIENT`, followed by `-ROW` if the row has a key cell or an appointment.
+//! The keys of a batch: `batch:NAME:RECIPIENT`, followed by `-ROW` if the row has a key cell or an
+//! appointment.
 //!
 //! Stored keys depend on every detail here. A change would send existing batches again.
 
@@ -15,7 +16,8 @@ use crate::store::inbox::lists::batches::PREFIX;
 
 const NAME_CHARS_MAX: usize = 60;
 
-/// In lower case and with hyphens for spaces, slashes and the like, so that `Flu 2027` and `flu-2027` are one batch.
+/// In lower case and with hyphens for spaces, slashes and the like, so that `Flu 2027` and
+/// `flu-2027` are one batch.
 pub(crate) struct BatchName(String);
 
 impl BatchName {
@@ -37,15 +39,23 @@ impl BatchName {
 
     /// A valid name like that of a file, with room for a date.
     pub(crate) fn like(file_name: &str) -> Option<Self> {
-        let stem = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem);
-        let kept = stem.nfkc().map(|character| if character.is_alphanumeric() { character } else { ' ' });
+        let stem = file_name
+            .rsplit_once('.')
+            .map_or(file_name, |(stem, _)| stem);
+        let kept = stem.nfkc().map(|character| {
+            if character.is_alphanumeric() {
+                character
+            } else {
+                ' '
+            }
+        });
         Self::parse(&String::from_iter(kept.take(NAME_CHARS_MAX - 20))).ok()
     }
 
     /// The value of `Filter::key` that selects a batch.
     pub(crate) fn pattern(text: &str) -> Result<String, Refusal> {
-        let name =
-            Self::parse(text).map_err(|remark| Refusal::in_field(Kind::Usage, "batch", remark.text))?;
+        let name = Self::parse(text)
+            .map_err(|remark| Refusal::in_field(Kind::Usage, "batch", remark.text))?;
         Ok(format!("{}:*", name.key()))
     }
 
@@ -58,8 +68,8 @@ impl BatchName {
     }
 }
 
-/// The part of a key after the batch name. The recipient has its own digest, so that a row is still recognised as that
-/// customer's after its key cell was edited.
+/// The part of a key after the batch name. The recipient has its own digest, so that a row is still
+/// recognised as that customer's after its key cell was edited.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct RowKey {
     pub(super) recipient: [u8; 10],
@@ -70,24 +80,42 @@ impl RowKey {
     pub(super) fn new(secret: &hmac::Key, e164: &str, key_cells: &[&str]) -> Self {
         let cells = Vec::from_iter(key_cells.iter().map(|cell| fold_key_cell(cell))).join(" ");
         let row = (!key_cells.is_empty()).then(|| digest(secret, &format!("{e164} {cells}")));
-        Self { recipient: digest(secret, e164), row }
+        Self {
+            recipient: digest(secret, e164),
+            row,
+        }
     }
 
     /// `choice` tells apart reminders that were first made for the same number and time.
-    pub(super) fn of_appointment(secret: &hmac::Key, e164: &str, at: DateTime, choice: u32) -> Self {
-        Self { recipient: digest(secret, e164), row: Some(digest(secret, &format!("{e164}\n{at} {choice}"))) }
+    pub(super) fn of_appointment(
+        secret: &hmac::Key,
+        e164: &str,
+        at: DateTime,
+        choice: u32,
+    ) -> Self {
+        Self {
+            recipient: digest(secret, e164),
+            row: Some(digest(secret, &format!("{e164}\n{at} {choice}"))),
+        }
     }
 
     /// Changes the part that is in the message id.
     pub(super) fn at_time(self, secret: &hmac::Key, at: DateTime) -> Self {
         let mut row = self.row.unwrap_or_default();
         row[..3].copy_from_slice(&digest::<3>(secret, &format!("{self}\n{at}")));
-        Self { row: Some(row), ..self }
+        Self {
+            row: Some(row),
+            ..self
+        }
     }
 
     /// The part after the recipient's that is also in the message id.
     pub(super) fn in_id(self) -> [u8; 3] {
-        *self.row.unwrap_or_default().first_chunk().expect("it has 6 bytes")
+        *self
+            .row
+            .unwrap_or_default()
+            .first_chunk()
+            .expect("it has 6 bytes")
     }
 
     /// The key of the recipient alone.
@@ -97,24 +125,35 @@ impl RowKey {
 
     /// All keys of this key's recipient.
     pub(super) fn siblings(self) -> std::ops::RangeInclusive<Self> {
-        self.number()..=Self { row: Some([u8::MAX; 6]), ..self }
+        self.number()..=Self {
+            row: Some([u8::MAX; 6]),
+            ..self
+        }
     }
 
     /// `None` for a derived key, such as that of a conflict.
     pub(super) fn parse(dedup_key: &str) -> Option<Self> {
         let mut parts = dedup_key.splitn(3, ':').nth(2)?.splitn(2, '-');
         let recipient = hex::FromHex::from_hex(parts.next()?).ok()?;
-        Some(Self { recipient, row: parts.next().map(hex::FromHex::from_hex).transpose().ok()? })
+        Some(Self {
+            recipient,
+            row: parts.next().map(hex::FromHex::from_hex).transpose().ok()?,
+        })
     }
 }
 
 impl fmt::Display for RowKey {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&hex::encode(self.recipient))?;
-        self.row.iter().try_for_each(|row| write!(formatter, "-{}", hex::encode(row)))
+        self.row
+            .iter()
+            .try_for_each(|row| write!(formatter, "-{}", hex::encode(row)))
     }
 }
 
 fn digest<const BYTES: usize>(secret: &hmac::Key, text: &str) -> [u8; BYTES] {
-    *hmac::sign(secret, text.as_bytes()).as_ref().first_chunk().expect("SHA-256 has 32 bytes")
+    *hmac::sign(secret, text.as_bytes())
+        .as_ref()
+        .first_chunk()
+        .expect("SHA-256 has 32 bytes")
 }

@@ -1,4 +1,5 @@
-//! The rows that get no message although their customers may expect one. The preview names them, and the batch keeps them.
+//! The rows that get no message although their customers may expect one. The preview names them,
+//! and the batch keeps them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +39,13 @@ pub(super) struct Call {
 impl LeftOut {
     pub(super) fn read(operator: &Operator, batch: &Definition) -> Result<Self, Refusal> {
         let stored = left_out::with_prefix(&*operator.read()?, &format!("{}:", batch.key()))?;
-        Ok(Self { stored: stored.into_iter().map(|one| (one.key.clone(), one)).collect(), ..Self::default() })
+        Ok(Self {
+            stored: stored
+                .into_iter()
+                .map(|one| (one.key.clone(), one))
+                .collect(),
+            ..Self::default()
+        })
     }
 }
 
@@ -51,10 +58,24 @@ impl Plan<'_> {
             self.keep_left_out(row, remark, None);
             return;
         };
-        let text = render::final_texts(self.settings, message).into_iter().next().map(|first| first.text);
+        let text = render::final_texts(self.settings, message)
+            .into_iter()
+            .next()
+            .map(|first| first.text);
         let is_new = self.keep_left_out(row, remark, text);
-        if self.members.get(&key).is_some_and(|known| known.content.is_some()) {
-            self.left_out.calls.entry(key).or_insert(Call { row: row.number, is_new }).is_new |= is_new;
+        if self
+            .members
+            .get(&key)
+            .is_some_and(|known| known.content.is_some())
+        {
+            self.left_out
+                .calls
+                .entry(key)
+                .or_insert(Call {
+                    row: row.number,
+                    is_new,
+                })
+                .is_new |= is_new;
         }
     }
 
@@ -70,20 +91,31 @@ impl Plan<'_> {
     /// Returns whether the batch has yet to store the row. An upload must not undo an erasure.
     fn keep_left_out(&mut self, cells: &Row<'_>, remark: Remark, text: Option<String>) -> bool {
         let number = self.composer.key_of(cells).map(RowKey::number);
-        if self.left_out.in_file.len() == KEPT_MAX || number.is_some_and(|number| self.may_be_erased(number))
+        if self.left_out.in_file.len() == KEPT_MAX
+            || number.is_some_and(|number| self.may_be_erased(number))
         {
             return false;
         }
 
         let row = self.composer.booking(cells);
-        if row.appointment().is_some_and(|at| at.date() < self.calendar.day(self.now_ms)) {
+        if row
+            .appointment()
+            .is_some_and(|at| at.date() < self.calendar.day(self.now_ms))
+        {
             return false;
         }
 
-        // A row's number changes with the rows above it, so it counts only if nothing else tells whose row this is.
+        // A row's number changes with the rows above it, so it counts only if nothing else tells
+        // whose row this is.
 
-        let position = row.number.filter(|_| number.is_none() && row.name.is_none());
-        let who = serde_json::json!([self.composer.identity(cells).name, row.appointment, position]);
+        let position = row
+            .number
+            .filter(|_| number.is_none() && row.name.is_none());
+        let who = serde_json::json!([
+            self.composer.identity(cells).name,
+            row.appointment,
+            position
+        ]);
         let number = number.map(|number| number.to_string()).unwrap_or_default();
         let key = format!(
             "{}:{number}!{:016x}",
@@ -91,32 +123,65 @@ impl Plan<'_> {
             self.composer.digest(&who.to_string())
         );
 
-        let is_new = self.left_out.stored.get(&key).is_none_or(|stored| stored.remark.code != remark.code);
-        let name_digest = self.pairing.identities.get(&cells.number).and_then(|identity| identity.name);
-        self.left_out.in_file.insert(key.clone(), LeftOutRow { key, row, remark, text, name_digest });
+        let is_new = self
+            .left_out
+            .stored
+            .get(&key)
+            .is_none_or(|stored| stored.remark.code != remark.code);
+        let name_digest = self
+            .pairing
+            .identities
+            .get(&cells.number)
+            .and_then(|identity| identity.name);
+        self.left_out.in_file.insert(
+            key.clone(),
+            LeftOutRow {
+                key,
+                row,
+                remark,
+                text,
+                name_digest,
+            },
+        );
         is_new
     }
 
     fn may_be_erased(&self, number: RowKey) -> bool {
-        let is_wiped_early = |known: &Known| known.content.is_none() && !self.calendar.is_over(known);
+        let is_wiped_early =
+            |known: &Known| known.content.is_none() && !self.calendar.is_over(known);
         self.pairing.erased_numbers.contains(&number)
-            || self.members.range(number.siblings()).next().is_some_and(|(_, known)| is_wiped_early(known))
+            || self
+                .members
+                .range(number.siblings())
+                .next()
+                .is_some_and(|(_, known)| is_wiped_early(known))
     }
 
-    /// The stored rows that are no longer left out. Without an update, the file may be only a part of the list, so it must have them.
+    /// The stored rows that are no longer left out. Without an update, the file may be only a part
+    /// of the list, so it must have them.
     fn ended_left_out(&self) -> Vec<String> {
-        let LeftOut { stored, in_file, .. } = &self.left_out;
-        let mut ended = Vec::from_iter(stored.values().filter(|one| !in_file.contains_key(&one.key)));
+        let LeftOut {
+            stored, in_file, ..
+        } = &self.left_out;
+        let mut ended = Vec::from_iter(
+            stored
+                .values()
+                .filter(|one| !in_file.contains_key(&one.key)),
+        );
         if self.update.is_none() && !ended.is_empty() {
             let names = BTreeSet::from_iter(
-                self.additions.iter().map(|row| self.composer.person(&self.row(row.row)).name),
+                self.additions
+                    .iter()
+                    .map(|row| self.composer.person(&self.row(row.row)).name),
             );
             let rows = BTreeSet::from_iter(self.additions.iter().map(|row| Some(row.row)));
-            let numbers = BTreeSet::from_iter(self.additions.iter().map(|row| Some(row.key.number())));
+            let numbers =
+                BTreeSet::from_iter(self.additions.iter().map(|row| Some(row.key.number())));
             ended.retain(|one| match Person::of(&one.row).name {
                 name @ Some(_) => names.contains(&name),
                 None => {
-                    rows.contains(&one.row.number) || numbers.contains(&RowKey::parse(number_of(&one.key)))
+                    rows.contains(&one.row.number)
+                        || numbers.contains(&RowKey::parse(number_of(&one.key)))
                 }
             });
         }
@@ -125,35 +190,50 @@ impl Plan<'_> {
 
     /// Counts what the batch has to store although it changes no message.
     pub(super) fn count_notes(&mut self) {
-        let LeftOut { stored, in_file, .. } = &self.left_out;
+        let LeftOut {
+            stored, in_file, ..
+        } = &self.left_out;
         let is_stored = |one: &&LeftOutRow| {
-            stored
-                .get(&one.key)
-                .is_some_and(|known| (&known.remark.code, &known.text) == (&one.remark.code, &one.text))
+            stored.get(&one.key).is_some_and(|known| {
+                (&known.remark.code, &known.text) == (&one.remark.code, &one.text)
+            })
         };
-        let rows = in_file.len() - in_file.values().filter(is_stored).count() + self.ended_left_out().len();
+        let rows = in_file.len() - in_file.values().filter(is_stored).count()
+            + self.ended_left_out().len();
 
         let mut reassigned = 0;
         for row in self.in_file.values().filter(|_| self.update.is_some()) {
-            let known = self.members.get(&row.key).filter(|known| known.is_changeable());
+            let known = self
+                .members
+                .get(&row.key)
+                .filter(|known| known.is_changeable());
             let both = known.zip(self.pairing.identities.get(&row.row));
-            reassigned += usize::from(both.is_some_and(|(known, identity)| known.identity != *identity));
+            reassigned +=
+                usize::from(both.is_some_and(|(known, identity)| known.identity != *identity));
         }
 
         let marks = &self.pairing.new_marks;
-        let doubts = marks.iter().filter(|(_, mark)| mark.kind == MarkKind::InDoubt).count();
+        let doubts = marks
+            .iter()
+            .filter(|(_, mark)| mark.kind == MarkKind::InDoubt)
+            .count();
         self.report.new_doubts = doubts as u32;
         self.report.new_notes = (rows + reassigned + marks.len() - doubts) as u32;
     }
 
     pub(super) fn store_left_out(&self, operator: &Operator) -> Result<(), Refusal> {
-        let (ended, rows) = (self.ended_left_out(), Vec::from_iter(self.left_out.in_file.values().cloned()));
+        let (ended, rows) = (
+            self.ended_left_out(),
+            Vec::from_iter(self.left_out.in_file.values().cloned()),
+        );
         if ended.is_empty() && rows.is_empty() {
             return Ok(());
         }
 
         operator.write(move |turn| {
-            ended.iter().try_for_each(|key| turn.delete_sheet_rows(key))?;
+            ended
+                .iter()
+                .try_for_each(|key| turn.delete_sheet_rows(key))?;
             rows.iter().try_for_each(|one| turn.store_left_out(one))
         })
     }

@@ -1,4 +1,5 @@
-//! An update as a clerk has made it: one line for each customer. A move can be two changes of messages, such as a call and a new reminder.
+//! An update as a clerk has made it: one line for each customer. A move can be two changes of
+//! messages, such as a call and a new reminder.
 
 use super::report::{RowAction, RowChange, UpdateReport};
 use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
@@ -14,7 +15,9 @@ pub(crate) struct Line<'a> {
 impl<'a> Line<'a> {
     pub(crate) fn old_row(&self) -> Option<&'a SheetRow> {
         let gone = Some(self.change).filter(|change| change.row.number.is_none());
-        gone.or(self.replaced).map(|change| &change.row).or(self.change.earlier.as_ref())
+        gone.or(self.replaced)
+            .map(|change| &change.row)
+            .or(self.change.earlier.as_ref())
     }
 
     pub(crate) fn new_row(&self) -> Option<&'a SheetRow> {
@@ -23,16 +26,21 @@ impl<'a> Line<'a> {
 
     /// Masked. Only if the number has changed.
     pub(crate) fn old_recipient(&self) -> Option<&'a str> {
-        self.replaced.filter(|old| !has_same_number(old, self.change)).map(|old| old.recipient.as_str())
+        self.replaced
+            .filter(|old| !has_same_number(old, self.change))
+            .map(|old| old.recipient.as_str())
     }
 
     /// Only for showing. It decides nothing.
     fn continues(&self, gone: &RowChange) -> bool {
         let (old, new) = (&gone.row, &self.change.row);
-        let is_new =
-            matches!(self.change.action, RowAction::Add | RowAction::Return) && self.replaced.is_none();
-        let has_its_origin =
-            self.change.earlier.as_ref().is_none_or(|origin| origin.appointment == old.appointment);
+        let is_new = matches!(self.change.action, RowAction::Add | RowAction::Return)
+            && self.replaced.is_none();
+        let has_its_origin = self
+            .change
+            .earlier
+            .as_ref()
+            .is_none_or(|origin| origin.appointment == old.appointment);
         let has_new_number =
             old.name.is_some() && old.appointment.is_some() && old.appointment == new.appointment;
         is_new
@@ -59,14 +67,21 @@ impl UpdateReport {
             let is_gone = change.row.number.is_none() && change.action != RowAction::Hold;
 
             if call.is_some()
-                && let Some(line) =
-                    lines.iter_mut().find(|line| is_same(line.change) || line.replaced.is_some_and(is_same))
+                && let Some(line) = lines
+                    .iter_mut()
+                    .find(|line| is_same(line.change) || line.replaced.is_some_and(is_same))
             {
                 line.call = call;
-            } else if is_gone && let Some(line) = lines.iter_mut().find(|line| line.continues(change)) {
+            } else if is_gone
+                && let Some(line) = lines.iter_mut().find(|line| line.continues(change))
+            {
                 (line.replaced, line.call) = (Some(change), call);
             } else {
-                lines.push(Line { change, replaced: None, call });
+                lines.push(Line {
+                    change,
+                    replaced: None,
+                    call,
+                });
             }
         }
 

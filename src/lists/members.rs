@@ -1,4 +1,5 @@
-//! The events that a batch already has: the union of its outbox and the inbox, because either may have lost some.
+//! The events that a batch already has: the union of its outbox and the inbox, because either may
+//! have lost some.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
@@ -48,7 +49,8 @@ pub(super) struct Known {
     pub(super) identity: Identity,
     /// The latest update had its row, as far as that is known.
     pub(super) has_row: bool,
-    /// It has moved while in doubt. A vendor's record of its id does not show which time the customer was told.
+    /// It has moved while in doubt. A vendor's record of its id does not show which time the
+    /// customer was told.
     pub(super) may_have_told_another_time: bool,
 }
 
@@ -68,13 +70,18 @@ impl Person {
     }
 
     pub(super) fn is_other_than(self, other: Self) -> bool {
-        self.name.zip(other.name).is_some_and(|(one, other)| one != other)
+        self.name
+            .zip(other.name)
+            .is_some_and(|(one, other)| one != other)
     }
 }
 
 impl Known {
     pub(super) fn may_still_go(&self) -> bool {
-        matches!(self.status, Some(Status::Pending | Status::Held | Status::Parked))
+        matches!(
+            self.status,
+            Some(Status::Pending | Status::Held | Status::Parked)
+        )
     }
 
     /// Whether an update has cancelled it, even if it can no longer return.
@@ -85,18 +92,22 @@ impl Known {
 
     /// Whether an update holds it because of an invalid row.
     pub(super) fn is_held_for_its_row(&self) -> bool {
-        self.status == Some(Status::Held) && Holds::parse(self.reason.as_deref()).has(ReasonCode::RowInvalid)
+        self.status == Some(Status::Held)
+            && Holds::parse(self.reason.as_deref()).has(ReasonCode::RowInvalid)
     }
 
     pub(super) fn is_held_only_for_its_row(&self) -> bool {
         self.is_held_for_its_row()
-            && Holds::parse(self.reason.as_deref()).without(ReasonCode::RowInvalid).is_empty()
+            && Holds::parse(self.reason.as_deref())
+                .without(ReasonCode::RowInvalid)
+                .is_empty()
     }
 
     /// Whether somebody has put it on hold, even if it was removed since.
     pub(super) fn is_held_by_hand(&self) -> bool {
         self.may_return && self.facts.was_removed_on_hold
-            || self.status == Some(Status::Held) && Holds::parse(self.reason.as_deref()).has(ReasonCode::Hold)
+            || self.status == Some(Status::Held)
+                && Holds::parse(self.reason.as_deref()).has(ReasonCode::Hold)
     }
 
     pub(super) fn is_cancelled_by_hand(&self) -> bool {
@@ -118,13 +129,18 @@ impl Known {
     pub(super) fn waits_in_doubt(&self) -> bool {
         self.may_return && self.is_in_doubt
             || self.status == Some(Status::Held)
-                && Holds::parse(self.reason.as_deref()).iter().any(|hold| hold.code.implies_doubt())
+                && Holds::parse(self.reason.as_deref())
+                    .iter()
+                    .any(|hold| hold.code.implies_doubt())
     }
 
-    /// Whether it became SENT before it was due. It then went in a lost history, in which it had another time.
+    /// Whether it became SENT before it was due. It then went in a lost history, in which it had
+    /// another time.
     pub(super) fn was_found_early(&self) -> bool {
         self.status == Some(Status::Sent)
-            && self.changed_at_ms.is_some_and(|ms| ms < self.timing.not_before_ms)
+            && self
+                .changed_at_ms
+                .is_some_and(|ms| ms < self.timing.not_before_ms)
     }
 
     pub(super) fn is_changeable(&self) -> bool {
@@ -132,17 +148,34 @@ impl Known {
     }
 }
 
-pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) -> Result<Members, Refusal> {
+pub(super) fn load(
+    operator: &Operator,
+    source: &str,
+    query: MemberQuery<'_>,
+) -> Result<Members, Refusal> {
     let mut members = Members::new();
     // By row and generation. A later store replaces what an earlier one said.
     let (mut copies, mut delivered) = (BTreeMap::new(), BTreeSet::new());
     let mut add = |member: Member| {
-        let Member { key, status, payload, is_undelivered, is_delivered, is_in_doubt, has_doubt, .. } =
-            member;
-        let Some(row) = RowKey::parse(list_row_key(&key)) else { return };
+        let Member {
+            key,
+            status,
+            payload,
+            is_undelivered,
+            is_delivered,
+            is_in_doubt,
+            has_doubt,
+            ..
+        } = member;
+        let Some(row) = RowKey::parse(list_row_key(&key)) else {
+            return;
+        };
         let is_removed = reason::code(member.reason.as_deref()) == Some(ReasonCode::RowRemoved);
-        let has_trouble =
-            is_undelivered || !matches!(status, Some(Status::Pending | Status::Sending | Status::Sent));
+        let has_trouble = is_undelivered
+            || !matches!(
+                status,
+                Some(Status::Pending | Status::Sending | Status::Sent)
+            );
         let known = Known {
             status,
             content: payload.as_deref().map(content_hash),
@@ -177,26 +210,36 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         delivered.extend(is_delivered.then_some(row));
     };
     if source != OWN {
-        operator.batch_source(source).batch_members(query, &mut add)?;
+        operator
+            .batch_source(source)
+            .batch_members(query, &mut add)?;
     }
     operator.batch_source(OWN).batch_members(query, &mut add)?;
     // Last, because it has the latest status.
     batches::members(&*operator.read()?, query, &mut add)?;
     // An event has the status of its latest copy, unless that copy ended unsent.
     for ((row, _), copy) in copies {
-        let is_unsent = matches!(copy.status, Some(Status::Cancelled | Status::Skipped | Status::Expired))
-            && !copy.is_in_doubt;
+        let is_unsent = matches!(
+            copy.status,
+            Some(Status::Cancelled | Status::Skipped | Status::Expired)
+        ) && !copy.is_in_doubt;
         match members.get_mut(&row) {
             Some(_) if is_unsent => {}
             Some(known) => {
-                *known = Known { content: known.content, timing: known.timing, facts: known.facts, ..copy }
+                *known = Known {
+                    content: known.content,
+                    timing: known.timing,
+                    facts: known.facts,
+                    ..copy
+                }
             }
             None => drop(members.insert(row, copy)),
         }
     }
     for row in delivered {
         members.entry(row).and_modify(|known| {
-            (known.status, known.is_undelivered, known.is_in_doubt) = (Some(Status::Sent), false, false);
+            (known.status, known.is_undelivered, known.is_in_doubt) =
+                (Some(Status::Sent), false, false);
             (known.is_delivered, known.reason) = (true, None);
         });
     }
@@ -204,28 +247,54 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
 }
 
 /// Also loads what an upload compares: texts, sheet rows and marks.
-pub(super) fn load_with_rows(operator: &Operator, batch: &Definition) -> Result<(Members, Marks), Refusal> {
+pub(super) fn load_with_rows(
+    operator: &Operator,
+    batch: &Definition,
+) -> Result<(Members, Marks), Refusal> {
     let (batch_key, secret) = (&batch.key(), batch.digest_key());
-    let mut members = load(operator, &batch.source, MemberQuery { batch_key, with_payloads: true })?;
+    let mut members = load(
+        operator,
+        &batch.source,
+        MemberQuery {
+            batch_key,
+            with_payloads: true,
+        },
+    )?;
 
     let reader = operator.read()?;
     sheet_rows::visit(&reader, batch_key, |key, row, identity| {
-        let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) else { return };
+        let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) else {
+            return;
+        };
         known.person = Person::of(row);
         known.appointment = row.appointment();
         known.has_row = row.number.is_some();
         known.identity = identity.unwrap_or_else(|| Identity {
-            name: row.name.as_deref().map(|name| mark::name_digest(&secret, name)),
-            key_cell: row.key_cell.as_deref().map(|cell| mark::key_digest(&secret, cell)),
+            name: row
+                .name
+                .as_deref()
+                .map(|name| mark::name_digest(&secret, name)),
+            key_cell: row
+                .key_cell
+                .as_deref()
+                .map(|cell| mark::key_digest(&secret, cell)),
         });
     })?;
 
     let mut all = Marks::new();
     for (key, mark) in marks::of_batch(&reader, batch_key)? {
-        let Some(key) = RowKey::parse(&key) else { continue };
-        if let Some(known) = members.get_mut(&key).filter(|_| mark.kind == MarkKind::InDoubt) {
-            let own =
-                if mark.is_deadline { known.timing.expires_at_ms } else { known.appointment.map(mark::time) };
+        let Some(key) = RowKey::parse(&key) else {
+            continue;
+        };
+        if let Some(known) = members
+            .get_mut(&key)
+            .filter(|_| mark.kind == MarkKind::InDoubt)
+        {
+            let own = if mark.is_deadline {
+                known.timing.expires_at_ms
+            } else {
+                known.appointment.map(mark::time)
+            };
             known.may_have_told_another_time |= own != Some(mark.time);
         }
         all.entry(key).or_default().insert(mark);
@@ -249,11 +318,15 @@ pub(super) fn spelling_hash(text: &str) -> u64 {
     content_hash(&mark::fold_name(text))
 }
 
-/// The most common send time of the unsent messages. It follows a rescheduled batch, but not one rescheduled message.
+/// The most common send time of the unsent messages. It follows a rescheduled batch, but not one
+/// rescheduled message.
 pub(super) fn usual_time(members: &Members) -> Option<i64> {
     let mut counts = BTreeMap::<i64, u32>::new();
     for known in members.values().filter(|known| known.may_still_go()) {
         *counts.entry(known.timing.not_before_ms).or_default() += 1;
     }
-    counts.into_iter().max_by_key(|(_, count)| *count).map(|(time_ms, _)| time_ms)
+    counts
+        .into_iter()
+        .max_by_key(|(_, count)| *count)
+        .map(|(time_ms, _)| time_ms)
 }

@@ -1,5 +1,5 @@
-//! Refuses an update that would get the agent killed, which would turn its requests in flight into ERROR.
-//! `bench/run updates` measures what the estimate is made of.
+//! Refuses an update that would get the agent killed, which would turn its requests in flight into
+//! ERROR. `bench/run updates` measures what the estimate is made of.
 
 use super::compose::Composer;
 use super::identity::Batch;
@@ -21,10 +21,16 @@ pub(super) fn check(
     sheets: &[Sheet],
     file: &[u8],
 ) -> Result<(), Remark> {
-    let row_bytes = if composer.has_appointments() { APPOINTMENT_BYTES } else { PLAIN_ROW_BYTES };
+    let row_bytes = if composer.has_appointments() {
+        APPOINTMENT_BYTES
+    } else {
+        PLAIN_ROW_BYTES
+    };
     let of_rows = composer.mailing.rows().count() * row_bytes + batch.members.len() * MESSAGE_BYTES;
     let of_file = FILE_COPIES * file.len() + sheets.iter().map(Sheet::bytes).sum::<usize>();
-    let Some(limit) = memory::limit() else { return Ok(()) };
+    let Some(limit) = memory::limit() else {
+        return Ok(());
+    };
 
     // An agent that runs under a low limit is evidently smaller.
     let needed = (of_rows + of_file) as u64 + (AGENT_BYTES as u64).min(limit / 4 * 3);
@@ -32,7 +38,10 @@ pub(super) fn check(
         return Ok(());
     }
 
-    let (needed, limit) = ((of_rows + of_file + AGENT_BYTES).div_ceil(1 << 20), limit >> 20);
+    let (needed, limit) = (
+        (of_rows + of_file + AGENT_BYTES).div_ceil(1 << 20),
+        limit >> 20,
+    );
     Err(remark!(
         "TOO_LARGE",
         "this update needs about {needed} MiB of memory, and the limit is {limit} MiB. Nothing was changed. \

@@ -1,5 +1,6 @@
-//! Sending to a list. `compose.rs` turns a row into a message, `plan` compares the file with its batch, `send.rs` queues
-//! the new rows and `update` changes the earlier ones. `identity.rs` makes sure that every upload of a batch derives the same keys.
+//! Sending to a list. `compose.rs` turns a row into a message, `plan` compares the file with its
+//! batch, `send.rs` queues the new rows and `update` changes the earlier ones. `identity.rs` makes
+//! sure that every upload of a batch derives the same keys.
 //! In a list of appointments, `appointments` decides which earlier message a row has.
 
 mod appointments;

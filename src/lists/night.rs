@@ -1,6 +1,8 @@
-//! A job's overdue reminders wait for the end of the quiet hours, because nobody has confirmed a send at night.
+//! A job's overdue reminders wait for the end of the quiet hours, because nobody has confirmed a
+//! send at night.
 //!
-//! Only the stored message gets the later time. A row keeps its own, by which a restore tells whether it may have been sent.
+//! Only the stored message gets the later time. A row keeps its own, by which a restore tells
+//! whether it may have been sent.
 
 use super::members::Known;
 use super::plan::{Checked, Plan};
@@ -8,11 +10,13 @@ use super::schedule::{self, Timing};
 use crate::base::text::remark::{Remark, remark};
 
 impl Plan<'_> {
-    /// The end of the quiet hours, if this row's message waits for it. One that would expire first goes at once.
+    /// The end of the quiet hours, if this row's message waits for it. One that would expire first
+    /// goes at once.
     pub(super) fn postponed_ms(&self, row: &Checked) -> Option<i64> {
         let morning_ms = self.quiet_until_ms?;
 
-        // After a restore, a later time would make a message that may have been sent look as if it had never been due.
+        // After a restore, a later time would make a message that may have been sent look as if it
+        // had never been due.
         if self.is_held_afterwards(row) {
             return None;
         }
@@ -23,18 +27,26 @@ impl Plan<'_> {
 
     /// When this row's message goes.
     pub(super) fn due_ms(&self, row: &Checked) -> i64 {
-        self.postponed_ms(row).unwrap_or(row.timing.not_before_ms.max(self.now_ms))
+        self.postponed_ms(row)
+            .unwrap_or(row.timing.not_before_ms.max(self.now_ms))
     }
 
     /// Whether the stored message has the times that its row asks for.
     pub(super) fn has_times_of(&self, known: &Known, row: &Checked) -> bool {
-        let postponed = Timing { not_before_ms: self.due_ms(row), ..row.timing };
-        row.timing.is_like(known.timing, self.now_ms) || postponed.is_like(known.timing, self.now_ms)
+        let postponed = Timing {
+            not_before_ms: self.due_ms(row),
+            ..row.timing
+        };
+        row.timing.is_like(known.timing, self.now_ms)
+            || postponed.is_like(known.timing, self.now_ms)
     }
 
     pub(super) fn postponed_rows(&self) -> Option<Remark> {
         let time = schedule::describe(self.quiet_until_ms?, &self.settings.agent.timezone);
-        let rows = self.to_send().chain(self.to_change()).filter(|row| self.postponed_ms(row).is_some());
+        let rows = self
+            .to_send()
+            .chain(self.to_change())
+            .filter(|row| self.postponed_ms(row).is_some());
 
         self.about_rows(
             &Vec::from_iter(rows.map(|row| row.row)),

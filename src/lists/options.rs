@@ -29,16 +29,20 @@ pub(crate) struct ListOptions {
     /// Subject for --text
     #[arg(long)]
     pub(crate) subject: Option<String>,
-    /// Send time, such as 'tomorrow 09:00' (default: that of the list, or now); with --at-column, the time of day
+    /// Send time, such as 'tomorrow 09:00' (default: that of the list, or now); with --at-column,
+    /// the time of day
     #[arg(long, value_name = "TIME")]
     pub(crate) at: Option<String>,
-    /// Column with each row's appointment or send time; repeat it if the date and the time are two columns
+    /// Column with each row's appointment or send time; repeat it if the date and the time are two
+    /// columns
     #[arg(long = "at-column", value_name = "COLUMN")]
     pub(crate) at_columns: Vec<String>,
-    /// Send this long before the appointment, such as 1d or 2h; a reminder expires at its appointment
+    /// Send this long before the appointment, such as 1d or 2h; a reminder expires at its
+    /// appointment
     #[arg(long, value_name = "SPAN")]
     pub(crate) before: Option<String>,
-    /// Deadline after which the messages expire unsent; same formats as --at, or sending-day for the end of each one's day
+    /// Deadline after which the messages expire unsent; same formats as --at, or sending-day for
+    /// the end of each one's day
     #[arg(long, value_name = "TIME")]
     pub(crate) expires: Option<String>,
     /// Make the list follow the file: change the waiting messages, and cancel those of removed rows
@@ -47,7 +51,8 @@ pub(crate) struct ListOptions {
     /// Confirm an update that cancels most of the waiting messages
     #[arg(long, requires = "update")]
     pub(crate) cancel_most: bool,
-    /// Also cancel the reminders that other lists have for the appointments that an update removes or moves
+    /// Also cancel the reminders that other lists have for the appointments that an update removes
+    /// or moves
     #[arg(long, requires = "update")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) cancel_related: bool,
@@ -67,7 +72,8 @@ pub(crate) struct ListOptions {
     #[arg(skip)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) format: Option<Format>,
-    /// A person has seen every value of the conditions' columns, and ticked those to send. An update then removes the other rows.
+    /// A person has seen every value of the conditions' columns, and ticked those to send. An
+    /// update then removes the other rows.
     #[arg(skip)]
     #[serde(skip)]
     pub(crate) has_picked_values: bool,
@@ -81,7 +87,8 @@ pub(crate) struct ListOptions {
     /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
     #[arg(long = "ignore-column", value_name = "COLUMN")]
     pub(crate) ignored: Vec<String>,
-    /// Column that tells apart several rows with the same number, unless they are appointments; can be repeated
+    /// Column that tells apart several rows with the same number, unless they are appointments; can
+    /// be repeated
     #[arg(long = "key-column", value_name = "COLUMN")]
     #[serde(rename = "key_column", with = "one_or_many")]
     pub(crate) key_columns: Vec<String>,
@@ -103,7 +110,8 @@ pub(crate) struct ListOptions {
 }
 
 impl ListOptions {
-    /// The options with which the page offers to upload a batch again. A batch with a time for each row usually changes.
+    /// The options with which the page offers to upload a batch again. A batch with a time for each
+    /// row usually changes.
     pub(super) fn of_batch(batch: Definition) -> Self {
         let key_columns = batch.key_columns();
         let Written {
@@ -160,13 +168,20 @@ impl ListOptions {
         }
     }
 
-    /// With the batch's time column. A forgotten option must not send next week's reminders today. An update also has the batch's
-    /// conditions, if the file has their columns and they are not ignored.
+    /// With the batch's time column. A forgotten option must not send next week's reminders today.
+    /// An update also has the batch's conditions, if the file has their columns and they are not
+    /// ignored.
     pub(super) fn continuing(&self, batch: &Definition, mailing: &Mailing<'_>) -> Self {
         let mut options = self.clone();
         let has_column = |text: &String| {
-            let column = Condition::parse(text).and_then(|condition| mailing.column(condition.column)).ok();
-            column.is_some() && self.ignored.iter().all(|name| mailing.column(name).ok() != column)
+            let column = Condition::parse(text)
+                .and_then(|condition| mailing.column(condition.column))
+                .ok();
+            column.is_some()
+                && self
+                    .ignored
+                    .iter()
+                    .all(|name| mailing.column(name).ok() != column)
         };
         if self.update
             && self.conditions.is_empty()
@@ -175,8 +190,13 @@ impl ListOptions {
         {
             options.conditions = batch.own_conditions().to_vec();
         }
-        options.expires =
-            options.expires.or_else(|| batch.written.expires.clone().filter(|text| text == SENDING_DAY));
+        options.expires = options.expires.or_else(|| {
+            batch
+                .written
+                .expires
+                .clone()
+                .filter(|text| text == SENDING_DAY)
+        });
         if !batch.written.at_columns.is_empty() {
             if options.at_columns.is_empty() {
                 options.at_columns.clone_from(&batch.written.at_columns);
@@ -193,21 +213,32 @@ impl ListOptions {
 
     /// A time of day goes only with whole days.
     pub(crate) fn takes_time_of_day(&self) -> bool {
-        self.before.as_deref().and_then(time::lead_time).is_none_or(|span| !schedule::has_hours(span))
+        self.before
+            .as_deref()
+            .and_then(time::lead_time)
+            .is_none_or(|span| !schedule::has_hours(span))
     }
 
     pub(super) fn has_conditions_of(&self, batch: &Definition) -> bool {
         self.update && self.has_picked_values
             || !self.conditions.is_empty()
-                && BTreeSet::from_iter(&self.conditions) == BTreeSet::from_iter(batch.own_conditions())
+                && BTreeSet::from_iter(&self.conditions)
+                    == BTreeSet::from_iter(batch.own_conditions())
     }
 
-    pub(super) fn to_remember(&self, composer: &Composer<'_>, has_several_numbers: bool) -> Written {
+    pub(super) fn to_remember(
+        &self,
+        composer: &Composer<'_>,
+        has_several_numbers: bool,
+    ) -> Written {
         let is_impersonal = |text: &&String| {
-            let column =
-                Condition::parse(text).and_then(|condition| composer.mailing.column(condition.column));
+            let column = Condition::parse(text)
+                .and_then(|condition| composer.mailing.column(condition.column));
             column.is_ok_and(|column| {
-                composer.roles(column).iter().all(|role| ["filter", "variable"].contains(role))
+                composer
+                    .roles(column)
+                    .iter()
+                    .all(|role| ["filter", "variable"].contains(role))
             })
         };
         let text = self
@@ -222,7 +253,12 @@ impl ListOptions {
             text,
             column: self.column.clone(),
             sheet: self.sheet.clone(),
-            conditions: self.conditions.iter().filter(is_impersonal).cloned().collect(),
+            conditions: self
+                .conditions
+                .iter()
+                .filter(is_impersonal)
+                .cloned()
+                .collect(),
             filtered: self
                 .conditions
                 .iter()
@@ -235,7 +271,8 @@ impl ListOptions {
     }
 }
 
-/// A command and an agent of different releases talk to each other during an upgrade, and 0.3.0 has at most one key column.
+/// A command and an agent of different releases talk to each other during an upgrade, and 0.3.0 has
+/// at most one key column.
 mod one_or_many {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -247,7 +284,11 @@ mod one_or_many {
     }
 
     pub(super) fn serialize<S: Serializer>(names: &[String], to: S) -> Result<S::Ok, S::Error> {
-        if names.len() > 1 { names.serialize(to) } else { names.first().serialize(to) }
+        if names.len() > 1 {
+            names.serialize(to)
+        } else {
+            names.first().serialize(to)
+        }
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {

@@ -44,8 +44,20 @@ pub(crate) struct BatchSummary {
 impl From<Definition> for BatchSummary {
     fn from(batch: Definition) -> Self {
         let key_column = Some(batch.key_columns().join(", ")).filter(|names| !names.is_empty());
-        let Definition { name, source, template, created_at_ms, .. } = batch;
-        Self { name, source, key_column, template, created_at_ms }
+        let Definition {
+            name,
+            source,
+            template,
+            created_at_ms,
+            ..
+        } = batch;
+        Self {
+            name,
+            source,
+            key_column,
+            template,
+            created_at_ms,
+        }
     }
 }
 
@@ -54,7 +66,9 @@ impl Request for ListBatches {
     type Answer = Batches;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Batches, Refusal> {
-        let shared = shared_definitions(operator)?.into_iter().filter(|batch| batch.source != OWN);
+        let shared = shared_definitions(operator)?
+            .into_iter()
+            .filter(|batch| batch.source != OWN);
         let by_name: BTreeMap<_, _> = local_definitions(operator)?
             .into_iter()
             .chain(shared)
@@ -90,7 +104,8 @@ pub(crate) struct Progress {
     /// When the first and the last unsent message are due.
     #[serde(default)]
     pub(crate) due_ms: Option<(i64, i64)>,
-    /// Why messages have not arrived and will not go by themselves, as `CODE: detail`. The 20 most frequent reasons.
+    /// Why messages have not arrived and will not go by themselves, as `CODE: detail`. The 20 most
+    /// frequent reasons.
     #[serde(default)]
     pub(crate) reasons: BTreeMap<String, u32>,
     /// Rows that were skipped as invalid, and appointments that were listed instead of reminded.
@@ -129,15 +144,24 @@ impl ShowBatch {
     }
 
     fn definition(&self, operator: &Operator) -> Result<Definition, Refusal> {
-        let unknown = || Refusal::not_found(format!("unknown list {:?}. See `onceward batch`", self.name));
+        let unknown = || {
+            Refusal::not_found(format!(
+                "unknown list {:?}. See `onceward batch`",
+                self.name
+            ))
+        };
         let name = BatchName::parse(&self.name).map_err(|_| unknown())?;
         let named = |all: Vec<Definition>| {
-            all.into_iter().filter(|batch| batch.name == name.as_str()).max_by_key(|batch| batch.revision)
+            all.into_iter()
+                .filter(|batch| batch.name == name.as_str())
+                .max_by_key(|batch| batch.revision)
         };
         let found = match named(local_definitions(operator)?) {
             // A local batch can be followed and stopped while PostgreSQL is down.
             Some(local) if local.source == OWN => Some(local),
-            local => named(shared_definitions(operator)?).filter(|batch| batch.source != OWN).or(local),
+            local => named(shared_definitions(operator)?)
+                .filter(|batch| batch.source != OWN)
+                .or(local),
         };
         found.ok_or_else(unknown)
     }
@@ -161,8 +185,14 @@ impl ShowBatch {
     ) -> Result<(Progress, Vec<BatchRow>), Refusal> {
         let batch = self.find(operator)?;
         let batch_key = &format!("{PREFIX}{}", batch.name);
-        let members =
-            members::load(operator, &batch.source, MemberQuery { batch_key, with_payloads: false })?;
+        let members = members::load(
+            operator,
+            &batch.source,
+            MemberQuery {
+                batch_key,
+                with_payloads: false,
+            },
+        )?;
         let (mut counts, mut states) = (Counts::default(), BTreeMap::new());
         for known in members.values() {
             counts.add(known);
@@ -170,15 +200,30 @@ impl ShowBatch {
                 *states.entry(status.to_string()).or_default() += 1;
             }
         }
-        let due_times =
-            || members.values().filter(|known| known.may_still_go()).map(|known| known.timing.not_before_ms);
+        let due_times = || {
+            members
+                .values()
+                .filter(|known| known.may_still_go())
+                .map(|known| known.timing.not_before_ms)
+        };
         let with_state = |(dedup_key, row): (String, SheetRow)| {
             let known = members.get(&RowKey::parse(&dedup_key)?)?;
-            let delivery =
-                known.is_delivered.then_some("DELIVERED").or(known.is_undelivered.then_some("UNDELIVERED"));
-            let (reason, not_before_ms) =
-                (known.reason.as_deref().map(Into::into), known.timing.not_before_ms);
-            Some(BatchRow { dedup_key, row, status: known.status?, delivery, reason, not_before_ms })
+            let delivery = known
+                .is_delivered
+                .then_some("DELIVERED")
+                .or(known.is_undelivered.then_some("UNDELIVERED"));
+            let (reason, not_before_ms) = (
+                known.reason.as_deref().map(Into::into),
+                known.timing.not_before_ms,
+            );
+            Some(BatchRow {
+                dedup_key,
+                row,
+                status: known.status?,
+                delivery,
+                reason,
+                not_before_ms,
+            })
         };
         let rows = match range.len() as u32 {
             0 => Vec::new(),
@@ -194,21 +239,28 @@ impl ShowBatch {
             left_out: left_out::with_prefix(&*operator.read()?, &format!("{batch_key}:"))?,
             failed: members.values().filter(|known| has_failed(known)).count() as u32,
             failures: frequent_reasons(
-                members.values().filter(|known| has_failed(known) || has_ended_unsent(known)),
+                members
+                    .values()
+                    .filter(|known| has_failed(known) || has_ended_unsent(known)),
             ),
             batch,
             total: members.len() as u32,
             counts,
             states,
-            undelivered: members.values().filter(|known| known.is_undelivered).count() as u32,
-            not_before_ms: members::usual_time(&members).filter(|time_ms| *time_ms > clock::wall_ms()),
+            undelivered: members
+                .values()
+                .filter(|known| known.is_undelivered)
+                .count() as u32,
+            not_before_ms: members::usual_time(&members)
+                .filter(|time_ms| *time_ms > clock::wall_ms()),
         };
         Ok((progress, rows.into_iter().filter_map(with_state).collect()))
     }
 }
 
 fn has_failed(known: &Known) -> bool {
-    known.status == Some(Status::Failed) || known.status == Some(Status::Sent) && known.is_undelivered
+    known.status == Some(Status::Failed)
+        || known.status == Some(Status::Sent) && known.is_undelivered
 }
 
 fn has_ended_unsent(known: &Known) -> bool {
@@ -222,5 +274,9 @@ fn frequent_reasons<'a>(members: impl Iterator<Item = &'a Known>) -> BTreeMap<St
     }
     let mut counts = Vec::from_iter(counts);
     counts.sort_by_key(|(_, count)| Reverse(*count));
-    counts.into_iter().take(REASONS_MAX).map(|(reason, count)| (reason.to_owned(), count)).collect()
+    counts
+        .into_iter()
+        .take(REASONS_MAX)
+        .map(|(reason, count)| (reason.to_owned(), count))
+        .collect()
 }

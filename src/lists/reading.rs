@@ -1,4 +1,5 @@
-//! What one row is by itself: no customer, a message, or a problem. Nothing is counted here, so a file can be read twice.
+//! What one row is by itself: no customer, a message, or a problem. Nothing is counted here, so a
+//! file can be read twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +59,8 @@ impl Plan<'_> {
         let mailing = &self.composer.mailing;
         // A cell can exclude its row only if it is certain what the cell says.
         let is_certain = |column: &u32| {
-            row.cell_in(*column).is_none_or(|cell| mailing::check_readable(cell).is_ok())
+            row.cell_in(*column)
+                .is_none_or(|cell| mailing::check_readable(cell).is_ok())
                 && self.composer.has_cells_in_place(row)
         };
         let is_struck = |column: &u32| row.cell_in(*column).is_some_and(|cell| cell.is_struck);
@@ -71,12 +73,18 @@ impl Plan<'_> {
         } else if self.composer.continues_row_above(row) {
             Some(Skip::Continued)
         } else {
-            let keeps_message = self.update.as_ref().is_none_or(|update| !update.removes_excluded_rows);
+            let keeps_message = self
+                .update
+                .as_ref()
+                .is_none_or(|update| !update.removes_excluded_rows);
             mailing
                 .filter
                 .excludes(row)
                 .filter(is_certain)
-                .map(|column| Skip::Excluded { column, keeps_message })
+                .map(|column| Skip::Excluded {
+                    column,
+                    keeps_message,
+                })
         }
     }
 
@@ -90,7 +98,10 @@ impl Plan<'_> {
             key,
             content: content_hash(&input.payload),
             class: rendered.class,
-            timing: Timing { not_before_ms: input.not_before_ms, expires_at_ms: input.expires_at_ms },
+            timing: Timing {
+                not_before_ms: input.not_before_ms,
+                expires_at_ms: input.expires_at_ms,
+            },
             is_opted_out: false,
             repeats_sent_text: false,
             appointment,
@@ -102,12 +113,16 @@ impl Plan<'_> {
         Ok((checked, rendered.apply(input)))
     }
 
-    /// Reads the whole file ahead, because which message a row has depends on the other rows of its number.
+    /// Reads the whole file ahead, because which message a row has depends on the other rows of its
+    /// number.
     pub(super) fn pair_appointments(&mut self) {
         let (composer, mut entries) = (self.composer, Vec::new());
         for row in composer.mailing.rows() {
             match self.skip_of(&row) {
-                Some(Skip::Excluded { keeps_message: true, .. }) => entries.extend(self.entry(&row, None)),
+                Some(Skip::Excluded {
+                    keeps_message: true,
+                    ..
+                }) => entries.extend(self.entry(&row, None)),
                 Some(_) => {}
                 None => match self.check(&row) {
                     Ok((checked, _)) => entries.extend(self.entry(&row, Some(&checked))),
@@ -116,11 +131,25 @@ impl Plan<'_> {
                 },
             }
         }
-        entries.extend(composer.mailing.sheet().hidden_rows().filter_map(|row| self.entry(&row, None)));
+        entries.extend(
+            composer
+                .mailing
+                .sheet()
+                .hidden_rows()
+                .filter_map(|row| self.entry(&row, None)),
+        );
 
-        // The order of the file must not decide a key, because two servers may take the same rows at once.
-        entries
-            .sort_unstable_by_key(|one| (one.key.recipient, one.text.is_none(), one.time, one.text, one.row));
+        // The order of the file must not decide a key, because two servers may take the same rows
+        // at once.
+        entries.sort_unstable_by_key(|one| {
+            (
+                one.key.recipient,
+                one.text.is_none(),
+                one.time,
+                one.text,
+                one.row,
+            )
+        });
         let mut pairing = Pairing::default();
         for rows in entries.chunk_by_mut(|one, other| one.key.recipient == other.key.recipient) {
             self.tell_namesakes_apart(rows);
@@ -132,9 +161,12 @@ impl Plan<'_> {
     fn entry(&self, row: &Row<'_>, checked: Option<&Checked>) -> Option<Entry> {
         let composer = self.composer;
         let (key, times) = match checked {
-            Some(checked) => {
-                (checked.key, checked.appointment.map(|appointment| (checked.timing, appointment)))
-            }
+            Some(checked) => (
+                checked.key,
+                checked
+                    .appointment
+                    .map(|appointment| (checked.timing, appointment)),
+            ),
             None => (composer.key_of(row)?, composer.appointment(row)),
         };
 
@@ -147,32 +179,50 @@ impl Plan<'_> {
             values: spelling_hash(&composer.other_values(row).join("|")),
             times,
             time: times.map_or(Time::MIN, |(_, appointment)| mark::time(appointment.at)),
-            is_past: times
-                .is_some_and(|(timing, own)| self.calendar.has_passed(Some(own.at), timing.expires_at_ms)),
+            is_past: times.is_some_and(|(timing, own)| {
+                self.calendar.has_passed(Some(own.at), timing.expires_at_ms)
+            }),
             is_in_time: times.is_none_or(|(timing, _)| !timing.is_too_late(self.now_ms)),
-            may_have_lost_reminder: checked.is_some_and(|checked| self.may_have_lost_reminder(checked)),
+            may_have_lost_reminder: checked
+                .is_some_and(|checked| self.may_have_lost_reminder(checked)),
         })
     }
 
-    /// Adds the quoted cells to a name that a slot has twice. A row keeps its name when a namesake comes or goes, and when it moves.
+    /// Adds the quoted cells to a name that a slot has twice. A row keeps its name when a namesake
+    /// comes or goes, and when it moves.
     fn tell_namesakes_apart(&self, rows: &mut [Entry]) {
         let is_named = |row: &&mut Entry| row.text.is_some() && row.has_name_cell();
         let mut only_values = BTreeMap::new();
         for row in rows.iter_mut().filter(is_named) {
-            let values = only_values.entry((row.time, row.person.name)).or_insert(Some(row.values));
+            let values = only_values
+                .entry((row.time, row.person.name))
+                .or_insert(Some(row.values));
             values.take_if(|values| *values != row.values);
         }
 
         let known_names =
-            BTreeMap::from_iter(self.members.range(rows[0].key.siblings()).filter_map(|(_, known)| {
-                Some((
-                    (mark::time(known.appointment?), known.person.name, known.content),
-                    known.identity.name?,
-                ))
-            }));
-        let marks = self.marks.range(rows[0].key.siblings()).flat_map(|(_, marks)| marks);
-        let used_names =
-            BTreeSet::from_iter(known_names.values().copied().chain(marks.filter_map(|mark| mark.name)));
+            BTreeMap::from_iter(self.members.range(rows[0].key.siblings()).filter_map(
+                |(_, known)| {
+                    Some((
+                        (
+                            mark::time(known.appointment?),
+                            known.person.name,
+                            known.content,
+                        ),
+                        known.identity.name?,
+                    ))
+                },
+            ));
+        let marks = self
+            .marks
+            .range(rows[0].key.siblings())
+            .flat_map(|(_, marks)| marks);
+        let used_names = BTreeSet::from_iter(
+            known_names
+                .values()
+                .copied()
+                .chain(marks.filter_map(|mark| mark.name)),
+        );
 
         for row in rows.iter_mut().filter(is_named) {
             let has_namesake = only_values[&(row.time, row.person.name)].is_none();
@@ -181,7 +231,9 @@ impl Plan<'_> {
             } else if has_namesake || !used_names.is_empty() {
                 let cells = self.row(row.row);
                 let name = self.composer.sheet_row(&cells).name.unwrap_or_default();
-                let long_name = self.composer.digest(&format!("{name}|{}", self.composer.quoted(&cells)));
+                let long_name = self
+                    .composer
+                    .digest(&format!("{name}|{}", self.composer.quoted(&cells)));
                 if has_namesake || used_names.contains(&long_name) {
                     row.identity.name = Some(long_name);
                 }
@@ -189,13 +241,19 @@ impl Plan<'_> {
         }
     }
 
-    /// Whether a lost upload may have reminded the row. That matters after its deadline too, which an update can extend.
+    /// Whether a lost upload may have reminded the row. That matters after its deadline too, which
+    /// an update can extend.
     pub(super) fn may_have_lost_reminder(&self, row: &Checked) -> bool {
-        let Timing { not_before_ms, expires_at_ms } = row.timing;
+        let Timing {
+            not_before_ms,
+            expires_at_ms,
+        } = row.timing;
         self.may_lack_rows
             && not_before_ms <= self.now_ms
             && !row.timing.has_expired(not_before_ms)
-            && row.appointment.is_some_and(|own| !self.calendar.has_passed(Some(own.at), expires_at_ms))
+            && row
+                .appointment
+                .is_some_and(|own| !self.calendar.has_passed(Some(own.at), expires_at_ms))
     }
 }
 

@@ -14,8 +14,9 @@ use crate::store::inbox::lists::sheet_rows::SheetRow;
 
 const LISTED_MAX: usize = 200;
 
-/// Every row of the file counts in `skipped` or in `rows`. Each of `rows` counts in exactly one of `new`, `opted_out`, `known`, `changed`,
-/// `repeated`, `duplicates`, `too_late`, `invalid`, `update.updated` and `update.returned`.
+/// Every row of the file counts in `skipped` or in `rows`. Each of `rows` counts in exactly one of
+/// `new`, `opted_out`, `known`, `changed`, `repeated`, `duplicates`, `too_late`, `invalid`,
+/// `update.updated` and `update.returned`.
 #[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ListReport {
     pub(crate) batch: String,
@@ -32,13 +33,15 @@ pub(crate) struct ListReport {
     pub(crate) not_before_ms: Option<i64>,
     #[serde(default)]
     pub(crate) expires_at_ms: Option<i64>,
-    /// With a time for each row: the waiting messages of this file by the local day on which they go.
+    /// With a time for each row: the waiting messages of this file by the local day on which they
+    /// go.
     #[serde(default)]
     pub(crate) days: BTreeMap<String, u32>,
     /// When the first and the last message of each of those days is due.
     #[serde(default)]
     pub(crate) hours: BTreeMap<String, (i64, i64)>,
-    /// Messages that will be put on hold instead of going, because of a limit or a restore. They are not in `days`.
+    /// Messages that will be put on hold instead of going, because of a limit or a restore. They
+    /// are not in `days`.
     #[serde(default)]
     pub(crate) held: u32,
     /// Rows that are no customers to send to, by the code of the reason.
@@ -62,13 +65,16 @@ pub(crate) struct ListReport {
     /// Left out, because another list has their reminders.
     #[serde(default)]
     pub(crate) duplicates: u32,
-    /// Those of them that an existing list has yet to note, so that an update of the other list can warn of them.
+    /// Those of them that an existing list has yet to note, so that an update of the other list can
+    /// warn of them.
     #[serde(default)]
     pub(crate) new_duplicates: u32,
-    /// Rows without a message of their own that the list has yet to note as possibly sent in a missing period.
+    /// Rows without a message of their own that the list has yet to note as possibly sent in a
+    /// missing period.
     #[serde(default)]
     pub(crate) new_doubts: u32,
-    /// Other things that the list has yet to store, although they change no message: rows left out, names and stops.
+    /// Other things that the list has yet to store, although they change no message: rows left out,
+    /// names and stops.
     #[serde(default)]
     pub(crate) new_notes: u32,
     /// The upload changes options of the list that later uploads depend on.
@@ -92,9 +98,11 @@ pub(crate) struct ListReport {
     pub(crate) skips_invalid: bool,
     /// Why rows are invalid. Without `skip_invalid`, one problem stops the whole file.
     pub(crate) problems: Vec<RowRemark>,
-    /// Rows that are neither sent nor invalid, nor already in the list: the first 200 for each reason.
+    /// Rows that are neither sent nor invalid, nor already in the list: the first 200 for each
+    /// reason.
     pub(crate) left_out: Vec<RowRemark>,
-    /// Further upcoming appointments that get no reminder: theirs has ended without arriving, or they are opted out.
+    /// Further upcoming appointments that get no reminder: theirs has ended without arriving, or
+    /// they are opted out.
     #[serde(default)]
     pub(crate) unreminded: Vec<RowRemark>,
     /// Counted apart, so that a sheet's past or excluded rows cannot hide one that needs attention.
@@ -118,9 +126,11 @@ pub(crate) struct ListReport {
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ColumnRoles {
     pub(crate) column: String,
-    /// `recipient`, `variable`, `time`, `key`, `filter` and `name` (kept for the results), or `ignored`.
+    /// `recipient`, `variable`, `time`, `key`, `filter` and `name` (kept for the results), or
+    /// `ignored`.
     pub(crate) roles: Vec<String>,
-    /// Of an unused column that may be a status: its values in the rows that count, the most frequent first.
+    /// Of an unused column that may be a status: its values in the rows that count, the most
+    /// frequent first.
     #[serde(default)]
     pub(crate) values: Vec<ValueCount>,
 }
@@ -151,7 +161,8 @@ pub(crate) struct Overlap {
     pub(crate) moved_rows: Vec<u32>,
     /// It has reminders of some of these appointments on the same days, so this may be its sheet.
     pub(crate) is_twin: bool,
-    /// Appointments that an update removes, and that it has left out because this list had their reminders.
+    /// Appointments that an update removes, and that it has left out because this list had their
+    /// reminders.
     pub(crate) uncovered: u32,
 }
 
@@ -175,7 +186,8 @@ pub(crate) struct UpdateReport {
     pub(crate) returned: u32,
     /// Waiting messages that are cancelled, because their rows are gone or too late.
     pub(crate) removed: u32,
-    /// Messages that are out of date, and that may have been sent or can no longer be. Somebody should call these customers.
+    /// Messages that are out of date, and that may have been sent or can no longer be. Somebody
+    /// should call these customers.
     pub(crate) to_call: u32,
     /// Waiting messages that are put on hold, because their rows may be among the invalid ones.
     #[serde(default)]
@@ -299,7 +311,10 @@ impl ListReport {
     }
 
     fn takes_another(&mut self, reason: &str) -> bool {
-        let count = self.left_out_by_reason.entry(reason.to_owned()).or_default();
+        let count = self
+            .left_out_by_reason
+            .entry(reason.to_owned())
+            .or_default();
         *count += 1;
         *count <= LISTED_MAX
     }
@@ -351,24 +366,44 @@ pub(crate) struct RowRemark {
 impl RowRemark {
     /// With the code instead of the text, which can quote the cell.
     pub(crate) fn as_unused(&self, origin: &str, key: &str) -> UnusedInput {
-        let letter = self.column.as_ref().and_then(|column| column.split(' ').next());
+        let letter = self
+            .column
+            .as_ref()
+            .and_then(|column| column.split(' ').next());
         let field = format!(
             "row {}{}",
             self.row,
-            letter.map(|letter| format!(", column {letter}")).unwrap_or_default()
+            letter
+                .map(|letter| format!(", column {letter}"))
+                .unwrap_or_default()
         );
-        UnusedInput::new(origin, Some(key), &field, &self.remark.code.to_lowercase().replace('_', " "))
+        UnusedInput::new(
+            origin,
+            Some(key),
+            &field,
+            &self.remark.code.to_lowercase().replace('_', " "),
+        )
     }
 
     pub(super) fn new(row: u32, remark: Remark) -> Self {
-        Self { row, column: None, name: None, appointment: None, remark }
+        Self {
+            row,
+            column: None,
+            name: None,
+            appointment: None,
+            remark,
+        }
     }
 
     pub(super) fn from_reason(row: u32, reason: &str) -> Self {
         let Reason { code, detail } = Reason::parse(reason);
         Self::new(
             row,
-            Remark { code: code.as_str().to_owned(), text: detail.to_owned(), korean: String::new() },
+            Remark {
+                code: code.as_str().to_owned(),
+                text: detail.to_owned(),
+                korean: String::new(),
+            },
         )
     }
 }

@@ -72,8 +72,10 @@ impl RowTimes {
                 "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
             ));
         }
-        let (order, ends_with_day) =
-            (date_order(mailing.rows(), columns[0]), options.expires.as_deref() == Some(SENDING_DAY));
+        let (order, ends_with_day) = (
+            date_order(mailing.rows(), columns[0]),
+            options.expires.as_deref() == Some(SENDING_DAY),
+        );
         Ok(Some(Self {
             columns,
             before,
@@ -85,7 +87,11 @@ impl RowTimes {
     }
 
     /// Reads appointments from one or two columns, before a lead time is chosen.
-    pub(super) fn of_appointments(columns: &[u32], mailing: &Mailing<'_>, zone: &TimeZone) -> Option<Self> {
+    pub(super) fn of_appointments(
+        columns: &[u32],
+        mailing: &Mailing<'_>,
+        zone: &TimeZone,
+    ) -> Option<Self> {
         let order = date_order(mailing.rows(), *columns.first()?);
         let now = clock::local(clock::wall_ms(), zone);
         Some(Self {
@@ -103,40 +109,59 @@ impl RowTimes {
     }
 
     pub(super) fn is_upcoming(&self, row: &Row<'_>) -> bool {
-        self.appointment(row).is_some_and(|at| at > self.now.datetime())
+        self.appointment(row)
+            .is_some_and(|at| at > self.now.datetime())
     }
 
-    pub(super) fn columns(options: &ListOptions, mailing: &Mailing<'_>) -> Result<Vec<u32>, Remark> {
+    pub(super) fn columns(
+        options: &ListOptions,
+        mailing: &Mailing<'_>,
+    ) -> Result<Vec<u32>, Remark> {
         match &options.at_columns[..] {
-            [both] if mailing.column(both).is_err() => {
-                both.split([',', '+']).map(|name| mailing.column(name.trim())).collect()
-            }
+            [both] if mailing.column(both).is_err() => both
+                .split([',', '+'])
+                .map(|name| mailing.column(name.trim()))
+                .collect(),
             names => names.iter().map(|name| mailing.column(name)).collect(),
         }
     }
 
-    /// The first column that has mostly dates, some of them ahead. If they have no time of day, also the nearest column that has one.
+    /// The first column that has mostly dates, some of them ahead. If they have no time of day,
+    /// also the nearest column that has one.
     pub(super) fn propose(mailing: &Mailing<'_>, zone: &TimeZone) -> Vec<u32> {
         let rows = Vec::from_iter(mailing.rows_with_phone().take(SAMPLE_ROWS));
         let now = clock::local(clock::wall_ms(), zone);
         let read = |columns: Vec<u32>| {
-            let (order, before) =
-                (date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]), Some(Span::new()));
-            let times =
-                Self { columns, before, time_of_day: None, ends_with_day: false, order, now: now.clone() };
+            let (order, before) = (
+                date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]),
+                Some(Span::new()),
+            );
+            let times = Self {
+                columns,
+                before,
+                time_of_day: None,
+                ends_with_day: false,
+                order,
+                now: now.clone(),
+            };
             let found = Vec::from_iter(rows.iter().filter_map(|row| times.appointment(row)));
             Some(found).filter(|found| 2 * found.len() > rows.len())
         };
         let has_hours = |found: &[DateTime]| found.iter().any(|at| at.time() != Time::MIN);
         let upcoming = |column| {
-            Some((column, read(vec![column]).filter(|found| found.iter().any(|at| *at > now.datetime()))?))
+            Some((
+                column,
+                read(vec![column]).filter(|found| found.iter().any(|at| *at > now.datetime()))?,
+            ))
         };
         let Some((day, found)) = mailing.columns().take(COLUMNS_MAX).find_map(upcoming) else {
             return Vec::new();
         };
         let is_time = |column: &u32| {
-            let is_count =
-                |row: &Row<'_>| row.text_in(*column).is_some_and(|text| text.parse::<u32>().is_ok());
+            let is_count = |row: &Row<'_>| {
+                row.text_in(*column)
+                    .is_some_and(|text| text.parse::<u32>().is_ok())
+            };
             *column != day
                 && !rows.iter().any(is_count)
                 && read(vec![day, *column]).is_some_and(|found| has_hours(&found))
@@ -150,35 +175,53 @@ impl RowTimes {
         [day].into_iter().chain(time).collect()
     }
 
-    /// A column that has a part of the appointments' time, but is not read: their time of day, or AM and PM.
+    /// A column that has a part of the appointments' time, but is not read: their time of day, or
+    /// AM and PM.
     pub(super) fn unread_column(&self, mailing: &Mailing<'_>) -> Option<u32> {
         let rows = mailing.rows_with_phone().take(SAMPLE_ROWS);
         let rows = Vec::from_iter(rows.filter_map(|row| Some((self.of(&row).ok()?.1?, row))));
         let is_unread = |column: u32, appointment: &Appointment, row: &Row<'_>| {
-            let Some(cell) = row.cell_in(column) else { return false };
+            let Some(cell) = row.cell_in(column) else {
+                return false;
+            };
             // A reminder on an earlier day cannot be late.
             if appointment.ends_ms > appointment.starts_ms {
                 let time = Some(cell.time.unwrap_or(cell.text));
                 return time::in_cell("2000-01-01", time, None, &self.now).is_ok()
                     && !cell.text.bytes().all(|byte| byte.is_ascii_digit());
             }
-            (1..12).contains(&appointment.at.hour()) && is_match!(r"(?i)^(p\.?m\.?|오후)$", cell.text)
+            (1..12).contains(&appointment.at.hour())
+                && is_match!(r"(?i)^(p\.?m\.?|오후)$", cell.text)
         };
 
-        let dismissed = Vec::from_iter(mailing.ignored_columns().chain(self.columns.iter().copied()));
-        let mut others = mailing.columns().take(COLUMNS_MAX).filter(|column| !dismissed.contains(column));
-        others.find(|column| rows.iter().any(|(appointment, row)| is_unread(*column, appointment, row)))
+        let dismissed = Vec::from_iter(
+            mailing
+                .ignored_columns()
+                .chain(self.columns.iter().copied()),
+        );
+        let mut others = mailing
+            .columns()
+            .take(COLUMNS_MAX)
+            .filter(|column| !dismissed.contains(column));
+        others.find(|column| {
+            rows.iter()
+                .any(|(appointment, row)| is_unread(*column, appointment, row))
+        })
     }
 
     pub(super) fn has_other_zone(&self, row: &Row<'_>) -> bool {
-        row.text_in(self.columns[0]).is_some_and(|text| time::has_other_zone(text, &self.now))
+        row.text_in(self.columns[0])
+            .is_some_and(|text| time::has_other_zone(text, &self.now))
     }
 
     /// The row's times, or the column that is wrong.
     pub(super) fn of(&self, row: &Row<'_>) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
         let cell = |column: &u32| {
             let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
-            Ok(row.cell_in(*column).and_then(|cell| cell.time).unwrap_or(mailing::without_text_mark(text)))
+            Ok(row
+                .cell_in(*column)
+                .and_then(|cell| cell.time)
+                .unwrap_or(mailing::without_text_mark(text)))
         };
         let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
         let invalid = |column: u32, error: &dyn std::fmt::Display| {
@@ -205,22 +248,42 @@ impl RowTimes {
     ) -> Result<(Timing, Option<Appointment>), jiff::Error> {
         let zone = self.now.time_zone();
         let ms = |time: DateTime| {
-            Ok::<_, jiff::Error>(time.to_zoned_datetime(zone.clone())?.timestamp().as_millisecond())
+            Ok::<_, jiff::Error>(
+                time.to_zoned_datetime(zone.clone())?
+                    .timestamp()
+                    .as_millisecond(),
+            )
         };
         let send_time = send_time(written, self.before.unwrap_or_default(), self.time_of_day)?;
-        // An appointment without a time may begin at any hour, so only a reminder that is meant for its day may go on that day.
+        // An appointment without a time may begin at any hour, so only a reminder that is meant for
+        // its day may go on that day.
         let is_open_all_day = !has_time && send_time.date() == written.date();
-        let deadline = if is_open_all_day { written.checked_add(1.day())? } else { written };
+        let deadline = if is_open_all_day {
+            written.checked_add(1.day())?
+        } else {
+            written
+        };
         let (not_before_ms, starts_ms, ends_ms) = (ms(send_time)?, ms(written)?, ms(deadline)?);
-        let appointment = self.before.map(|_| Appointment { at: written, starts_ms, ends_ms });
+        let appointment = self.before.map(|_| Appointment {
+            at: written,
+            starts_ms,
+            ends_ms,
+        });
         let deadlines = appointment
             .map(|_| ends_ms)
             .into_iter()
             .chain(self.ends_with_day.then(|| end_of_day(not_before_ms, zone)));
-        Ok((Timing { not_before_ms, expires_at_ms: deadlines.min() }, appointment))
+        Ok((
+            Timing {
+                not_before_ms,
+                expires_at_ms: deadlines.min(),
+            },
+            appointment,
+        ))
     }
 
-    /// Whether a send time in the past still means "as soon as possible". Without an appointment, nothing says until when.
+    /// Whether a send time in the past still means "as soon as possible". Without an appointment,
+    /// nothing says until when.
     pub(super) fn catches_up(&self) -> bool {
         self.before.is_some()
     }
@@ -228,7 +291,10 @@ impl RowTimes {
 
 /// A workbook's dates have their own formats, and say nothing about a date that is typed as text.
 fn date_order<'a>(rows: impl Iterator<Item = Row<'a>>, column: u32) -> Option<DateOrder> {
-    let typed =
-        rows.filter_map(|row| row.cell_in(column).filter(|cell| cell.time.is_none()).map(|cell| cell.text));
+    let typed = rows.filter_map(|row| {
+        row.cell_in(column)
+            .filter(|cell| cell.time.is_none())
+            .map(|cell| cell.text)
+    });
     DateOrder::of_column(typed.map(mailing::without_text_mark))
 }

@@ -1,4 +1,5 @@
-//! The send times and deadlines of an upload's rows. `tomorrow 09:00` means another time each day, so it is resolved once per batch.
+//! The send times and deadlines of an upload's rows. `tomorrow 09:00` means another time each day,
+//! so it is resolved once per batch.
 
 use std::collections::BTreeSet;
 
@@ -42,11 +43,13 @@ pub(super) struct Timing {
 
 impl Timing {
     pub(super) fn is_too_late(self, now_ms: i64) -> bool {
-        self.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= self.not_before_ms.max(now_ms))
+        self.expires_at_ms
+            .is_some_and(|deadline_ms| deadline_ms <= self.not_before_ms.max(now_ms))
     }
 
     pub(super) fn has_expired(self, now_ms: i64) -> bool {
-        self.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= now_ms)
+        self.expires_at_ms
+            .is_some_and(|deadline_ms| deadline_ms <= now_ms)
     }
 
     /// All send times in the past mean "immediately".
@@ -84,18 +87,24 @@ impl Calendar<'_> {
 
     /// Where it is not stored, it is usually the deadline.
     pub(super) fn appointment_of(&self, known: &Known) -> Option<DateTime> {
-        known.appointment.or_else(|| known.timing.expires_at_ms.map(|ms| self.local(ms)))
+        known
+            .appointment
+            .or_else(|| known.timing.expires_at_ms.map(|ms| self.local(ms)))
     }
 
-    /// Whether a message without a stored appointment may be about another one. A deadline from `--expires` fits many appointments, and any
-    /// deadline at midnight may come from `sending-day`.
+    /// Whether a message without a stored appointment may be about another one. A deadline from
+    /// `--expires` fits many appointments, and any deadline at midnight may come from
+    /// `sending-day`.
     pub(super) fn may_be_about_another(&self, known: &Known, appointment: Appointment) -> bool {
         let is_shared = known.timing.expires_at_ms.is_some_and(|deadline_ms| {
-            self.batch.expires_at_ms == Some(deadline_ms) || self.batch.deadlines_ms.contains(&deadline_ms)
+            self.batch.expires_at_ms == Some(deadline_ms)
+                || self.batch.deadlines_ms.contains(&deadline_ms)
         });
         known.appointment.is_none()
             && self.batch.has_had_expires()
-            && self.appointment_of(known).filter(|at| !is_shared && at.time() != Time::MIN)
+            && self
+                .appointment_of(known)
+                .filter(|at| !is_shared && at.time() != Time::MIN)
                 != Some(appointment.at)
     }
 
@@ -103,39 +112,63 @@ impl Calendar<'_> {
         self.has_passed(known.appointment, known.timing.expires_at_ms)
     }
 
-    pub(super) fn has_passed(&self, appointment: Option<DateTime>, expires_at_ms: Option<i64>) -> bool {
+    pub(super) fn has_passed(
+        &self,
+        appointment: Option<DateTime>,
+        expires_at_ms: Option<i64>,
+    ) -> bool {
         expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= self.now_ms)
             && appointment.is_none_or(|at| at <= self.local(self.now_ms))
     }
 
-    /// The earliest send time that this upload, with the times `own`, or any earlier one would give an appointment.
+    /// The earliest send time that this upload, with the times `own`, or any earlier one would give
+    /// an appointment.
     pub(super) fn first_due_ms(&self, appointment: Appointment, own: Timing) -> i64 {
-        self.due_times_ms(appointment).fold(own.not_before_ms, i64::min)
+        self.due_times_ms(appointment)
+            .fold(own.not_before_ms, i64::min)
     }
 
     /// One for each lead time that the batch has had.
     fn due_times_ms(&self, appointment: Appointment) -> impl Iterator<Item = i64> {
         let due_ms = move |lead: Lead| {
             let time_of_day = lead.at.as_deref().and_then(time::time_of_day);
-            let due = send_time(appointment.at, time::lead_time(&lead.before)?, time_of_day).ok()?;
-            Some(due.to_zoned_datetime(self.zone.clone()).ok()?.timestamp().as_millisecond())
+            let due =
+                send_time(appointment.at, time::lead_time(&lead.before)?, time_of_day).ok()?;
+            Some(
+                due.to_zoned_datetime(self.zone.clone())
+                    .ok()?
+                    .timestamp()
+                    .as_millisecond(),
+            )
         };
         self.batch.all_leads().into_iter().filter_map(due_ms)
     }
 
-    /// The deadlines that a reminder of this appointment can have, under any options that the batch has had.
+    /// The deadlines that a reminder of this appointment can have, under any options that the batch
+    /// has had.
     pub(super) fn deadlines_ms(&self, appointment: Appointment, own: Timing) -> BTreeSet<i64> {
         let batch = self.batch;
         let mut all = BTreeSet::from_iter(batch.expires_at_ms);
         if !batch.deadlines_ms.is_empty() {
-            all.extend(batch.deadlines_ms.range(self.first_due_ms(appointment, own) + 1..));
+            all.extend(
+                batch
+                    .deadlines_ms
+                    .range(self.first_due_ms(appointment, own) + 1..),
+            );
         }
         if batch.has_had_sending_day || batch.written.expires.as_deref() == Some(SENDING_DAY) {
-            all.extend(self.due_times_ms(appointment).map(|due_ms| end_of_day(due_ms, self.zone)));
+            all.extend(
+                self.due_times_ms(appointment)
+                    .map(|due_ms| end_of_day(due_ms, self.zone)),
+            );
         }
 
         all.retain(|deadline_ms| *deadline_ms <= appointment.starts_ms);
-        all.extend([appointment.starts_ms, appointment.ends_ms].into_iter().chain(own.expires_at_ms));
+        all.extend(
+            [appointment.starts_ms, appointment.ends_ms]
+                .into_iter()
+                .chain(own.expires_at_ms),
+        );
         all
     }
 
@@ -162,7 +195,9 @@ pub(super) fn end_of_day(time_ms: i64, zone: &TimeZone) -> i64 {
         .date()
         .tomorrow()
         .and_then(|day| day.to_datetime(Time::MIN).to_zoned_datetime(zone.clone()));
-    next.map_or(time_ms.saturating_add(DAY_MS), |next| next.timestamp().as_millisecond())
+    next.map_or(time_ms.saturating_add(DAY_MS), |next| {
+        next.timestamp().as_millisecond()
+    })
 }
 
 pub(super) fn has_hours(span: Span) -> bool {
@@ -170,15 +205,22 @@ pub(super) fn has_hours(span: Span) -> bool {
 }
 
 impl Common {
-    pub(super) fn resolve(options: &ListOptions, batch: &Batch, zone: &TimeZone) -> Result<Self, Remark> {
+    pub(super) fn resolve(
+        options: &ListOptions,
+        batch: &Batch,
+        zone: &TimeZone,
+    ) -> Result<Self, Remark> {
         let (now_ms, known) = (clock::wall_ms(), &batch.definition);
-        let upcoming_ms =
-            members::usual_time(&batch.members).or(known.not_before_ms).filter(|time_ms| *time_ms > now_ms);
+        let upcoming_ms = members::usual_time(&batch.members)
+            .or(known.not_before_ms)
+            .filter(|time_ms| *time_ms > now_ms);
         let not_before_ms = match options.at.as_deref() {
             _ if !options.at_columns.is_empty() => None,
             None => upcoming_ms,
             Some(text) if text.eq_ignore_ascii_case("now") => None,
-            Some(_) if !batch.is_new && options.at == known.at => upcoming_ms.or(known.not_before_ms),
+            Some(_) if !batch.is_new && options.at == known.at => {
+                upcoming_ms.or(known.not_before_ms)
+            }
             Some(text) => Some(parse(text, zone)?),
         };
         let expires_at_ms = match options.expires.as_deref() {
@@ -189,12 +231,18 @@ impl Common {
             Some(text) if options.expires != known.written.expires => Some(parse(text, zone)?),
             _ => known.expires_at_ms,
         };
-        Ok(Self { not_before_ms, expires_at_ms })
+        Ok(Self {
+            not_before_ms,
+            expires_at_ms,
+        })
     }
 
     pub(super) fn require_upcoming(self, zone: &TimeZone) -> Result<(), Remark> {
         let now_ms = clock::wall_ms();
-        if let Some(time_ms) = self.not_before_ms.filter(|time_ms| *time_ms < now_ms - GRACE_MS) {
+        if let Some(time_ms) = self
+            .not_before_ms
+            .filter(|time_ms| *time_ms < now_ms - GRACE_MS)
+        {
             let time = describe(time_ms, zone);
             return Err(remark!(
                 "TIME_PASSED",
@@ -202,8 +250,9 @@ impl Common {
                 "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
             ));
         }
-        let Some(deadline_ms) =
-            self.expires_at_ms.filter(|ms| *ms <= self.not_before_ms.unwrap_or(0).max(now_ms))
+        let Some(deadline_ms) = self
+            .expires_at_ms
+            .filter(|ms| *ms <= self.not_before_ms.unwrap_or(0).max(now_ms))
         else {
             return Ok(());
         };
@@ -236,5 +285,7 @@ pub(super) fn is_at_night(time_ms: i64, zone: &TimeZone) -> bool {
 }
 
 pub(super) fn describe(time_ms: i64, zone: &TimeZone) -> String {
-    clock::local(time_ms, zone).strftime("%Y-%m-%d %H:%M").to_string()
+    clock::local(time_ms, zone)
+        .strftime("%Y-%m-%d %H:%M")
+        .to_string()
 }

@@ -1,4 +1,5 @@
-//! Previews a list, and queues it. Nothing is stored between the two: the confirmation is a digest of the previewed messages.
+//! Previews a list, and queues it. Nothing is stored between the two: the confirmation is a digest
+//! of the previewed messages.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -34,7 +35,8 @@ use crate::store::outbox::batches::Definition;
 /// Rows per transaction. Applications wait for its lock.
 const CHUNK: usize = 200;
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-/// A longer list is inserted in the order of its keys, because random keys would each dirty another index page.
+/// A longer list is inserted in the order of its keys, because random keys would each dirty another
+/// index page.
 const FILE_ORDER_MAX: usize = 2_000;
 
 const PARTLY_QUEUED: &str =
@@ -71,12 +73,16 @@ impl Request for SendList {
     type Answer = ListReport;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<ListReport, Refusal> {
-        Ok(self.list.options.upload(operator, &self.list.file.0, Some(&self.confirmation), who)?)
+        Ok(self
+            .list
+            .options
+            .upload(operator, &self.list.file.0, Some(&self.confirmation), who)?)
     }
 }
 
 impl ListOptions {
-    /// Checks a file. With the confirmation from its preview, also queues the new rows and applies an update.
+    /// Checks a file. With the confirmation from its preview, also queues the new rows and applies
+    /// an update.
     pub(crate) fn upload(
         &self,
         operator: &Operator,
@@ -101,18 +107,32 @@ impl ListOptions {
             None => Common::resolve(options, &batch, &agent.timezone)?,
         };
         let names = Names::under(&*operator.read()?, &operator.settings).map_err(Refusal::from)?;
-        let composer = Composer::new(mailing, options, &batch.definition, times, &names, &operator.settings)?;
+        let composer = Composer::new(
+            mailing,
+            options,
+            &batch.definition,
+            times,
+            &names,
+            &operator.settings,
+        )?;
         let becomes_advertising =
             composer.blank.class == Class::Advertising && !batch.definition.is_advertising;
-        let update = self
-            .update
-            .then(|| Update::new(becomes_advertising, options.has_conditions_of(&batch.definition)));
+        let update = self.update.then(|| {
+            Update::new(
+                becomes_advertising,
+                options.has_conditions_of(&batch.definition),
+            )
+        });
         if self.update {
             memory::check(&composer, &batch, &sheets, file)?;
         }
         let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
         identity::check_age(operator, &plan)?;
-        let _ = kill::point(if confirmation.is_some() { "list-planned" } else { "list-previewed" });
+        let _ = kill::point(if confirmation.is_some() {
+            "list-planned"
+        } else {
+            "list-previewed"
+        });
         plan.report_update(operator)?;
         plan.report.has_new_options = has_new_options(&plan, &batch);
         describe(&mut plan, &batch.definition, times, confirmation);
@@ -126,13 +146,14 @@ impl ListOptions {
         let update = plan.report.update.as_ref();
         if !plan.additions.is_empty()
             || update.is_some_and(|update| {
-                update.returned > 0 || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
+                update.returned > 0
+                    || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
             })
         {
             times.require_upcoming(&agent.timezone)?;
         }
-        if let Some(update) =
-            update.filter(|update| confirmation.is_some() && update.cancels_most && !self.cancel_most)
+        if let Some(update) = update
+            .filter(|update| confirmation.is_some() && update.cancels_most && !self.cancel_most)
         {
             let count = update.removed;
             return Err(ListError::Conflict(remark!(
@@ -142,24 +163,32 @@ impl ListOptions {
             )));
         }
         let excess = plan.forecast(&*operator.read()?).map_err(Refusal::from)?;
-        let others = plan.warnings(&*operator.read()?, &excess).map_err(Refusal::from)?;
+        let others = plan
+            .warnings(&*operator.read()?, &excess)
+            .map_err(Refusal::from)?;
         plan.report.warnings = [plan.status_warnings(operator)?, others].concat();
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
         review_new_times(&mut plan, &batch.definition, times);
         if self.update && batch.is_new && !self.is_job {
-            plan.report.warnings.push(warnings::nothing_to_update(&batch.definition.name));
+            plan.report
+                .warnings
+                .push(warnings::nothing_to_update(&batch.definition.name));
         }
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
-            let _ = operator.collect_unused().and_then(|()| operator.accept_unused(self.key()));
+            let _ = operator
+                .collect_unused()
+                .and_then(|()| operator.accept_unused(self.key()));
         }
         Ok(plan.report)
     }
 
     pub(crate) fn sheets(&self, file: &[u8], region: Region) -> Result<Vec<Sheet>, ListError> {
-        let Some(format) = self.format else { return Ok(read_sheets(file, region)?) };
+        let Some(format) = self.format else {
+            return Ok(read_sheets(file, region)?);
+        };
         Ok(vec![exact::read(file, format).map_err(unreadable)?])
     }
 }
@@ -186,38 +215,65 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
     report.phone_column = mailing.describe(mailing.phone_column);
     report.key_column = Some(key_names(composer).join(", ")).filter(|names| !names.is_empty());
     let counted = BTreeSet::from_iter(plan.in_file.values().map(|row| row.row));
-    let dismissed = Vec::from_iter(composer.used.iter().copied().chain(mailing.ignored_columns()));
+    let dismissed = Vec::from_iter(
+        composer
+            .used
+            .iter()
+            .copied()
+            .chain(mailing.ignored_columns()),
+    );
     let mut statuses = statuses::of(mailing, &dismissed, |row| counted.contains(&row.number));
     let roles = |column| ColumnRoles {
         column: mailing.describe(column),
         roles: composer.roles(column).into_iter().map(Into::into).collect(),
-        values: statuses.remove(&column).into_iter().flatten().map(Into::into).collect(),
+        values: statuses
+            .remove(&column)
+            .into_iter()
+            .flatten()
+            .map(Into::into)
+            .collect(),
     };
     report.columns = mailing.columns().map(roles).collect();
     report.has_damaged_text = options.is_job && has_damaged_text(composer);
     let mut digest = plan.digest.clone();
     digest.update(
-        serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]).to_string().as_bytes(),
+        serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms])
+            .to_string()
+            .as_bytes(),
     );
     if options.update {
-        // The digest has the text of a listed row. Whether it keeps a message changes when the agent settles one.
-        for key in plan.kept.keys().filter(|key| !plan.pairing.unsure.contains_key(key)) {
+        // The digest has the text of a listed row. Whether it keeps a message changes when the
+        // agent settles one.
+        for key in plan
+            .kept
+            .keys()
+            .filter(|key| !plan.pairing.unsure.contains_key(key))
+        {
             digest.update(key.to_string().as_bytes());
         }
     }
-    let revision = options.update.then(|| confirmation::revision(given_code, batch));
-    report.confirmation = (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
+    let revision = options
+        .update
+        .then(|| confirmation::revision(given_code, batch));
+    report.confirmation =
+        (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
 }
 
 fn has_damaged_text(composer: &Composer<'_>) -> bool {
     let columns = composer.mailing.columns();
-    let variables = Vec::from_iter(columns.filter(|column| composer.roles(*column).contains(&"variable")));
+    let variables =
+        Vec::from_iter(columns.filter(|column| composer.roles(*column).contains(&"variable")));
 
     let mut cells = composer.mailing.rows().flat_map(|row| row.cells);
     cells.any(|cell| variables.contains(&cell.column) && damage::is_in_text(cell.text))
 }
 
-fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> Result<u32, ListError> {
+fn queue(
+    operator: &Operator,
+    plan: &mut Plan<'_>,
+    batch: &Batch,
+    who: &str,
+) -> Result<u32, ListError> {
     if !plan.report.has_work() {
         return Ok(0);
     }
@@ -230,8 +286,15 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
         operator.write(|turn| turn.note_missing_history())?;
     }
     let mut definition = redefine(plan, batch);
-    identity::save(operator, &mut definition, Stage::Started(batch.members.len()))?;
-    let (by, target) = (By::new(who, Did::SendList, Some(format!("{count} rows"))), definition.key());
+    identity::save(
+        operator,
+        &mut definition,
+        Stage::Started(batch.members.len()),
+    )?;
+    let (by, target) = (
+        By::new(who, Did::SendList, Some(format!("{count} rows"))),
+        definition.key(),
+    );
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
     let mut write = || -> Result<u32, ListError> {
         plan.store_dropped_appointments(operator)?;
@@ -250,12 +313,15 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
         Ok(inserted)
     };
     write().map_err(|error| match error {
-        ListError::TryAgain(remark) => {
-            ListError::TryAgain(Remark { text: format!("{}. {PARTLY_QUEUED}", remark.text), ..remark })
+        ListError::TryAgain(remark) => ListError::TryAgain(Remark {
+            text: format!("{}. {PARTLY_QUEUED}", remark.text),
+            ..remark
+        }),
+        ListError::Other(refusal) => Refusal {
+            text: format!("{}. {PARTLY_QUEUED}", refusal.text),
+            ..refusal
         }
-        ListError::Other(refusal) => {
-            Refusal { text: format!("{}. {PARTLY_QUEUED}", refusal.text), ..refusal }.into()
-        }
+        .into(),
         other => other,
     })
 }
@@ -278,8 +344,14 @@ fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Lis
             )));
         }
         let messages = Vec::from_iter(chunk.iter().map(|row| {
-            let message = Message { class: row.class, ..plan.message(row.row) };
-            Message { not_before_ms: plan.postponed_ms(row).unwrap_or(message.not_before_ms), ..message }
+            let message = Message {
+                class: row.class,
+                ..plan.message(row.row)
+            };
+            Message {
+                not_before_ms: plan.postponed_ms(row).unwrap_or(message.not_before_ms),
+                ..message
+            }
         }));
         let started = Instant::now();
         inserted += store.insert_into_batch(&messages)?;

@@ -28,31 +28,42 @@ impl Note {
 }
 
 impl Plan<'_> {
-    /// Stores the rows of the new messages. An update also numbers the earlier ones as the sheet now does.
+    /// Stores the rows of the new messages. An update also numbers the earlier ones as the sheet
+    /// now does.
     pub(super) fn store_sheet_rows(&self, operator: &Operator) -> Result<(), Refusal> {
         if self.update.is_some() {
             self.store_known_rows(operator)?;
         }
 
-        let new = self.additions.iter().chain(&self.claims.in_file).map(|row| {
-            let mut note = self.note(row);
-            note.row.appointment = row.appointment.map(|appointment| appointment.at.to_string());
-            (note, self.pairing.to_hold.contains(&row.row))
-        });
+        let new = self
+            .additions
+            .iter()
+            .chain(&self.claims.in_file)
+            .map(|row| {
+                let mut note = self.note(row);
+                note.row.appointment = row
+                    .appointment
+                    .map(|appointment| appointment.at.to_string());
+                (note, self.pairing.to_hold.contains(&row.row))
+            });
         write_each(operator, new, |turn, (note, is_held)| {
-            note.store(turn).and_then(|()| turn.set_starts_held(&note.key, *is_held))
+            note.store(turn)
+                .and_then(|()| turn.set_starts_held(&note.key, *is_held))
         })
     }
 
-    /// A changed message has got its row in the turn that changed it. A reminder that has ended keeps its name.
+    /// A changed message has got its row in the turn that changed it. A reminder that has ended
+    /// keeps its name.
     fn store_known_rows(&self, operator: &Operator) -> Result<(), Refusal> {
         let mut numbers = Vec::from_iter(self.claims.gone.iter().map(|key| (*key, None)));
         let mut unchanged = Vec::new();
         let changed = BTreeSet::from_iter(self.to_change().map(|row| row.key));
         let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
 
-        for (key, known) in
-            self.members.iter().filter(|(key, known)| known.content.is_some() && !changed.contains(key))
+        for (key, known) in self
+            .members
+            .iter()
+            .filter(|(key, known)| known.content.is_some() && !changed.contains(key))
         {
             let Some(row) = self.in_file.get(key) else {
                 let number = self.kept.get(key).copied();
@@ -65,15 +76,28 @@ impl Plan<'_> {
             if row.appointment.is_none() || waits || known.identity.name == identity.name {
                 unchanged.push((row, identity));
             } else if known.identity.name.is_none() {
-                unchanged.push((row, Identity { name: None, ..identity }));
+                unchanged.push((
+                    row,
+                    Identity {
+                        name: None,
+                        ..identity
+                    },
+                ));
             } else {
                 numbers.push((*key, Some(row.row)));
             }
         }
 
-        let numbers = numbers.into_iter().map(|(key, number)| (self.composer.dedup_key(key), number));
-        write_each(operator, numbers, |turn, (key, number)| turn.renumber_sheet_row(key, *number))?;
-        let notes = unchanged.into_iter().map(|(row, identity)| Note { identity, ..self.note(row) });
+        let numbers = numbers
+            .into_iter()
+            .map(|(key, number)| (self.composer.dedup_key(key), number));
+        write_each(operator, numbers, |turn, (key, number)| {
+            turn.renumber_sheet_row(key, *number)
+        })?;
+        let notes = unchanged.into_iter().map(|(row, identity)| Note {
+            identity,
+            ..self.note(row)
+        });
         write_each(operator, notes, |turn, note| note.store(turn))
     }
 
@@ -89,12 +113,22 @@ impl Plan<'_> {
     }
 
     pub(super) fn store_marks(&self, operator: &Operator) -> Result<(), Refusal> {
-        let marks = self.pairing.new_marks.iter().map(|(key, mark)| (self.composer.dedup_key(*key), *mark));
-        write_each(operator, marks, |turn, (key, mark)| turn.add_mark(key, mark))
+        let marks = self
+            .pairing
+            .new_marks
+            .iter()
+            .map(|(key, mark)| (self.composer.dedup_key(*key), *mark));
+        write_each(operator, marks, |turn, (key, mark)| {
+            turn.add_mark(key, mark)
+        })
     }
 
     pub(super) fn identity(&self, row: &Checked) -> Identity {
-        self.pairing.identities.get(&row.row).copied().unwrap_or_default()
+        self.pairing
+            .identities
+            .get(&row.row)
+            .copied()
+            .unwrap_or_default()
     }
 
     fn note(&self, row: &Checked) -> Note {
@@ -121,7 +155,10 @@ pub(super) fn write_each<T: Send + Sync + 'static>(
 }
 
 /// Erases a customer's rows in every batch, including those whose messages are not in this inbox.
-pub(crate) fn erase_sheet_rows(operator: &Operator, customer: &RecipientSearch) -> Result<(), Refusal> {
+pub(crate) fn erase_sheet_rows(
+    operator: &Operator,
+    customer: &RecipientSearch,
+) -> Result<(), Refusal> {
     let (mut prefixes, reader) = (Vec::new(), operator.read()?);
     for batch in identity::definitions_in_inbox(&reader)? {
         let secret = batch.digest_key();

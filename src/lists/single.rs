@@ -1,4 +1,5 @@
-//! One message to one customer, written on the page. Its key derives from the form and its content, so a repeated confirmation is a duplicate.
+//! One message to one customer, written on the page. Its key derives from the form and its content,
+//! so a repeated confirmation is a duplicate.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,8 @@ use crate::store::inbox::{By, Did};
 
 #[derive(Serialize)]
 pub(crate) struct SingleMessage {
-    /// Random, and new each time the empty form is opened. For the text of a listed row, that row's key.
+    /// Random, and new each time the empty form is opened. For the text of a listed row, that row's
+    /// key.
     pub(crate) form_id: String,
     pub(crate) number: String,
     pub(crate) template: Option<String>,
@@ -49,26 +51,42 @@ impl SingleMessage {
     pub(crate) const KIND: &str = crate::policy::route::MANUAL_KIND;
 
     fn template(&self, operator: &Operator) -> Result<Template, Remark> {
-        compose::template(self.template.as_ref(), self.text.as_ref(), None, &operator.settings)
+        compose::template(
+            self.template.as_ref(),
+            self.text.as_ref(),
+            None,
+            &operator.settings,
+        )
     }
 
     /// The variables that need a value. Empty until the text is valid.
     pub(crate) fn variables(&self, operator: &Operator) -> Vec<String> {
-        self.template(operator).map(|template| template.variable_names()).unwrap_or_default()
+        self.template(operator)
+            .map(|template| template.variable_names())
+            .unwrap_or_default()
     }
 
     pub(crate) fn preview(&self, operator: &Operator) -> Result<SinglePreview, ListError> {
         let (settings, now_ms) = (&operator.settings, clock::wall_ms());
-        let at =
-            self.at.as_deref().map(|text| schedule::parse(text, &settings.agent.timezone)).transpose()?;
-        schedule::Common { not_before_ms: at, expires_at_ms: None }
-            .require_upcoming(&settings.agent.timezone)?;
+        let at = self
+            .at
+            .as_deref()
+            .map(|text| schedule::parse(text, &settings.agent.timezone))
+            .transpose()?;
+        schedule::Common {
+            not_before_ms: at,
+            expires_at_ms: None,
+        }
+        .require_upcoming(&settings.agent.timezone)?;
         let (new, number) = self.compose(operator, at)?;
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
         let outgoing = render::predict(settings, &mut input).apply(input);
-        let (texts, not_before_ms) =
-            (render::final_texts(settings, &outgoing), at.filter(|time_ms| *time_ms > now_ms));
-        let is_night = schedule::is_at_night(not_before_ms.unwrap_or(now_ms), &settings.agent.timezone);
+        let (texts, not_before_ms) = (
+            render::final_texts(settings, &outgoing),
+            at.filter(|time_ms| *time_ms > now_ms),
+        );
+        let is_night =
+            schedule::is_at_night(not_before_ms.unwrap_or(now_ms), &settings.agent.timezone);
         let warnings = [
             (is_night && !self.at.as_deref().is_some_and(time::names_its_hour)).then(|| {
                 remark!(
@@ -84,7 +102,9 @@ impl SingleMessage {
                     "문자를 받지 못할 수 있는 일반 전화번호입니다"
                 )
             }),
-            texts.iter().find_map(|text| foreign_placeholder(&text.text, |_| false)),
+            texts
+                .iter()
+                .find_map(|text| foreign_placeholder(&text.text, |_| false)),
         ];
         Ok(SinglePreview {
             is_opted_out: verdict::opted_out(operator, &[&outgoing]) == [true],
@@ -116,7 +136,13 @@ impl SingleMessage {
         let form_id = self.form_id.clone();
         operator.write(move |turn| turn.mark_sent_by_hand(&form_id))?;
 
-        match (Enqueue { messages: vec![new] }).answer(operator, who)?.messages.remove(0) {
+        match (Enqueue {
+            messages: vec![new],
+        })
+        .answer(operator, who)?
+        .messages
+        .remove(0)
+        {
             Put::New { message_id, .. } => {
                 let (by, target) = (By::new(who, Did::SendOne, None), message_id.clone());
                 let form_id = self.form_id.clone();
@@ -127,7 +153,9 @@ impl SingleMessage {
                 Ok(message_id)
             }
             Put::Same { message_id } | Put::OtherContent { message_id } => Ok(message_id),
-            Put::Bad { field, why } => Err(Refusal::new(Kind::BadData, format!("{field} {why}")).into()),
+            Put::Bad { field, why } => {
+                Err(Refusal::new(Kind::BadData, format!("{field} {why}")).into())
+            }
         }
     }
 
@@ -145,24 +173,44 @@ impl SingleMessage {
             )
         })?;
         let names = template.variable_names();
-        let missing =
-            Vec::from_iter(names.iter().filter(|name| !self.values.contains_key(*name)).map(String::as_str))
-                .join(", ");
+        let missing = Vec::from_iter(
+            names
+                .iter()
+                .filter(|name| !self.values.contains_key(*name))
+                .map(String::as_str),
+        )
+        .join(", ");
         if !missing.is_empty() {
-            return Err(remark!("MISSING_VALUE", "fill in {missing}", "{missing} 값을 입력해 주세요").into());
+            return Err(remark!(
+                "MISSING_VALUE",
+                "fill in {missing}",
+                "{missing} 값을 입력해 주세요"
+            )
+            .into());
         }
-        let values =
-            names.iter().map(|name| (name.clone(), normalize::for_unicode(&self.values[name]))).collect();
+        let values = names
+            .iter()
+            .map(|name| (name.clone(), normalize::for_unicode(&self.values[name])))
+            .collect();
         let unfit = |reason: &str| RowRemark::from_reason(0, reason).remark;
-        let mut content = template.fill(&values).map_err(|error| unfit(&error.reason))?;
+        let mut content = template
+            .fill(&values)
+            .map_err(|error| unfit(&error.reason))?;
         content.region = number.is_korean().then(|| Region::KOREA.to_string());
-        let payload = serde_json::value::to_raw_value(&content).expect("the content consists of strings");
-        let class = if self.advertising { Class::Advertising } else { template.class };
+        let payload =
+            serde_json::value::to_raw_value(&content).expect("the content consists of strings");
+        let class = if self.advertising {
+            Class::Advertising
+        } else {
+            template.class
+        };
         let destination =
             compose::destination(self.destination.as_deref(), Self::KIND, settings)?.to_string();
         let identity = serde_json::json!([number.e164(), payload, self.at]).to_string();
-        let digest =
-            hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.form_id.as_bytes()), identity.as_bytes());
+        let digest = hmac::sign(
+            &hmac::Key::new(hmac::HMAC_SHA256, self.form_id.as_bytes()),
+            identity.as_bytes(),
+        );
         let new = NewMessage {
             dedup_key: format!("{}:{:.24}", Self::KIND, hex::encode(digest)),
             kind: Self::KIND.to_owned(),

@@ -23,7 +23,11 @@ type Digest = [u8; 3];
 type Status = [Digest; 2];
 
 fn digest(secret: &hmac::Key, text: &str) -> Digest {
-    *mark::name_digest(secret, text).get().to_le_bytes().first_chunk().expect("it has 8 bytes")
+    *mark::name_digest(secret, text)
+        .get()
+        .to_le_bytes()
+        .first_chunk()
+        .expect("it has 8 bytes")
 }
 
 fn parse(stored: &[u8]) -> &[Status] {
@@ -44,11 +48,16 @@ impl SeenValues {
                 by_heading.entry(*heading).or_default().insert(*value);
             }
         })?;
-        Ok(Self { secret: batch.digest_key(), by_heading })
+        Ok(Self {
+            secret: batch.digest_key(),
+            by_heading,
+        })
     }
 
     pub(crate) fn count(&self, heading: &str) -> usize {
-        self.by_heading.get(&digest(&self.secret, heading)).map_or(0, BTreeSet::len)
+        self.by_heading
+            .get(&digest(&self.secret, heading))
+            .map_or(0, BTreeSet::len)
     }
 
     pub(crate) fn has(&self, heading: &str, value: &str) -> bool {
@@ -61,33 +70,58 @@ impl SeenValues {
 impl Plan<'_> {
     fn possible_status_columns(&self) -> Vec<u32> {
         let mailing = &self.composer.mailing;
-        let is_free = |column: &u32| matches!(self.composer.roles(*column)[..], ["ignored" | "filter"]);
-        let mut columns =
-            Vec::from_iter(mailing.columns().filter(is_free).map(|column| (mailing.topic(column), column)));
+        let is_free =
+            |column: &u32| matches!(self.composer.roles(*column)[..], ["ignored" | "filter"]);
+        let mut columns = Vec::from_iter(
+            mailing
+                .columns()
+                .filter(is_free)
+                .map(|column| (mailing.topic(column), column)),
+        );
         columns.retain(|(topic, _)| *topic != Topic::Detail && self.composer.has_appointments());
         columns.sort_unstable();
-        columns.into_iter().take(COLUMNS_MAX).map(|(_, column)| column).collect()
+        columns
+            .into_iter()
+            .take(COLUMNS_MAX)
+            .map(|(_, column)| column)
+            .collect()
     }
 
     pub(super) fn store_statuses(&self, operator: &Operator) -> Result<(), Refusal> {
-        let (secret, columns) = (&self.calendar.batch.digest_key(), self.possible_status_columns());
+        let (secret, columns) = (
+            &self.calendar.batch.digest_key(),
+            self.possible_status_columns(),
+        );
         if columns.is_empty() {
             return Ok(());
         }
 
         let headings = Vec::from_iter(
-            columns.iter().map(|column| digest(secret, &self.composer.mailing.name_of(*column))),
+            columns
+                .iter()
+                .map(|column| digest(secret, &self.composer.mailing.name_of(*column))),
         );
         let going = self.going_rows();
-        let rows = self.in_file.values().filter(|row| going.contains(&row.row)).map(|row| {
-            let cells = self.row(row.row);
-            let values =
-                columns.iter().map(|column| digest(secret, cells.text_in(*column).unwrap_or_default()));
-            let stored =
-                Vec::from_iter(headings.iter().zip(values).flat_map(|(heading, value)| [*heading, value]));
-            (self.composer.dedup_key(row.key), stored)
-        });
-        write_each(operator, rows, |turn, (key, stored)| turn.store_statuses(key, stored.as_flattened()))
+        let rows = self
+            .in_file
+            .values()
+            .filter(|row| going.contains(&row.row))
+            .map(|row| {
+                let cells = self.row(row.row);
+                let values = columns
+                    .iter()
+                    .map(|column| digest(secret, cells.text_in(*column).unwrap_or_default()));
+                let stored = Vec::from_iter(
+                    headings
+                        .iter()
+                        .zip(values)
+                        .flat_map(|(heading, value)| [*heading, value]),
+                );
+                (self.composer.dedup_key(row.key), stored)
+            });
+        write_each(operator, rows, |turn, (key, stored)| {
+            turn.store_statuses(key, stored.as_flattened())
+        })
     }
 
     /// Names the rows that will go although their status has changed, or is new to the batch.
@@ -99,8 +133,12 @@ impl Plan<'_> {
         }
 
         let (going, seen) = (self.going_rows(), SeenValues::read(operator, batch)?);
-        let decided =
-            Vec::from_iter(self.composer.decided_columns().into_iter().chain(mailing.ignored_columns()));
+        let decided = Vec::from_iter(
+            self.composer
+                .decided_columns()
+                .into_iter()
+                .chain(mailing.ignored_columns()),
+        );
         let mut warnings = Vec::new();
         for (column, values) in statuses::of(mailing, &decided, |row| going.contains(&row.number)) {
             if !columns.contains(&column) {
@@ -109,9 +147,14 @@ impl Plan<'_> {
 
             let heading = &mailing.name_of(column);
             let value_in = |row: u32| self.row(row).text_in(column).unwrap_or_default();
-            // A batch from before 0.5.0 has no digests, so any but the most frequent value may be new.
+            // A batch from before 0.5.0 has no digests, so any but the most frequent value may be
+            // new.
             let is_known = |value: &str| {
-                if seen.count(heading) == 0 { value == values[0].0 } else { seen.has(heading, value) }
+                if seen.count(heading) == 0 {
+                    value == values[0].0
+                } else {
+                    seen.has(heading, value)
+                }
             };
             let mut rows = BTreeSet::new();
             if mailing.topic(column) == Topic::Status {
@@ -126,7 +169,9 @@ impl Plan<'_> {
                 if let Some((row, [_, old])) =
                     row.zip(parse(stored).iter().find(|[heading, _]| *heading == wanted))
                 {
-                    rows.extend((*old != digest(&seen.secret, value_in(row.row))).then_some(row.row));
+                    rows.extend(
+                        (*old != digest(&seen.secret, value_in(row.row))).then_some(row.row),
+                    );
                 }
             })?;
 

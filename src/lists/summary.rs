@@ -18,7 +18,10 @@ impl Plan<'_> {
         for row in self.going_rows() {
             self.doubt_marks(&self.row(row));
         }
-        let blocked = self.additions.iter().filter(|row| row.is_opted_out && self.is_upcoming(row));
+        let blocked = self
+            .additions
+            .iter()
+            .filter(|row| row.is_opted_out && self.is_upcoming(row));
         for row in Vec::from_iter(blocked.map(|row| row.row)) {
             self.report.name_unreminded(row, left_out::blocked());
         }
@@ -27,10 +30,18 @@ impl Plan<'_> {
         self.report.left_out.sort_by_key(|remark| remark.row);
         let (composer, sheet) = (self.composer, self.composer.mailing.sheet());
         let is_hidden = |remark: &&RowRemark| remark.remark.code == "HIDDEN";
-        let listed =
-            BTreeSet::from_iter(self.report.left_out.iter().filter(is_hidden).map(|remark| remark.row));
+        let listed = BTreeSet::from_iter(
+            self.report
+                .left_out
+                .iter()
+                .filter(is_hidden)
+                .map(|remark| remark.row),
+        );
         let mut hidden = BTreeMap::from_iter(
-            sheet.hidden_rows().filter(|row| listed.contains(&row.number)).map(|row| (row.number, row)),
+            sheet
+                .hidden_rows()
+                .filter(|row| listed.contains(&row.number))
+                .map(|row| (row.number, row)),
         );
         for remark in self
             .report
@@ -39,7 +50,9 @@ impl Plan<'_> {
             .chain(&mut self.report.problems)
             .chain(&mut self.report.unreminded)
         {
-            let row = hidden.remove(&remark.row).or_else(|| sheet.rows_from(remark.row).next());
+            let row = hidden
+                .remove(&remark.row)
+                .or_else(|| sheet.rows_from(remark.row).next());
             if let Some(row) = row.filter(|_| remark.remark.code != "NOT_A_CUSTOMER") {
                 let booking = composer.booking(&row);
                 (remark.name, remark.appointment) = (booking.name, booking.appointment);
@@ -52,13 +65,21 @@ impl Plan<'_> {
             } else {
                 self.report.new += 1;
                 self.report.billed_parts += row.billed_parts;
-                *self.report.types.entry(row.message_type.as_str().to_owned()).or_default() += 1;
+                *self
+                    .report
+                    .types
+                    .entry(row.message_type.as_str().to_owned())
+                    .or_default() += 1;
             }
         }
         let new_texts = || self.to_change().chain(self.to_send());
         let longest = new_texts().min_by_key(|row| std::cmp::Reverse(row.bytes));
-        let rows: BTreeSet<u32> =
-            new_texts().take(1).chain(self.to_send().take(1)).chain(longest).map(|row| row.row).collect();
+        let rows: BTreeSet<u32> = new_texts()
+            .take(1)
+            .chain(self.to_send().take(1))
+            .chain(longest)
+            .map(|row| row.row)
+            .collect();
         self.report.samples = rows.into_iter().map(|row| self.sample(row)).collect();
     }
 
@@ -66,9 +87,14 @@ impl Plan<'_> {
     pub(super) fn going_rows(&self) -> BTreeSet<u32> {
         let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
         let waiting = self.in_file.values().filter(|row| {
-            self.members.get(&row.key).is_some_and(Known::may_still_go) && !stopped.contains(&row.key)
+            self.members.get(&row.key).is_some_and(Known::may_still_go)
+                && !stopped.contains(&row.key)
         });
-        waiting.chain(self.to_send()).chain(self.to_change()).map(|row| row.row).collect()
+        waiting
+            .chain(self.to_send())
+            .chain(self.to_change())
+            .map(|row| row.row)
+            .collect()
     }
 
     fn sample(&self, row: u32) -> Sample {

@@ -1,4 +1,5 @@
-//! What a file has, before anybody has said what its columns mean. The page offers it in lists, with proposals that a person confirms.
+//! What a file has, before anybody has said what its columns mean. The page offers it in lists,
+//! with proposals that a person confirms.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,7 +56,8 @@ pub(crate) struct Column {
     pub(crate) is_consent: bool,
     #[serde(skip)]
     pub(crate) topic: Topic,
-    /// Of the upcoming rows: a word for "booked", or else the most frequent value that is no word for "cancelled". In a tie, the first one.
+    /// Of the upcoming rows: a word for "booked", or else the most frequent value that is no word
+    /// for "cancelled". In a tie, the first one.
     pub(crate) usual_value: Option<String>,
 }
 
@@ -69,24 +71,46 @@ impl ListOptions {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let agent = &operator.settings.agent;
         let all = read_sheets(file, agent.region)?;
-        let (mailing, sheets, is_certain) = Mailing::to_survey(&all, &self.choices(), agent.region)?;
+        let (mailing, sheets, is_certain) =
+            Mailing::to_survey(&all, &self.choices(), agent.region)?;
         let name = |column: u32| mailing.unique_name(column);
-        let chosen = RowTimes::columns(self, &mailing).ok().filter(|columns| !columns.is_empty());
+        let chosen = RowTimes::columns(self, &mailing)
+            .ok()
+            .filter(|columns| !columns.is_empty());
         let proposed = RowTimes::propose(&mailing, &agent.timezone);
         let used = Vec::from_iter(
-            chosen.as_ref().unwrap_or(&proposed).iter().copied().chain([mailing.phone_column]),
+            chosen
+                .as_ref()
+                .unwrap_or(&proposed)
+                .iter()
+                .copied()
+                .chain([mailing.phone_column]),
         );
-        let mut values = statuses::of(&mailing, &used, |row| row.cell_in(mailing.phone_column).is_some());
+        let mut values = statuses::of(&mailing, &used, |row| {
+            row.cell_in(mailing.phone_column).is_some()
+        });
         let consent = mailing.consent_columns();
-        let times =
-            RowTimes::of_appointments(chosen.as_ref().unwrap_or(&proposed), &mailing, &agent.timezone);
+        let times = RowTimes::of_appointments(
+            chosen.as_ref().unwrap_or(&proposed),
+            &mailing,
+            &agent.timezone,
+        );
         let is_upcoming = |row: &Row<'_>| times.as_ref().is_none_or(|times| times.is_upcoming(row));
-        let upcoming = Vec::from_iter(mailing.rows_with_phone().filter(is_upcoming).take(SAMPLE_ROWS));
+        let upcoming = Vec::from_iter(
+            mailing
+                .rows_with_phone()
+                .filter(is_upcoming)
+                .take(SAMPLE_ROWS),
+        );
 
         let shown = Vec::from_iter(mailing.columns().take(COLUMNS_MAX));
         let cells = |row: Row<'_>| {
             let cell = |column: &u32| {
-                row.text_in(*column).unwrap_or_default().chars().take(CELL_CHARS_MAX).collect()
+                row.text_in(*column)
+                    .unwrap_or_default()
+                    .chars()
+                    .take(CELL_CHARS_MAX)
+                    .collect()
             };
             (row.number, shown.iter().map(cell).collect())
         };
@@ -97,7 +121,12 @@ impl ListOptions {
         let column = |index: &u32| Column {
             name: name(*index),
             label: mailing.describe(*index),
-            values: values.remove(index).into_iter().flatten().map(ValueCount::from).collect(),
+            values: values
+                .remove(index)
+                .into_iter()
+                .flatten()
+                .map(ValueCount::from)
+                .collect(),
             is_consent: consent.contains(index),
             topic: mailing.topic(*index),
             usual_value: usual_value(&upcoming, *index),
@@ -118,7 +147,10 @@ impl ListOptions {
 fn usual_value(rows: &[Row<'_>], column: u32) -> Option<String> {
     let mut counts = BTreeMap::new();
     for row in rows {
-        counts.entry(row.text_in(column).unwrap_or_default()).or_insert((0, Reverse(row.number))).0 += 1;
+        counts
+            .entry(row.text_in(column).unwrap_or_default())
+            .or_insert((0, Reverse(row.number)))
+            .0 += 1;
     }
     counts
         .into_iter()
@@ -128,15 +160,22 @@ fn usual_value(rows: &[Row<'_>], column: u32) -> Option<String> {
 }
 
 impl Survey {
-    /// The current list that has most of the file's appointments, by number and time, if it has over half. In a tie, the newest.
-    pub(crate) fn matching_list(operator: &Operator, file: &[u8]) -> Result<Option<String>, ListError> {
+    /// The current list that has most of the file's appointments, by number and time, if it has
+    /// over half. In a tie, the newest.
+    pub(crate) fn matching_list(
+        operator: &Operator,
+        file: &[u8],
+    ) -> Result<Option<String>, ListError> {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let agent = &operator.settings.agent;
         let sheets = read_sheets(file, agent.region)?;
         let today = clock::local(clock::wall_ms(), &agent.timezone).date();
 
         let mut best = None;
-        for batch in identity::latest_definitions(operator)?.into_iter().filter(|batch| batch.source == OWN) {
+        for batch in identity::latest_definitions(operator)?
+            .into_iter()
+            .filter(|batch| batch.source == OWN)
+        {
             let mut slots = BTreeSet::new();
             sheet_rows::visit(&*operator.read()?, &batch.key(), |key, row, _| {
                 slots.extend(RowKey::parse(sheet_rows::number_of(key)).zip(row.appointment()));
@@ -157,7 +196,10 @@ impl Survey {
             // A past row that the list has never had says nothing.
             let (secret, mut matching, mut others) = (batch.digest_key(), 0, 0);
             for row in mailing.rows_with_phone() {
-                let Some((number, at)) = mailing.number(&row, agent.region).ok().zip(times.appointment(&row))
+                let Some((number, at)) = mailing
+                    .number(&row, agent.region)
+                    .ok()
+                    .zip(times.appointment(&row))
                 else {
                     continue;
                 };
@@ -167,7 +209,11 @@ impl Survey {
                     others += 1;
                 }
             }
-            best = best.max((matching > others).then_some((matching, batch.created_at_ms, batch.name)));
+            best = best.max((matching > others).then_some((
+                matching,
+                batch.created_at_ms,
+                batch.name,
+            )));
         }
         Ok(best.map(|(.., name)| name))
     }

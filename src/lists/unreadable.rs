@@ -1,4 +1,5 @@
-//! What can still be read of the invalid rows of a file. An update must not take their messages for those of deleted rows.
+//! What can still be read of the invalid rows of a file. An update must not take their messages for
+//! those of deleted rows.
 
 use std::collections::BTreeSet;
 
@@ -30,13 +31,22 @@ impl Unreadable {
             let Person { name, key_cell } = Person::of(&composer.sheet_row(row));
             self.names.extend(name);
             self.key_cells.extend(key_cell);
-            self.appointments.extend(composer.appointment(row).map(|(_, appointment)| appointment.at));
+            self.appointments.extend(
+                composer
+                    .appointment(row)
+                    .map(|(_, appointment)| appointment.at),
+            );
             self.marks.insert((name.is_some(), key_cell.is_some()));
         }
     }
 
     /// False only if something tells the message from each of the rows.
-    pub(super) fn may_own(&self, key: RowKey, known: &Known, appointment: Option<DateTime>) -> bool {
+    pub(super) fn may_own(
+        &self,
+        key: RowKey,
+        known: &Known,
+        appointment: Option<DateTime>,
+    ) -> bool {
         let Person { name, key_cell } = known.person;
         let is_comparable = |(has_name, has_key): &(bool, bool)| {
             *has_name && name.is_some() || *has_key && key_cell.is_some()

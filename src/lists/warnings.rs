@@ -22,28 +22,57 @@ const HALF_A_YEAR_MS: i64 = 183 * 86_400_000;
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {
-    pub(super) fn warnings(&self, inbox: &Connection, excess: &Excess) -> rusqlite::Result<Vec<Remark>> {
-        let mut all = vec![self.hidden_rows(), self.earlier_year(), self.unlisted_rows()];
+    pub(super) fn warnings(
+        &self,
+        inbox: &Connection,
+        excess: &Excess,
+    ) -> rusqlite::Result<Vec<Remark>> {
+        let mut all = vec![
+            self.hidden_rows(),
+            self.earlier_year(),
+            self.unlisted_rows(),
+        ];
         if self.update.is_none() {
             all.extend([self.missing_rows(), self.other_time()]);
         }
-        all.extend(self.overlap_warnings().into_iter().chain(self.doubts.warnings()).map(Some));
         all.extend(
-            self.composer.mailing.filter_warnings(self.options.has_picked_values).into_iter().map(Some),
+            self.overlap_warnings()
+                .into_iter()
+                .chain(self.doubts.warnings())
+                .map(Some),
+        );
+        all.extend(
+            self.composer
+                .mailing
+                .filter_warnings(self.options.has_picked_values)
+                .into_iter()
+                .map(Some),
         );
         if !self.report.samples.is_empty() {
-            all.extend([self.hidden_columns(), self.conditional_strike(), self.unfilled_placeholder()]);
+            all.extend([
+                self.hidden_columns(),
+                self.conditional_strike(),
+                self.unfilled_placeholder(),
+            ]);
         }
         if self.report.new > 0 || self.to_change().next().is_some() {
-            let adds_rows =
-                self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty());
+            let adds_rows = self.report.new > 0
+                || self
+                    .update
+                    .iter()
+                    .any(|update| !update.returning.is_empty());
             all.push(if self.may_lack_rows {
                 (adds_rows || self.to_change().any(|row| row.has_moved)).then(held_after_restore)
             } else {
                 self.on_hold().filter(|_| adds_rows)
             });
             all.extend(self.limit_warnings(excess));
-            all.extend([self.unread_time(), self.past_deadline(), self.wrong_day(), self.relative_day()]);
+            all.extend([
+                self.unread_time(),
+                self.past_deadline(),
+                self.wrong_day(),
+                self.relative_day(),
+            ]);
             all.extend([self.policy(), self.postponed_rows()]);
             all.extend(self.kakao_notes().into_iter().map(Some));
             if self.members.is_empty() && !self.may_lack_rows {
@@ -59,10 +88,20 @@ impl Plan<'_> {
         let is_dropped = |name: &&String| {
             mailing
                 .column(name)
-                .map_or(self.update.is_some(), |column| mailing.filter.columns().all(|used| used != column))
+                .map_or(self.update.is_some(), |column| {
+                    mailing.filter.columns().all(|used| used != column)
+                })
         };
-        let adds_rows = self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty());
-        let name = earlier.filtered.iter().find(is_dropped).filter(|_| adds_rows)?;
+        let adds_rows = self.report.new > 0
+            || self
+                .update
+                .iter()
+                .any(|update| !update.returning.is_empty());
+        let name = earlier
+            .filtered
+            .iter()
+            .find(is_dropped)
+            .filter(|_| adds_rows)?;
         Some(remark!(
             "CONDITION_MISSING",
             "the last upload had a condition on the column {name}, and this one has none. Rows that were left out will now be sent",
@@ -85,8 +124,13 @@ impl Plan<'_> {
 
     fn hidden_columns(&self) -> Option<Remark> {
         let mailing = &self.composer.mailing;
-        let is_hidden =
-            |column: &&u32| mailing.sheet().hidden_columns.iter().any(|range| range.contains(column));
+        let is_hidden = |column: &&u32| {
+            mailing
+                .sheet()
+                .hidden_columns
+                .iter()
+                .any(|range| range.contains(column))
+        };
         let name = mailing.describe(*self.composer.used.iter().find(is_hidden)?);
         Some(remark!(
             "HIDDEN_COLUMN",
@@ -128,8 +172,11 @@ impl Plan<'_> {
 
     /// Such a row has a message only to record that a lost upload may have reminded it.
     fn past_deadline(&self) -> Option<Remark> {
-        let late =
-            || self.to_send().chain(self.to_change()).filter(|row| row.timing.has_expired(self.now_ms));
+        let late = || {
+            self.to_send()
+                .chain(self.to_change())
+                .filter(|row| row.timing.has_expired(self.now_ms))
+        };
         let (row, count) = (late().map(|row| row.row).min()?, late().count());
         Some(remark!(
             "PAST_DEADLINE",
@@ -146,9 +193,16 @@ impl Plan<'_> {
                 && !self.members.contains_key(&row.key)
         };
         let old = || self.in_file.values().filter(is_old);
-        let Checked { row, timing, appointment, .. } = old().min_by_key(|row| row.row)?;
-        let time = appointment
-            .map_or_else(|| self.calendar.local(timing.not_before_ms), |appointment| appointment.at);
+        let Checked {
+            row,
+            timing,
+            appointment,
+            ..
+        } = old().min_by_key(|row| row.row)?;
+        let time = appointment.map_or_else(
+            || self.calendar.local(timing.not_before_ms),
+            |appointment| appointment.at,
+        );
         let (count, time) = (old().count(), time.strftime("%Y-%m-%d %H:%M"));
         Some(remark!(
             "LONG_AGO",
@@ -158,7 +212,10 @@ impl Plan<'_> {
     }
 
     fn missing_rows(&self) -> Option<Remark> {
-        let count = self.missing().filter(|(_, known)| known.may_still_go()).count();
+        let count = self
+            .missing()
+            .filter(|(_, known)| known.may_still_go())
+            .count();
         (count > 0 && self.report.invalid == 0).then(|| {
             remark!(
                 "NOT_IN_FILE",
@@ -170,7 +227,8 @@ impl Plan<'_> {
 
     fn other_time(&self) -> Option<Remark> {
         let upcoming = |time_ms: Option<i64>| time_ms.filter(|time_ms| *time_ms > clock::wall_ms());
-        let usual_ms = members::usual_time(self.members).filter(|_| self.composer.row_times.is_none())?;
+        let usual_ms =
+            members::usual_time(self.members).filter(|_| self.composer.row_times.is_none())?;
         (upcoming(Some(usual_ms)) != upcoming(self.report.not_before_ms)).then(|| {
             remark!(
                 "OTHER_TIME",
@@ -189,7 +247,9 @@ impl Plan<'_> {
             .iter()
             .flat_map(|text| text.subject.iter().chain([&text.text]));
         texts.into_iter().find_map(|text| {
-            foreign_placeholder(text, |name| self.composer.mailing.column_titled(name).is_ok())
+            foreign_placeholder(text, |name| {
+                self.composer.mailing.column_titled(name).is_ok()
+            })
         })
     }
 
@@ -202,9 +262,10 @@ impl Plan<'_> {
             .flat_map(|sample| &sample.texts)
             .flat_map(|text| text.text.split(|c: char| !c.is_alphabetic()));
         let days = |word: &str| {
-            let word =
-                captures!("(?i)^(내일모레|내일|모레|오늘|명일|익일|금일|(?:tomorrow|today|tonight)$)", word)?
-                    [1]
+            let word = captures!(
+                "(?i)^(내일모레|내일|모레|오늘|명일|익일|금일|(?:tomorrow|today|tonight)$)",
+                word
+            )?[1]
                 .to_owned();
             let days = match word.to_lowercase().as_str() {
                 "내일모레" | "모레" => 2,
@@ -222,10 +283,17 @@ impl Plan<'_> {
         let is_wrong = |row: &&Checked| {
             let day = self.calendar.day(self.due_ms(row));
             row.appointment.is_some_and(|appointment| {
-                words.iter().all(|(_, days)| (appointment.at.date() - day).get_days() != *days)
+                words
+                    .iter()
+                    .all(|(_, days)| (appointment.at.date() - day).get_days() != *days)
             })
         };
-        let rows = Vec::from_iter(self.to_send().chain(self.to_change()).filter(is_wrong).map(|row| row.row));
+        let rows = Vec::from_iter(
+            self.to_send()
+                .chain(self.to_change())
+                .filter(is_wrong)
+                .map(|row| row.row),
+        );
         self.about_rows(
             &rows,
             &remark!(
@@ -245,7 +313,9 @@ impl Plan<'_> {
                 self.send_time_ms()
             };
             let end_ms = schedule::end_of_day(due_ms, &self.settings.agent.timezone);
-            row.timing.expires_at_ms.is_none_or(|deadline_ms| deadline_ms > end_ms)
+            row.timing
+                .expires_at_ms
+                .is_none_or(|deadline_ms| deadline_ms > end_ms)
         };
         let (word, _) = self.relative_days().into_iter().next()?;
         self.to_send().chain(self.to_change()).any(may_be_late).then(|| {
@@ -259,8 +329,15 @@ impl Plan<'_> {
 
     fn overlap_warnings(&self) -> Vec<Remark> {
         let mut all = Vec::new();
-        for Overlap { batch, rows, cancelled_rows, moved_rows, left_out, uncovered, .. } in
-            &self.report.overlaps
+        for Overlap {
+            batch,
+            rows,
+            cancelled_rows,
+            moved_rows,
+            left_out,
+            uncovered,
+            ..
+        } in &self.report.overlaps
         {
             all.extend((*left_out > 0).then(|| {
                 remark!(
@@ -290,9 +367,16 @@ impl Plan<'_> {
                 "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
             )));
         }
-        let staying = Vec::from_iter(self.report.related.iter().filter(|_| !self.options.cancel_related));
-        let batches =
-            Vec::from_iter(BTreeSet::from_iter(staying.iter().map(|one| one.batch.as_str()))).join(", ");
+        let staying = Vec::from_iter(
+            self.report
+                .related
+                .iter()
+                .filter(|_| !self.options.cancel_related),
+        );
+        let batches = Vec::from_iter(BTreeSet::from_iter(
+            staying.iter().map(|one| one.batch.as_str()),
+        ))
+        .join(", ");
         let count = staying.len();
         all.extend((count > 0).then(|| {
             remark!(
@@ -305,8 +389,13 @@ impl Plan<'_> {
     }
 
     fn on_hold(&self) -> Option<Remark> {
-        let mut added = self.to_send().chain(self.update.iter().flat_map(|update| &update.returning));
-        let has_holds = self.members.values().any(|known| known.status == Some(Status::Held));
+        let mut added = self
+            .to_send()
+            .chain(self.update.iter().flat_map(|update| &update.returning));
+        let has_holds = self
+            .members
+            .values()
+            .any(|known| known.status == Some(Status::Held));
         (has_holds && added.any(|row| !self.is_held_afterwards(row))).then(|| {
             remark!(
                 "ON_HOLD",
@@ -318,22 +407,35 @@ impl Plan<'_> {
 
     /// All rows have the same template and destination.
     fn kakao_notes(&self) -> Vec<Remark> {
-        let Some(row) = self.to_send().chain(self.to_change()).next() else { return Vec::new() };
+        let Some(row) = self.to_send().chain(self.to_change()).next() else {
+            return Vec::new();
+        };
         let mut message = self.message(row.row);
         route::assign(&mut message, &self.settings.routes);
         render::kakao::notes(self.settings, &message)
     }
 
     fn policy(&self) -> Option<Remark> {
-        let row = self.to_send().chain(self.to_change()).max_by_key(|row| row.class == Class::Advertising)?;
+        let row = self
+            .to_send()
+            .chain(self.to_change())
+            .max_by_key(|row| row.class == Class::Advertising)?;
         let not_before_ms = if self.composer.row_times.is_some() {
             row.timing.not_before_ms.max(self.now_ms)
         } else {
             self.send_time_ms()
         };
-        let mut input = Message { class: row.class, not_before_ms, ..self.message(row.row) };
+        let mut input = Message {
+            class: row.class,
+            not_before_ms,
+            ..self.message(row.row)
+        };
         let message = render::predict(self.settings, &mut input).apply(input);
-        match Policy::new(self.settings).judge(&message, Stage::Claim, Now::sure(message.not_before_ms)) {
+        match Policy::new(self.settings).judge(
+            &message,
+            Stage::Claim,
+            Now::sure(message.not_before_ms),
+        ) {
             Verdict::Wait { until_ms, .. } => {
                 let time = schedule::describe(until_ms, &self.settings.agent.timezone);
                 Some(remark!(
@@ -361,7 +463,8 @@ pub(super) fn nothing_to_update(name: &str) -> Remark {
     )
 }
 
-/// Finds a placeholder in another tool's notation, such as `{Name}`, `%Name%` or `[*Name*]`. Ordinary brackets count only around a heading.
+/// Finds a placeholder in another tool's notation, such as `{Name}`, `%Name%` or `[*Name*]`.
+/// Ordinary brackets count only around a heading.
 pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool) -> Option<Remark> {
     let mut rest = text;
     loop {
@@ -371,18 +474,23 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
         )?;
         let (written, open, name, close) = (found[0].trim_end(), &found[1], &found[2], &found[3]);
         let is_word = name.chars().all(|c| c.is_alphanumeric() || c == '_');
-        let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open) && !close.is_empty()
+        let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open)
+            && !close.is_empty()
             || is_word
                 && ((open, close) == ("{", "}")
                     || (open, close) == ("%", "%") && name.starts_with(char::is_alphabetic))
             || open == "[" && ["이름", "성명", "고객명", "환자명"].contains(&name);
-        let word = name.split(|c: char| !c.is_alphanumeric()).next().unwrap_or_default();
+        let word = name
+            .split(|c: char| !c.is_alphanumeric())
+            .next()
+            .unwrap_or_default();
         let (written, name) = if open == "$" && is_heading(word) {
             (&written[..1 + word.len()], word)
         } else {
             (written, name)
         };
-        if is_unmistakable || is_heading(name) && (open == "$" || open != "(" && !close.is_empty()) {
+        if is_unmistakable || is_heading(name) && (open == "$" || open != "(" && !close.is_empty())
+        {
             return Some(remark!(
                 "NOT_A_PLACEHOLDER",
                 "{written} will be sent as it is written. To insert a column, write #{{{name}}}",

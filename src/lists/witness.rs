@@ -1,5 +1,5 @@
-//! What this machine remembers of a batch, in the directory that backups and restores do not touch. Without it, the databases
-//! cannot show that they have every row that was ever uploaded.
+//! What this machine remembers of a batch, in the directory that backups and restores do not touch.
+//! Without it, the databases cannot show that they have every row that was ever uploaded.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -20,7 +20,8 @@ use crate::store::outbox::batches::Definition;
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Witness {
     revision: u64,
-    /// A backup copies one database after the other, so it can have the latest revision and still lack rows.
+    /// A backup copies one database after the other, so it can have the latest revision and still
+    /// lack rows.
     rows: usize,
     /// A digest of the machine's id and the batch's secret.
     origin: Option<String>,
@@ -38,7 +39,12 @@ pub(super) enum Stage {
 impl Witness {
     /// Whether the databases have all rows of the batch, as far as this machine can tell.
     pub(super) fn confirms(operator: &Operator, batch: &Batch) -> Result<bool, Refusal> {
-        let Batch { definition, members, is_new, .. } = batch;
+        let Batch {
+            definition,
+            members,
+            is_new,
+            ..
+        } = batch;
         // A shared outbox keeps its keys when this server is restored.
         if !is_new && definition.source != OWN {
             return Ok(true);
@@ -49,9 +55,14 @@ impl Witness {
             return Ok(members.is_empty() && witness.is_none_or(|witness| witness.revision == 0));
         }
         // The batch is from another machine, which may have added rows after the backup.
-        let Some(witness) = witness else { return Ok(false) };
+        let Some(witness) = witness else {
+            return Ok(false);
+        };
         let reader = operator.read()?;
-        let (agent, is_copy) = (inbox::agent_id(&reader)?, inbox::needs_adopt(&reader)?.is_some());
+        let (agent, is_copy) = (
+            inbox::agent_id(&reader)?,
+            inbox::needs_adopt(&reader)?.is_some(),
+        );
         Ok(witness.revision <= definition.revision
             // Retention deletes the keys of an old batch.
 && (witness.rows <= members.len() || super::identity::is_too_old(operator, definition))
@@ -59,12 +70,21 @@ impl Witness {
             && witness.uploader.is_none_or(|uploader| uploader == agent && !is_copy))
     }
 
-    pub(super) fn record(operator: &Operator, batch: &Definition, stage: Stage) -> Result<(), Refusal> {
+    pub(super) fn record(
+        operator: &Operator,
+        batch: &Definition,
+        stage: Stage,
+    ) -> Result<(), Refusal> {
         let (rows, uploader) = match stage {
             Stage::Started(rows) => (rows, Some(inbox::agent_id(&*operator.read()?)?)),
             Stage::Finished(rows) => (rows, None),
         };
-        let witness = Self { revision: batch.revision, rows, origin: Some(origin(batch)), uploader };
+        let witness = Self {
+            revision: batch.revision,
+            rows,
+            origin: Some(origin(batch)),
+            uploader,
+        };
         let path = path(operator, batch);
         witness.write(&path).map_err(|error| failure(&path, &error))
     }
@@ -78,7 +98,10 @@ impl Witness {
 
     fn parse(text: &str) -> io::Result<Self> {
         Ok(match text.trim().parse() {
-            Ok(revision) => Self { revision, ..Self::default() }, // the first format
+            Ok(revision) => Self {
+                revision,
+                ..Self::default()
+            }, // the first format
             Err(_) => serde_json::from_str(text)?,
         })
     }
@@ -97,10 +120,19 @@ pub(crate) fn accept_all(operator: &Operator) -> Result<(), Refusal> {
     let mut all = super::identity::local_definitions(operator)?;
     all.sort_by_key(|batch| batch.revision);
     let latest = BTreeMap::from_iter(
-        all.into_iter().filter(|batch| batch.source == OWN).map(|batch| (batch.key(), batch)),
+        all.into_iter()
+            .filter(|batch| batch.source == OWN)
+            .map(|batch| (batch.key(), batch)),
     );
     latest.iter().try_for_each(|(batch_key, batch)| {
-        let members = super::members::load(operator, OWN, MemberQuery { batch_key, with_payloads: false })?;
+        let members = super::members::load(
+            operator,
+            OWN,
+            MemberQuery {
+                batch_key,
+                with_payloads: false,
+            },
+        )?;
         Witness::record(operator, batch, Stage::Finished(members.len()))
     })
 }
@@ -125,20 +157,32 @@ pub(crate) fn export(state_dir: &Path) -> Result<BTreeMap<String, String>, Refus
 /// Makes this machine confirm exactly the batches that the old one confirmed.
 pub(crate) fn import(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
     let definitions = super::identity::local_definitions(operator)?;
-    for (name, text) in mark.batch_witnesses.iter().filter(|(name, _)| is_witness(name)) {
+    for (name, text) in mark
+        .batch_witnesses
+        .iter()
+        .filter(|(name, _)| is_witness(name))
+    {
         let file = inbox::witness_dir(&operator.settings.agent.state_dir).join(name);
         let mut witness = Witness::parse(text).map_err(|error| failure(&file, &error))?;
-        let batch = definitions.iter().find(|batch| path(operator, batch) == file);
-        if let Some(batch) = batch.filter(|batch| witness.origin == Some(origin_on(&mark.machine, batch))) {
+        let batch = definitions
+            .iter()
+            .find(|batch| path(operator, batch) == file);
+        if let Some(batch) =
+            batch.filter(|batch| witness.origin == Some(origin_on(&mark.machine, batch)))
+        {
             witness.origin = Some(origin(batch));
         }
-        witness.write(&file).map_err(|error| failure(&file, &error))?;
+        witness
+            .write(&file)
+            .map_err(|error| failure(&file, &error))?;
     }
     Ok(())
 }
 
 fn is_witness(file_name: &str) -> bool {
-    file_name.strip_prefix("batch-").is_some_and(|digest| digest.bytes().all(|byte| byte.is_ascii_hexdigit()))
+    file_name
+        .strip_prefix("batch-")
+        .is_some_and(|digest| digest.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
 fn path(operator: &Operator, batch: &Definition) -> PathBuf {
@@ -151,7 +195,10 @@ fn origin(batch: &Definition) -> String {
 }
 
 fn origin_on(machine: &str, batch: &Definition) -> String {
-    hex::encode(digest(&SHA256, format!("{machine} {}", batch.secret).as_bytes()))
+    hex::encode(digest(
+        &SHA256,
+        format!("{machine} {}", batch.secret).as_bytes(),
+    ))
 }
 
 fn failure(path: &Path, error: &io::Error) -> Refusal {

@@ -1,5 +1,5 @@
-//! The states of sources and destinations, and the scope of a pause. Tables, JSON and public fields hold their spellings, which are
-//! parsed here and nowhere else.
+//! The states of sources and destinations, and the scope of a pause. Tables, JSON and public fields
+//! hold their spellings, which are parsed here and nowhere else.
 
 /// Whether a source's relay can work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -10,7 +10,11 @@ pub(crate) enum SourceCondition {
 
 impl SourceCondition {
     pub(crate) fn parse(stored: &str) -> Self {
-        if stored == Self::Ok.as_str() { Self::Ok } else { Self::Trouble }
+        if stored == Self::Ok.as_str() {
+            Self::Ok
+        } else {
+            Self::Trouble
+        }
     }
 
     pub(crate) const fn as_str(self) -> &'static str {
@@ -21,7 +25,8 @@ impl SourceCondition {
     }
 }
 
-/// Whether a destination takes messages. The dispatcher stores the first three, and `status` derives the others.
+/// Whether a destination takes messages. The dispatcher stores the first three, and `status`
+/// derives the others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum DestinationCondition {
     Open,
@@ -37,9 +42,15 @@ pub(crate) enum DestinationCondition {
 impl DestinationCondition {
     /// `None` for a value that the agent never writes.
     pub(crate) fn parse(stored: &str) -> Option<Self> {
-        [Self::Open, Self::Waiting, Self::Closed, Self::Paused, Self::Removed]
-            .into_iter()
-            .find(|one| one.as_str() == stored)
+        [
+            Self::Open,
+            Self::Waiting,
+            Self::Closed,
+            Self::Paused,
+            Self::Removed,
+        ]
+        .into_iter()
+        .find(|one| one.as_str() == stored)
     }
 
     pub(crate) const fn as_str(self) -> &'static str {
@@ -53,7 +64,8 @@ impl DestinationCondition {
     }
 }
 
-/// The destinations that a pause applies to. Destination names are lowercase, so none can be mistaken for `All`.
+/// The destinations that a pause applies to. Destination names are lowercase, so none can be
+/// mistaken for `All`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Scope<'a> {
     All,
@@ -62,7 +74,11 @@ pub(crate) enum Scope<'a> {
 
 impl<'a> Scope<'a> {
     pub(crate) fn parse(name: &'a str) -> Self {
-        if name == Self::All.as_str() { Self::All } else { Self::One(name) }
+        if name == Self::All.as_str() {
+            Self::All
+        } else {
+            Self::One(name)
+        }
     }
 
     /// Its name in the table `destination`.

@@ -1,4 +1,5 @@
-//! The kinds and a few ids of the messages that an alert counts. Applications choose both, so those that could be personal are left out.
+//! The kinds and a few ids of the messages that an alert counts. Applications choose both, so those
+//! that could be personal are left out.
 
 use std::fmt;
 
@@ -23,7 +24,8 @@ impl Examples {
         self.add_kind(kind);
 
         let is_from_key = key.contains(id) || id.contains(key);
-        if is_generated(id) || (identifier::is_plain(id) || is_hex(id, UUID_DIGITS)) && !is_from_key {
+        if is_generated(id) || (identifier::is_plain(id) || is_hex(id, UUID_DIGITS)) && !is_from_key
+        {
             self.add_id(id);
         }
     }
@@ -54,7 +56,9 @@ impl Examples {
 
 /// The agent's ids are `ow-`, a digit or a letter for their role, and 26 hexadecimal digits.
 fn is_generated(id: &str) -> bool {
-    id.strip_prefix("ow-").and_then(|rest| rest.get(1..)).is_some_and(|digits| is_hex(digits, 26))
+    id.strip_prefix("ow-")
+        .and_then(|rest| rest.get(1..))
+        .is_some_and(|digits| is_hex(digits, 26))
 }
 
 fn is_hex(text: &str, digits: usize) -> bool {
@@ -67,11 +71,19 @@ fn is_hex(text: &str, digits: usize) -> bool {
 impl fmt::Display for Examples {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.kinds.is_empty() {
-            let others = if self.has_other_kinds { " and others" } else { "" };
+            let others = if self.has_other_kinds {
+                " and others"
+            } else {
+                ""
+            };
             write!(formatter, " Kinds: {}{others}.", self.kinds.join(", "))?;
         }
         if !self.ids.is_empty() {
-            write!(formatter, " Ids for `onceward show`: {}", self.ids.join(", "))?;
+            write!(
+                formatter,
+                " Ids for `onceward show`: {}",
+                self.ids.join(", ")
+            )?;
         }
         Ok(())
     }

@@ -1,6 +1,8 @@
-//! A short hash of a message's content, which identifies duplicates even after the text is redacted.
+//! A short hash of a message's content, which identifies duplicates even after the text is
+//! redacted.
 //!
-//! It covers the canonical kind, recipient and payload. The prefix `3:` is a version; different versions are not comparable.
+//! It covers the canonical kind, recipient and payload. The prefix `3:` is a version; different
+//! versions are not comparable.
 
 use std::borrow::Cow;
 
@@ -42,16 +44,22 @@ pub fn tells_apart(a: &str, b: &str) -> bool {
     a != b && version(a).is_some() && version(a) == version(b)
 }
 
-/// The key that a conflicting message was inserted with. The inbox stores such a message as `KEY#FINGERPRINT`.
+/// The key that a conflicting message was inserted with. The inbox stores such a message as
+/// `KEY#FINGERPRINT`.
 pub(crate) fn original_key(stored_key: &str) -> Option<&str> {
     let (key, suffix) = stored_key.rsplit_once('#')?;
-    let [b'0'..=b'9', b':', hash @ ..] = suffix.as_bytes() else { return None };
+    let [b'0'..=b'9', b':', hash @ ..] = suffix.as_bytes() else {
+        return None;
+    };
     (hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit)).then_some(key)
 }
 
 pub(crate) fn hex(bytes: &[u8]) -> String {
     let digit = |value: u8| char::from_digit(u32::from(value), 16).unwrap_or('0');
-    bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
+    bytes
+        .iter()
+        .flat_map(|byte| [digit(byte >> 4), digit(byte & 15)])
+        .collect()
 }
 
 /// Random bytes in hex.
@@ -61,8 +69,8 @@ pub(crate) fn random<const BYTES: usize>() -> String {
     hex(&bytes)
 }
 
-/// Normalizes JSON: sorted keys, no whitespace. The text is left unchanged if it is invalid, or if normalizing could lose
-/// information (duplicate keys, numbers other than 64-bit integers).
+/// Normalizes JSON: sorted keys, no whitespace. The text is left unchanged if it is invalid, or if
+/// normalizing could lose information (duplicate keys, numbers other than 64-bit integers).
 pub fn canonical(payload: &str) -> Cow<'_, str> {
     match json::strict(payload.as_bytes()) {
         Some(value) if is_exact(&value) => Cow::Owned(value.to_string()),
@@ -99,8 +107,14 @@ mod tests {
     fn one_number_is_one_content_and_versions_are_not_compared() {
         let of = |recipient: &str, payload: &str| of_parts("K", recipient, payload);
         assert_eq!(of("010-0000-0001", "{ }"), of("+82 10 0000 0001", "{}"));
-        assert_eq!(of("212-555-0100", r#"{"country":"1"}"#), of("+12125550100", r#"{ "country": "1" }"#));
-        assert!(tells_apart(&of("010-0000-0001", "{}"), &of("010-0000-0002", "{}")));
+        assert_eq!(
+            of("212-555-0100", r#"{"country":"1"}"#),
+            of("+12125550100", r#"{ "country": "1" }"#)
+        );
+        assert!(tells_apart(
+            &of("010-0000-0001", "{}"),
+            &of("010-0000-0002", "{}")
+        ));
         assert!(tells_apart(&of("store-1", "{}"), &of("store1", "{}")));
         assert_eq!(of("", &of("store1", "{}")), of("store1", "{}"));
         assert!(!tells_apart("2:00", "3:01"));
@@ -110,12 +124,20 @@ mod tests {
     #[test]
     fn the_same_json_is_one_text_and_different_json_never_is() {
         for (a, b, same) in [
-            (r#"{"a":1,"b":[true,null]}"#, "{ \"b\": [ true , null ],\n\"a\":1 }", true),
+            (
+                r#"{"a":1,"b":[true,null]}"#,
+                "{ \"b\": [ true , null ],\n\"a\":1 }",
+                true,
+            ),
             (r#"{"a":"x y"}"#, r#"{"a":"xy"}"#, false),
             (r#"{"a":1}"#, r#"{"a":"1"}"#, false),
             (r#"{"a":"\u0041"}"#, r#"{"a":"A"}"#, true),
             (r#"[1,2]"#, r#"[2,1]"#, false),
-            (r#"{"a":12345678901234567890123}"#, r#"{"a":12345678901234567890124}"#, false),
+            (
+                r#"{"a":12345678901234567890123}"#,
+                r#"{"a":12345678901234567890124}"#,
+                false,
+            ),
             (r#"{"a":1,"a":2}"#, r#"{"a":2}"#, false),
             ("no json", "no  json", false),
         ] {

@@ -1,4 +1,5 @@
-//! `on_conflict = "keep_first"`: when a recomputed message is only a repeat of the first one with its key.
+//! `on_conflict = "keep_first"`: when a recomputed message is only a repeat of the first one with
+//! its key.
 
 use super::lifecycle::Status;
 use super::message::Message;
@@ -16,8 +17,19 @@ pub(crate) struct First {
 
 impl First {
     pub(crate) fn waiting(message: &Message) -> Self {
-        let Message { kind, recipient, payload, .. } = message.clone();
-        Self { kind, recipient, payload, status: Status::Pending, is_wiped: false }
+        let Message {
+            kind,
+            recipient,
+            payload,
+            ..
+        } = message.clone();
+        Self {
+            kind,
+            recipient,
+            payload,
+            status: Status::Pending,
+            is_wiped: false,
+        }
     }
 
     pub(crate) fn is_repeated_by(&self, later: &Message) -> bool {
@@ -40,5 +52,9 @@ impl First {
 pub(crate) fn identity(kind: &str, recipient: &str, payload: &str) -> String {
     let recipient = frozen::in_country(recipient, frozen::country(payload).as_deref());
     let region = content::region(payload).filter(|_| !recipient.starts_with('+'));
-    fingerprint::of_parts(kind, &recipient, &region.map(|region| region.to_string()).unwrap_or_default())
+    fingerprint::of_parts(
+        kind,
+        &recipient,
+        &region.map(|region| region.to_string()).unwrap_or_default(),
+    )
 }

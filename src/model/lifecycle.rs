@@ -1,4 +1,5 @@
-//! Message states and their legal transitions. The trigger `inbox_move` in `schema.sql` enforces the same table.
+//! Message states and their legal transitions. The trigger `inbox_move` in `schema.sql` enforces
+//! the same table.
 
 use std::fmt;
 
@@ -46,8 +47,9 @@ pub enum Status {
 
 impl Status {
     /// All states, in display order.
-    pub const ALL: [Self; 10] =
-        [Pending, Sending, Sent, Failed, Error, Held, Parked, Skipped, Expired, Cancelled];
+    pub const ALL: [Self; 10] = [
+        Pending, Sending, Sent, Failed, Error, Held, Parked, Skipped, Expired, Cancelled,
+    ];
 
     /// The stored form.
     pub fn as_str(self) -> &'static str {
@@ -67,12 +69,18 @@ impl Status {
 
     /// Parses the stored form.
     pub fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|status| status.as_str().eq_ignore_ascii_case(text))
+        Self::ALL
+            .into_iter()
+            .find(|status| status.as_str().eq_ignore_ascii_case(text))
     }
 
     /// The status of the outbox row: PUBLISHED until the message is finished.
     pub fn in_outbox(self) -> &'static str {
-        if self.is_finished() { self.as_str() } else { "PUBLISHED" }
+        if self.is_finished() {
+            self.as_str()
+        } else {
+            "PUBLISHED"
+        }
     }
 
     /// Whether the agent has finished with the message. Includes ERROR.
@@ -92,19 +100,41 @@ impl Status {
 
     /// Whether the transition to `next` is legal.
     pub fn may_become(self, next: Self) -> bool {
-        MOVES.iter().any(|(from, to, _)| *from == self && to.contains(&next))
+        MOVES
+            .iter()
+            .any(|(from, to, _)| *from == self && to.contains(&next))
     }
 }
 
-/// The legal transitions: from, to, cause. A message that was CANCELLED in doubt can also become SENT, FAILED or ERROR, and
-/// one that an update of its list has removed can become PENDING again.
+/// The legal transitions: from, to, cause. A message that was CANCELLED in doubt can also become
+/// SENT, FAILED or ERROR, and one that an update of its list has removed can become PENDING again.
 pub const MOVES: &[(Status, &[Status], &str)] = &[
-    (Pending, &[Sending], "claimed for a free worker, in a synced commit"),
-    (Pending, &[Skipped, Expired, Parked], "no longer allowed; too late; its destination was removed"),
+    (
+        Pending,
+        &[Sending],
+        "claimed for a free worker, in a synced commit",
+    ),
+    (
+        Pending,
+        &[Skipped, Expired, Parked],
+        "no longer allowed; too late; its destination was removed",
+    ),
     (Pending, &[Held, Cancelled], "a person"),
-    (Pending, &[Sent, Failed, Error], "a report, or what an outbox knows after `adopt`"),
-    (Sending, &[Sent, Failed, Error], "accepted; refused for good; nobody knows"),
-    (Sending, &[Pending, Parked, Skipped, Expired], "certainly not sent"),
+    (
+        Pending,
+        &[Sent, Failed, Error],
+        "a report, or what an outbox knows after `adopt`",
+    ),
+    (
+        Sending,
+        &[Sent, Failed, Error],
+        "accepted; refused for good; nobody knows",
+    ),
+    (
+        Sending,
+        &[Pending, Parked, Skipped, Expired],
+        "certainly not sent",
+    ),
     (Held, &[Pending, Cancelled], "a person"),
     (
         Held,
@@ -117,8 +147,16 @@ pub const MOVES: &[(Status, &[Status], &str)] = &[
         &[Sent, Failed, Error, Skipped, Expired, Held],
         "a report, or what an outbox knows after `adopt`",
     ),
-    (Error, &[Sent, Failed, Pending], "a report, a lookup or a person; PENDING only by a lookup or a person"),
-    (Error, &[Cancelled], "another agent has it now, and a person settles it there"),
+    (
+        Error,
+        &[Sent, Failed, Pending],
+        "a report, a lookup or a person; PENDING only by a lookup or a person",
+    ),
+    (
+        Error,
+        &[Cancelled],
+        "another agent has it now, and a person settles it there",
+    ),
     (Failed, &[Sent], "a report says that the customer has it"),
 ];
 
@@ -149,7 +187,9 @@ mod tests {
         for from in Status::ALL {
             for to in Status::ALL.into_iter().filter(|to| *to != from) {
                 let connection = rusqlite::Connection::open_in_memory().expect("opens");
-                connection.execute_batch(crate::store::db::schema("inbox")).expect("the schema is sound");
+                connection
+                    .execute_batch(crate::store::db::schema("inbox"))
+                    .expect("the schema is sound");
                 connection
                     .execute(
                         "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
@@ -158,7 +198,9 @@ mod tests {
                         [from],
                     )
                     .expect("inserted");
-                let moved = connection.execute("UPDATE inbox SET status = ?1, reason = 'new'", [to]).is_ok();
+                let moved = connection
+                    .execute("UPDATE inbox SET status = ?1, reason = 'new'", [to])
+                    .is_ok();
                 assert_eq!(moved, from.may_become(to), "{from} -> {to}");
             }
         }
@@ -167,7 +209,9 @@ mod tests {
     #[test]
     fn an_unknown_outcome_does_not_wait_again_without_a_reason() {
         let connection = rusqlite::Connection::open_in_memory().expect("opens");
-        connection.execute_batch(crate::store::db::schema("inbox")).expect("the schema is sound");
+        connection
+            .execute_batch(crate::store::db::schema("inbox"))
+            .expect("the schema is sound");
         for (row, status) in ["SENDING", "ERROR"].into_iter().enumerate() {
             connection
                 .execute(
@@ -178,6 +222,10 @@ mod tests {
                 )
                 .expect("inserted");
         }
-        assert!(connection.execute("UPDATE inbox SET status = 'PENDING'", []).is_err());
+        assert!(
+            connection
+                .execute("UPDATE inbox SET status = 'PENDING'", [])
+                .is_err()
+        );
     }
 }

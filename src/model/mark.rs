@@ -1,6 +1,8 @@
-//! A mark records that a reminder may have gone, or that a person has stopped it. It outlasts the reminder's text and name.
+//! A mark records that a reminder may have gone, or that a person has stopped it. It outlasts the
+//! reminder's text and name.
 //!
-//! Stored marks depend on every detail of the digests. A change would make every reminded name look missing.
+//! Stored marks depend on every detail of the digests. A change would make every reminded name look
+//! missing.
 
 use std::num::NonZeroI64;
 
@@ -50,23 +52,40 @@ pub(crate) struct Identity {
 
 impl Mark {
     pub(crate) fn new(kind: MarkKind, time: Time, identity: Identity) -> Self {
-        let key_cell = identity.key_cell.filter(|_| matches!(kind, MarkKind::Cancelled | MarkKind::Erased));
-        Self { kind, time, is_deadline: false, name: identity.name, key_cell }
+        let key_cell = identity
+            .key_cell
+            .filter(|_| matches!(kind, MarkKind::Cancelled | MarkKind::Erased));
+        Self {
+            kind,
+            time,
+            is_deadline: false,
+            name: identity.name,
+            key_cell,
+        }
     }
 }
 
 pub(crate) fn time(appointment: DateTime) -> Time {
-    appointment.duration_since(DateTime::constant(1970, 1, 1, 0, 0, 0, 0)).as_secs()
+    appointment
+        .duration_since(DateTime::constant(1970, 1, 1, 0, 0, 0, 0))
+        .as_secs()
 }
 
 /// Names are equal regardless of case and spaces.
 pub(crate) fn fold_name(name: &str) -> String {
-    normalize::for_parsing(name).to_lowercase().replace(char::is_whitespace, "")
+    normalize::for_parsing(name)
+        .to_lowercase()
+        .replace(char::is_whitespace, "")
 }
 
 /// In lower case, and with hyphens for spaces. Stored keys depend on it too.
 pub(crate) fn fold_words(text: &str) -> String {
-    text.nfkc().collect::<String>().to_lowercase().split_whitespace().collect::<Vec<_>>().join("-")
+    text.nfkc()
+        .collect::<String>()
+        .to_lowercase()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join("-")
 }
 
 /// A spreadsheet drops the leading zeros of an id when it opens a CSV file.
@@ -83,6 +102,9 @@ pub(crate) fn key_digest(secret: &hmac::Key, cell: &str) -> Digest {
 }
 
 fn digest(secret: &hmac::Key, text: &str) -> Digest {
-    let bytes = *hmac::sign(secret, text.as_bytes()).as_ref().first_chunk().expect("SHA-256 has 32 bytes");
+    let bytes = *hmac::sign(secret, text.as_bytes())
+        .as_ref()
+        .first_chunk()
+        .expect("SHA-256 has 32 bytes");
     Digest::new(i64::from_be_bytes(bytes)).unwrap_or(Digest::MAX)
 }

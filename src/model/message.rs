@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use crate::model::reason::ReasonCode;
 
-/// A message's permanent id, sent to the vendor as a reference. By default `ow-`, milliseconds and 64 random bits in hex: 30 bytes.
+/// A message's permanent id, sent to the vendor as a reference. By default `ow-`, milliseconds and
+/// 64 random bits in hex: 30 bytes.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MessageId(Arc<str>);
 
@@ -42,7 +43,9 @@ macro_rules! text_newtype {
             }
         }
         impl rusqlite::types::FromSql for $name {
-            fn column_result(value: rusqlite::types::ValueRef<'_>) -> rusqlite::types::FromSqlResult<Self> {
+            fn column_result(
+                value: rusqlite::types::ValueRef<'_>,
+            ) -> rusqlite::types::FromSqlResult<Self> {
                 value.as_str().map(Self::new)
             }
         }
@@ -78,7 +81,8 @@ impl Class {
     }
 }
 
-/// The content of one outbox row. `Debug` omits recipient and payload, to keep phone numbers out of logs.
+/// The content of one outbox row. `Debug` omits recipient and payload, to keep phone numbers out of
+/// logs.
 #[derive(Clone)]
 pub struct Message {
     /// The unique reference sent to the vendor.
@@ -110,25 +114,31 @@ pub struct Message {
 }
 
 impl Message {
-    /// When the message was meant to go: the later of its insertion and its send time. SQL uses `max(created_at_ms, not_before_ms)`.
+    /// When the message was meant to go: the later of its insertion and its send time. SQL uses
+    /// `max(created_at_ms, not_before_ms)`.
     pub(crate) fn meant_ms(&self) -> i64 {
         self.created_at_ms.max(self.not_before_ms)
     }
 
-    /// The trace context, if it is valid W3C version 00. Applications can store any text, so an invalid value is ignored.
+    /// The trace context, if it is valid W3C version 00. Applications can store any text, so an
+    /// invalid value is ignored.
     pub fn trace_context(&self) -> Option<&str> {
         let text = self.traceparent.as_deref()?;
         let mut parts = text.split('-');
         let mut hex = |digits: usize| {
             parts.next().filter(|part| {
-                part.len() == digits && part.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+                part.len() == digits
+                    && part
+                        .bytes()
+                        .all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
             })
         };
         let version = hex(2)?;
         let (trace, parent) = (hex(32)?, hex(16)?);
         let _flags = hex(2)?;
         let zeros = |id: &str| id.bytes().all(|byte| byte == b'0');
-        (version == "00" && !zeros(trace) && !zeros(parent) && parts.next().is_none()).then_some(text)
+        (version == "00" && !zeros(trace) && !zeros(parent) && parts.next().is_none())
+            .then_some(text)
     }
 
     /// A small message with this id and key.
@@ -154,7 +164,9 @@ impl Message {
 
     /// A log suffix with the trace context, or an empty string.
     pub fn traced(&self) -> String {
-        self.trace_context().map(|trace| format!(" traceparent={trace}")).unwrap_or_default()
+        self.trace_context()
+            .map(|trace| format!(" traceparent={trace}"))
+            .unwrap_or_default()
     }
 }
 
@@ -175,9 +187,11 @@ pub enum NotSentKind {
     Unreachable,
     /// Rate-limited. The destination waits at least this long; does not count as an attempt.
     Throttled(Option<Duration>),
-    /// The account is refused (password, IP allowlist, suspension). Closes the destination with an alert; does not count as an attempt.
+    /// The account is refused (password, IP allowlist, suspension). Closes the destination with an
+    /// alert; does not count as an attempt.
     Denied,
-    /// The message must wait, or the deadline for starting the request passed while connecting. The policies are checked again.
+    /// The message must wait, or the deadline for starting the request passed while connecting. The
+    /// policies are checked again.
     Postponed,
     /// Blocked by an opt-out or by `allowed_recipients`: SKIPPED.
     NotAllowed,
@@ -224,8 +238,9 @@ pub enum Outcome {
     },
 }
 
-/// Proof that a message was not sent: the HTTP client wrote no bytes, the vendor returned a documented refusal, or the worker's
-/// final check stopped the request. No other code may create one, so that no message is retried on a guess.
+/// Proof that a message was not sent: the HTTP client wrote no bytes, the vendor returned a
+/// documented refusal, or the worker's final check stopped the request. No other code may create
+/// one, so that no message is retried on a guess.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NotSentProof {
     _private: (),
@@ -248,15 +263,17 @@ impl NotSentProof {
     }
 }
 
-/// Permission to make one request for one message, whose SENDING row is on disk. Dropping it without [`Sending::finish`], as in a
-/// panic, reports an unknown outcome.
+/// Permission to make one request for one message, whose SENDING row is on disk. Dropping it
+/// without [`Sending::finish`], as in a panic, reports an unknown outcome.
 pub struct Sending {
     message_id: MessageId,
-    /// The dispatcher checked the message's times relative to its arrival, so it may be sent while the clock is untrusted.
+    /// The dispatcher checked the message's times relative to its arrival, so it may be sent while
+    /// the clock is untrusted.
     pub(crate) is_timed_by_arrival: bool,
     /// The state of the opt-out list against which the dispatcher checked the message.
     pub(crate) cleared_at: Option<LogPosition>,
-    /// The message's deadline or the end of its sending hours, for vendors that can limit the time in their queue.
+    /// The message's deadline or the end of its sending hours, for vendors that can limit the time
+    /// in their queue.
     pub(crate) deliver_before: Option<std::time::Instant>,
     report: Option<Box<dyn FnOnce(Finished) + Send>>,
 }
@@ -270,7 +287,8 @@ pub struct Finished {
     pub reply: Reply,
 }
 
-/// An entry of `suppress_log`. Identifies one state of the opt-out list, even across copies of `outbox.db`.
+/// An entry of `suppress_log`. Identifies one state of the opt-out list, even across copies of
+/// `outbox.db`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct LogPosition {
     pub seq: i64,
@@ -279,7 +297,10 @@ pub(crate) struct LogPosition {
 
 impl Sending {
     /// Only for the dispatcher, after its commit.
-    pub(crate) fn committed(message_id: MessageId, report: impl FnOnce(Finished) + Send + 'static) -> Self {
+    pub(crate) fn committed(
+        message_id: MessageId,
+        report: impl FnOnce(Finished) + Send + 'static,
+    ) -> Self {
         Self {
             message_id,
             is_timed_by_arrival: false,
@@ -292,7 +313,13 @@ impl Sending {
     #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests(message_id: MessageId) -> Self {
-        Self { message_id, is_timed_by_arrival: false, cleared_at: None, deliver_before: None, report: None }
+        Self {
+            message_id,
+            is_timed_by_arrival: false,
+            cleared_at: None,
+            deliver_before: None,
+            report: None,
+        }
     }
     /// The message that may be sent.
     pub fn message_id(&self) -> &MessageId {
@@ -309,9 +336,13 @@ impl Sending {
 impl Drop for Sending {
     fn drop(&mut self) {
         if let Some(report) = self.report.take() {
-            let reason = ReasonCode::Internal.with("the worker crashed; the message may have been sent");
+            let reason =
+                ReasonCode::Internal.with("the worker crashed; the message may have been sent");
             let reply = Reply::without_answer(Outcome::Unknown { code: None, reason });
-            report(Finished { started_at_ms: crate::base::clock::wall_ms(), reply });
+            report(Finished {
+                started_at_ms: crate::base::clock::wall_ms(),
+                reply,
+            });
         }
     }
 }
@@ -334,14 +365,20 @@ pub struct Reply {
     pub http_status: Option<u16>,
     /// How long the request took.
     pub timing: Timing,
-    /// The vendor asks the whole destination to slow down (`RateLimit-*` with nothing remaining, `Retry-After`).
+    /// The vendor asks the whole destination to slow down (`RateLimit-*` with nothing remaining,
+    /// `Retry-After`).
     pub pause: Option<Duration>,
 }
 
 impl Reply {
     /// A reply without an HTTP response.
     pub fn without_answer(outcome: Outcome) -> Self {
-        Self { outcome, http_status: None, timing: Timing::default(), pause: None }
+        Self {
+            outcome,
+            http_status: None,
+            timing: Timing::default(),
+            pause: None,
+        }
     }
 }
 
@@ -357,13 +394,22 @@ mod tests {
             (&good.replace("00-4b", "01-4b")[..], false),
             (&good.to_uppercase()[..], false),
             (&format!("{good}-00")[..], false),
-            ("00-00000000000000000000000000000000-00f067aa0ba902b7-01", false),
-            ("00-4bf92f3577b34da6a3ce929d0e0e4736-0000000000000000-01", false),
+            (
+                "00-00000000000000000000000000000000-00f067aa0ba902b7-01",
+                false,
+            ),
+            (
+                "00-4bf92f3577b34da6a3ce929d0e0e4736-0000000000000000-01",
+                false,
+            ),
             ("01012345678", false),
             ("a\nalert cause=ERROR", false),
             ("", false),
         ] {
-            let message = Message { traceparent: Some(text.to_owned()), ..Message::for_tests("ow-1") };
+            let message = Message {
+                traceparent: Some(text.to_owned()),
+                ..Message::for_tests("ow-1")
+            };
             assert_eq!(message.trace_context(), passes.then_some(text), "{text}");
         }
     }

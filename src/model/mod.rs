@@ -1,4 +1,5 @@
-//! The vocabulary of all other modules: messages, their states and reasons, recipients and delivery reports. No I/O.
+//! The vocabulary of all other modules: messages, their states and reasons, recipients and delivery
+//! reports. No I/O.
 
 pub(crate) mod condition;
 pub(crate) mod content;

@@ -1,5 +1,5 @@
-//! What can be wrong with an agent. `service::problems` finds the problems, and `status`, `check`, alerts, metrics, the API, the page and
-//! SQL all render that one list.
+//! What can be wrong with an agent. `service::problems` finds the problems, and `status`, `check`,
+//! alerts, metrics, the API, the page and SQL all render that one list.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,8 @@ named_enum! {
         NotRunning = "NOT_RUNNING",
         /// `inbox.db` cannot be written, or was moved or replaced.
         InboxUnwritable = "INBOX_UNWRITABLE",
-        /// `outbox.db`, which has the opt-out list, was moved or replaced, or its `-wal` or `-shm` was.
+        /// `outbox.db`, which has the opt-out list, was moved or replaced, or its `-wal` or `-shm`
+        /// was.
         OutboxMoved = "OUTBOX_MOVED",
         /// Less than 64 MiB are free.
         DiskFull = "DISK_FULL",
@@ -32,7 +33,8 @@ named_enum! {
         AccountTrouble = "ACCOUNT_TROUBLE",
         /// A destination is unreachable, or its requests have unknown outcomes.
         DestinationDown = "DESTINATION_DOWN",
-        /// An HTTP destination without an `accepted` rule has responded with HTML documents, as a captive portal does.
+        /// An HTTP destination without an `accepted` rule has responded with HTML documents, as a
+        /// captive portal does.
         HtmlResponses = "HTML_RESPONSES",
         /// The vendor has asked the agent to slow down.
         Throttled = "THROTTLED",
@@ -98,7 +100,8 @@ named_enum! {
         OffsiteFailing = "OFFSITE_FAILING",
         /// An off-site copy, its proof or the expiry of old snapshots is overdue.
         OffsiteOverdue = "OFFSITE_OVERDUE",
-        /// A restore has lost a period that no operator has accounted for, so new messages of lists and jobs are held.
+        /// A restore has lost a period that no operator has accounted for, so new messages of lists
+        /// and jobs are held.
         PeriodMissing = "PERIOD_MISSING",
         /// Less than `[alert] disk_free` is free.
         DiskLow = "DISK_LOW",
@@ -121,13 +124,21 @@ named_enum! {
 
 impl ProblemKind {
     /// The problems of messages that a person can mark as handled. The others need a decision.
-    pub(crate) const TO_HANDLE: [Self; 5] =
-        [Self::ToCall, Self::Rejected, Self::Undelivered, Self::Expired, Self::NoResult];
+    pub(crate) const TO_HANDLE: [Self; 5] = [
+        Self::ToCall,
+        Self::Rejected,
+        Self::Undelivered,
+        Self::Expired,
+        Self::NoResult,
+    ];
 
     /// Whether it stops all sending. A pause is not a fault, and does not count.
     pub(crate) fn suspends(self) -> bool {
         use ProblemKind::*;
-        matches!(self, Stopping | NeedsAdopt | NotRunning | InboxUnwritable | OutboxMoved | DiskFull)
+        matches!(
+            self,
+            Stopping | NeedsAdopt | NotRunning | InboxUnwritable | OutboxMoved | DiskFull
+        )
     }
 }
 
@@ -143,13 +154,15 @@ named_enum! {
     }
 }
 
-/// Something that is wrong now. Its texts contain no recipient or message text, and may be reworded at any time.
+/// Something that is wrong now. Its texts contain no recipient or message text, and may be reworded
+/// at any time.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct Problem {
     /// What kind of problem it is.
     pub kind: ProblemKind,
-    /// The destination, source, thread, hook or file that it is about. Empty for the agent as a whole.
+    /// The destination, source, thread, hook or file that it is about. Empty for the agent as a
+    /// whole.
     pub subject: String,
     /// `critical`, `warning` or `notice`.
     pub severity: Severity,
@@ -205,7 +218,11 @@ impl Problem {
 
     /// The detail and the action, without a final full stop.
     pub(crate) fn explanation(&self) -> String {
-        if self.detail.is_empty() { self.action.clone() } else { format!("{}. {}", self.detail, self.action) }
+        if self.detail.is_empty() {
+            self.action.clone()
+        } else {
+            format!("{}. {}", self.detail, self.action)
+        }
     }
 
     /// Everything, as sentences.

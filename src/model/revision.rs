@@ -1,7 +1,8 @@
 //! Which of two copies of a waiting message is the newer one. No clock takes part.
 //!
-//! A revision lists the message's real changes, each as a letter and an id, such as `t1f0c92aa.r07be3d11.`. It is newer than the
-//! revisions that it begins with. If neither of two begins with the other, their histories have *forked*, and the merged revision has both lists.
+//! A revision lists the message's real changes, each as a letter and an id, such as
+//! `t1f0c92aa.r07be3d11.`. It is newer than the revisions that it begins with. If neither of two
+//! begins with the other, their histories have *forked*, and the merged revision has both lists.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -50,28 +51,47 @@ impl Revision {
     /// The oldest revision that neither is newer than.
     pub(crate) fn merged(&self, other: &Self) -> Self {
         let all = BTreeSet::from_iter(self.0.union(&other.0));
-        let is_last = |list: &&&String| !all.iter().any(|later| later != *list && later.starts_with(**list));
-        Self(all.iter().filter(is_last).map(|list| (*list).clone()).collect())
+        let is_last = |list: &&&String| {
+            !all.iter()
+                .any(|later| later != *list && later.starts_with(**list))
+        };
+        Self(
+            all.iter()
+                .filter(is_last)
+                .map(|list| (*list).clone())
+                .collect(),
+        )
     }
 
     pub(crate) fn has(&self, edit: Edit) -> bool {
-        self.0.iter().flat_map(|list| list.split('.')).any(|step| is(step, edit))
+        self.0
+            .iter()
+            .flat_map(|list| list.split('.'))
+            .any(|step| is(step, edit))
     }
 
     /// Whether the message differs from the row that was inserted, apart from its holds.
     pub(crate) fn has_changed_row(&self) -> bool {
-        [Edit::Time, Edit::Content, Edit::Removal].into_iter().any(|edit| self.has(edit))
+        [Edit::Time, Edit::Content, Edit::Removal]
+            .into_iter()
+            .any(|edit| self.has(edit))
     }
 
     /// Whether every history ends with a removal.
     pub(crate) fn is_removal(&self) -> bool {
-        let ends_so =
-            |list: &String| list.rsplit_terminator('.').next().is_some_and(|step| is(step, Edit::Removal));
+        let ends_so = |list: &String| {
+            list.rsplit_terminator('.')
+                .next()
+                .is_some_and(|step| is(step, Edit::Removal))
+        };
         !self.0.is_empty() && self.0.iter().all(ends_so)
     }
 
     fn includes(&self, other: &Self) -> bool {
-        other.0.iter().all(|earlier| self.0.iter().any(|list| list.starts_with(earlier)))
+        other
+            .0
+            .iter()
+            .all(|earlier| self.0.iter().any(|list| list.starts_with(earlier)))
     }
 }
 
@@ -94,7 +114,11 @@ impl PartialOrd for Revision {
 impl ToSql for Revision {
     fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
         let text = Vec::from_iter(self.0.iter().map(String::as_str)).join(" ");
-        Ok(ToSqlOutput::Owned(if text.is_empty() { Value::Null } else { Value::Text(text) }))
+        Ok(ToSqlOutput::Owned(if text.is_empty() {
+            Value::Null
+        } else {
+            Value::Text(text)
+        }))
     }
 }
 

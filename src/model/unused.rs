@@ -1,4 +1,5 @@
-//! Input that was refused, or that is partly ignored. Nothing else would show that a message is missing.
+//! Input that was refused, or that is partly ignored. Nothing else would show that a message is
+//! missing.
 
 use std::sync::LazyLock;
 
@@ -44,7 +45,10 @@ pub(crate) fn without_values(error: &str) -> String {
     });
 
     let masked = VALUE.replace_all(error, "\u{2026}");
-    let end = [": ", ". ", "; ", ", like "].iter().filter_map(|mark| masked.find(mark)).min();
+    let end = [": ", ". ", "; ", ", like "]
+        .iter()
+        .filter_map(|mark| masked.find(mark))
+        .min();
     shortened(&masked[..end.unwrap_or(masked.len())])
 }
 

@@ -1,4 +1,5 @@
-//! Why an unfinished message waits. The view `wait_reason` in `schema.sql` decides that, for SQL and for the agent.
+//! Why an unfinished message waits. The view `wait_reason` in `schema.sql` decides that, for SQL
+//! and for the agent.
 
 use crate::base::named::named_enum;
 

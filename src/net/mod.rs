@@ -1,4 +1,5 @@
-//! The HTTP and TLS client for vendors, alerts and webhooks. It knows whether any byte of a request was written.
+//! The HTTP and TLS client for vendors, alerts and webhooks. It knows whether any byte of a request
+//! was written.
 
 pub mod client;
 pub(crate) mod pace;

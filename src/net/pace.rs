@@ -1,5 +1,6 @@
-//! Parses rate limit headers: `Retry-After`, `[X-]RateLimit-Remaining` and `-Reset`, and `RateLimit`. The last is written as `limit=100,
-//! remaining=0, reset=30` (draft-ietf-httpapi-ratelimit-headers-03) or `"policy";r=0;t=30` (since -08).
+//! Parses rate limit headers: `Retry-After`, `[X-]RateLimit-Remaining` and `-Reset`, and
+//! `RateLimit`. The last is written as `limit=100, remaining=0, reset=30`
+//! (draft-ietf-httpapi-ratelimit-headers-03) or `"policy";r=0;t=30` (since -08).
 
 use std::time::Duration;
 
@@ -13,15 +14,21 @@ pub const PAUSE_MIN: Duration = Duration::from_secs(1);
 /// Longest wait, so that a wrong header cannot stop a destination for days.
 pub const PAUSE_MAX: Duration = Duration::from_secs(3600);
 
-/// Longest wait if the number may be in seconds or in milliseconds. Waiting too little costs one refused request.
+/// Longest wait if the number may be in seconds or in milliseconds. Waiting too little costs one
+/// refused request.
 pub(crate) const UNCERTAIN_MAX: Duration = Duration::from_secs(5);
 
-/// The wait after a refusal: `Retry-After`, or else the latest reset of an exhausted quota, or else of any quota.
+/// The wait after a refusal: `Retry-After`, or else the latest reset of an exhausted quota, or else
+/// of any quota.
 pub fn wait_after_refusal(answer: &Answer) -> Option<Duration> {
     retry_after(answer).or_else(|| {
         let quotas = quotas(answer);
         let longest = |of: &dyn Fn(&Quota) -> bool| {
-            quotas.iter().filter(|quota| of(quota)).filter_map(|quota| quota.reset).max()
+            quotas
+                .iter()
+                .filter(|quota| of(quota))
+                .filter_map(|quota| quota.reset)
+                .max()
         };
         longest(&|quota| quota.used_up).or_else(|| longest(&|_| true))
     })
@@ -31,10 +38,16 @@ fn retry_after(answer: &Answer) -> Option<Duration> {
     answer
         .header("retry-after")
         .and_then(|text| seconds(text).or_else(|| until_date(text, their_now_ms(answer))))
-        .or_else(|| answer.header("x-retry-after").and_then(seconds).map(|wait| wait.min(UNCERTAIN_MAX)))
+        .or_else(|| {
+            answer
+                .header("x-retry-after")
+                .and_then(seconds)
+                .map(|wait| wait.min(UNCERTAIN_MAX))
+        })
 }
 
-/// The pause that any response asks for, by `Retry-After` or an exhausted quota. A reset time alone is routine and asks for none.
+/// The pause that any response asks for, by `Retry-After` or an exhausted quota. A reset time alone
+/// is routine and asks for none.
 pub fn pause(answer: &Answer) -> Option<Duration> {
     let used_up = || {
         quotas(answer)
@@ -54,9 +67,12 @@ struct Quota {
 }
 
 impl Quota {
-    /// Applies one `name=value` of a `RateLimit` header. `keys` names the remaining count and the reset time.
+    /// Applies one `name=value` of a `RateLimit` header. `keys` names the remaining count and the
+    /// reset time.
     fn take(&mut self, keys: [&str; 2], pair: &str) {
-        let Some((name, value)) = pair.split_once('=') else { return };
+        let Some((name, value)) = pair.split_once('=') else {
+            return;
+        };
         let (name, value) = (name.trim(), value.trim());
         if name.eq_ignore_ascii_case(keys[0]) {
             self.used_up = is_used_up(value);
@@ -67,21 +83,30 @@ impl Quota {
 }
 
 fn is_used_up(remaining: &str) -> bool {
-    remaining.parse::<f64>().is_ok_and(|remaining| remaining <= 0.0)
+    remaining
+        .parse::<f64>()
+        .is_ok_and(|remaining| remaining <= 0.0)
 }
 
 fn quotas(answer: &Answer) -> Vec<Quota> {
     let plain = |remaining, reset| Quota {
         used_up: answer.header(remaining).is_some_and(is_used_up),
-        reset: answer.header(reset).and_then(|text| parse_reset(text, answer)),
+        reset: answer
+            .header(reset)
+            .and_then(|text| parse_reset(text, answer)),
     };
     let mut all = vec![
         plain("ratelimit-remaining", "ratelimit-reset"),
         plain("x-ratelimit-remaining", "x-ratelimit-reset"),
     ];
-    for (_, value) in answer.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case("ratelimit")) {
+    for (_, value) in answer
+        .headers
+        .iter()
+        .filter(|(name, _)| name.eq_ignore_ascii_case("ratelimit"))
+    {
         let value = unquoted(value);
-        // The older form spreads one quota over several members. The newer form has one quota per member.
+        // The older form spreads one quota over several members. The newer form has one quota per
+        // member.
         let mut whole = Quota::default();
         for member in value.split(',') {
             let mut own = Quota::default();
@@ -124,7 +149,11 @@ fn parse_reset(text: &str, answer: &Answer) -> Option<Duration> {
     if !(UNIX_S_MIN..1e15).contains(&number) {
         return seconds(text);
     }
-    let at_ms = if number < UNIX_MS_MIN { number * 1e3 } else { number };
+    let at_ms = if number < UNIX_MS_MIN {
+        number * 1e3
+    } else {
+        number
+    };
     Some(ahead(at_ms as i64, their_now_ms(answer)))
 }
 
@@ -133,7 +162,9 @@ fn seconds(text: &str) -> Option<Duration> {
     if !seconds.is_finite() {
         return None;
     }
-    Some(Duration::from_secs_f64(seconds.clamp(PAUSE_MIN.as_secs_f64(), PAUSE_MAX.as_secs_f64())))
+    Some(Duration::from_secs_f64(
+        seconds.clamp(PAUSE_MIN.as_secs_f64(), PAUSE_MAX.as_secs_f64()),
+    ))
 }
 
 fn until_date(text: &str, now_ms: i64) -> Option<Duration> {
@@ -145,14 +176,21 @@ fn ahead(at_ms: i64, now_ms: i64) -> Duration {
     Duration::from_millis(ahead_ms.unsigned_abs()).clamp(PAUSE_MIN, PAUSE_MAX)
 }
 
-/// The response's `Date`, so that an error in our clock does not change a wait. Falls back to our clock.
+/// The response's `Date`, so that an error in our clock does not change a wait. Falls back to our
+/// clock.
 pub fn their_now_ms(answer: &Answer) -> i64 {
-    answer.header("date").and_then(http_date_ms).unwrap_or_else(wall_ms)
+    answer
+        .header("date")
+        .and_then(http_date_ms)
+        .unwrap_or_else(wall_ms)
 }
 
 pub(crate) fn http_date_ms(text: &str) -> Option<i64> {
     static PARSER: rfc2822::DateTimeParser = rfc2822::DateTimeParser::new().relaxed_weekday(true);
-    PARSER.parse_timestamp(text).ok().map(jiff::Timestamp::as_millisecond)
+    PARSER
+        .parse_timestamp(text)
+        .ok()
+        .map(jiff::Timestamp::as_millisecond)
 }
 
 #[cfg(test)]
@@ -160,8 +198,16 @@ mod tests {
     use super::*;
 
     fn answer(headers: &[(&str, &str)]) -> Answer {
-        let headers = headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-        Answer { status: 429, body: Vec::new(), framed: true, headers }
+        let headers = headers
+            .iter()
+            .map(|(name, value)| (name.to_string(), value.to_string()))
+            .collect();
+        Answer {
+            status: 429,
+            body: Vec::new(),
+            framed: true,
+            headers,
+        }
     }
 
     #[track_caller]
@@ -177,7 +223,10 @@ mod tests {
         check(&[("retry-after", "0")], Some(1.0));
         check(&[("retry-after", "-5")], Some(1.0));
         check(&[("retry-after", "999999999999999999999")], Some(3600.0));
-        check(&[("retry-after", "soon"), ("ratelimit-reset", "3.5")], Some(3.5));
+        check(
+            &[("retry-after", "soon"), ("ratelimit-reset", "3.5")],
+            Some(3.5),
+        );
         check(&[("ratelimit-reset", "0.299")], Some(1.0));
         check(&[("ratelimit-reset", "60000")], Some(3600.0));
         check(&[("ratelimit-reset", "NaN")], None);
@@ -188,72 +237,159 @@ mod tests {
     #[test]
     fn a_date_is_seen_from_the_senders_clock() {
         let sent = ("date", "Sun, 06 Nov 1994 08:49:37 GMT");
-        check(&[sent, ("retry-after", "Sun, 06 Nov 1994 08:50:07 GMT")], Some(30.0));
-        check(&[sent, ("retry-after", "Sun, 06 Nov 1994 08:00:00 GMT")], Some(1.0));
-        check(&[sent, ("retry-after", "Mon, 07 Nov 1994 08:49:37 GMT")], Some(3600.0));
-        check(&[("retry-after", "Sun, 06 Nov 1994 08:50:07 GMT")], Some(1.0));
+        check(
+            &[sent, ("retry-after", "Sun, 06 Nov 1994 08:50:07 GMT")],
+            Some(30.0),
+        );
+        check(
+            &[sent, ("retry-after", "Sun, 06 Nov 1994 08:00:00 GMT")],
+            Some(1.0),
+        );
+        check(
+            &[sent, ("retry-after", "Mon, 07 Nov 1994 08:49:37 GMT")],
+            Some(3600.0),
+        );
+        check(
+            &[("retry-after", "Sun, 06 Nov 1994 08:50:07 GMT")],
+            Some(1.0),
+        );
     }
 
     #[test]
     fn a_budget_is_read_in_every_way_that_is_in_use() {
-        let sent = ("date", "Sun, 06 Nov 1994 08:49:37 GMT"); // 784_111_777: before the first Unix time that is taken for one
+        // 784_111_777: before the first Unix time that is taken for one
+        let sent = ("date", "Sun, 06 Nov 1994 08:49:37 GMT");
         let later = ("date", "Fri, 01 Jan 2027 00:00:00 GMT"); // 1_798_761_600
         for (headers, after_refusal, pause) in [
             // draft -08 on: a list of policies
-            (&[("RateLimit", "\"default\";r=0;t=30")][..], Some(30.0), Some(30.0)),
-            (&[("ratelimit", "\"default\";r=50;t=30")], Some(30.0), None),
-            (&[("ratelimit", "\"a, b;r=0;t=99 \\\" r=0\"; r=1; t=7")], Some(7.0), None),
             (
-                &[("ratelimit", "\"burst\";r=3;t=2, \"day\";r=0;t=600,\"x\";r=9;t=3000")],
+                &[("RateLimit", "\"default\";r=0;t=30")][..],
+                Some(30.0),
+                Some(30.0),
+            ),
+            (&[("ratelimit", "\"default\";r=50;t=30")], Some(30.0), None),
+            (
+                &[("ratelimit", "\"a, b;r=0;t=99 \\\" r=0\"; r=1; t=7")],
+                Some(7.0),
+                None,
+            ),
+            (
+                &[(
+                    "ratelimit",
+                    "\"burst\";r=3;t=2, \"day\";r=0;t=600,\"x\";r=9;t=3000",
+                )],
                 Some(600.0),
                 Some(600.0),
             ),
             (&[("ratelimit", "burst;r=0")], None, Some(1.0)),
-            (&[("ratelimit", "\"p\";r=0;t=999999999")], Some(3600.0), Some(3600.0)),
+            (
+                &[("ratelimit", "\"p\";r=0;t=999999999")],
+                Some(3600.0),
+                Some(3600.0),
+            ),
             (&[("ratelimit", "\"p\";r=0;t=-5")], Some(1.0), Some(1.0)),
             (&[("ratelimit", "\"p\";r=soon;t=5")], Some(5.0), None),
-            (&[("ratelimit", "\"p\";r=NaN;t=inf;pk=:cHsdsRa894==:")], None, None),
+            (
+                &[("ratelimit", "\"p\";r=NaN;t=inf;pk=:cHsdsRa894==:")],
+                None,
+                None,
+            ),
             (&[("ratelimit", "\"never closed;r=0;t=30")], None, None),
-            (&[("ratelimit", ""), ("RateLimit", "\"b\";r=0;t=4")], Some(4.0), Some(4.0)),
+            (
+                &[("ratelimit", ""), ("RateLimit", "\"b\";r=0;t=4")],
+                Some(4.0),
+                Some(4.0),
+            ),
             // draft -03 to -07: a dictionary
-            (&[("ratelimit", "limit=100, remaining=0, reset=30")], Some(30.0), Some(30.0)),
-            (&[("ratelimit", "limit=100, remaining=50, reset=30")], Some(30.0), None),
-            (&[("ratelimit", "limit=100;remaining=0;reset=30")], Some(30.0), Some(30.0)),
+            (
+                &[("ratelimit", "limit=100, remaining=0, reset=30")],
+                Some(30.0),
+                Some(30.0),
+            ),
+            (
+                &[("ratelimit", "limit=100, remaining=50, reset=30")],
+                Some(30.0),
+                None,
+            ),
+            (
+                &[("ratelimit", "limit=100;remaining=0;reset=30")],
+                Some(30.0),
+                Some(30.0),
+            ),
             (&[("ratelimit", "limit=0, reset=30")], Some(30.0), None),
             // X-: seconds, or a Unix time by the sender's clock
-            (&[("X-RateLimit-Remaining", "0"), ("X-RateLimit-Reset", "12")], Some(12.0), Some(12.0)),
-            (&[("x-ratelimit-remaining", "1"), ("x-ratelimit-reset", "12")], Some(12.0), None),
             (
-                &[later, ("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "1798761645")],
+                &[("X-RateLimit-Remaining", "0"), ("X-RateLimit-Reset", "12")],
+                Some(12.0),
+                Some(12.0),
+            ),
+            (
+                &[("x-ratelimit-remaining", "1"), ("x-ratelimit-reset", "12")],
+                Some(12.0),
+                None,
+            ),
+            (
+                &[
+                    later,
+                    ("x-ratelimit-remaining", "0"),
+                    ("x-ratelimit-reset", "1798761645"),
+                ],
                 Some(45.0),
                 Some(45.0),
             ),
             (
-                &[later, ("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "1798761645500")],
+                &[
+                    later,
+                    ("x-ratelimit-remaining", "0"),
+                    ("x-ratelimit-reset", "1798761645500"),
+                ],
                 Some(45.5),
                 Some(45.5),
             ),
             (
-                &[later, ("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "1798761000")],
+                &[
+                    later,
+                    ("x-ratelimit-remaining", "0"),
+                    ("x-ratelimit-reset", "1798761000"),
+                ],
                 Some(1.0),
                 Some(1.0),
             ),
             (
-                &[later, ("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "1999999999")],
+                &[
+                    later,
+                    ("x-ratelimit-remaining", "0"),
+                    ("x-ratelimit-reset", "1999999999"),
+                ],
                 Some(3600.0),
                 Some(3600.0),
             ),
             (
-                &[later, ("ratelimit-remaining", "0"), ("ratelimit-reset", "1798761645")],
+                &[
+                    later,
+                    ("ratelimit-remaining", "0"),
+                    ("ratelimit-reset", "1798761645"),
+                ],
                 Some(45.0),
                 Some(45.0),
             ),
             (
-                &[sent, ("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "1e300")],
+                &[
+                    sent,
+                    ("x-ratelimit-remaining", "0"),
+                    ("x-ratelimit-reset", "1e300"),
+                ],
                 Some(3600.0),
                 Some(3600.0),
             ),
-            (&[("x-ratelimit-remaining", "-1"), ("x-ratelimit-reset", "tomorrow")], None, Some(1.0)),
+            (
+                &[
+                    ("x-ratelimit-remaining", "-1"),
+                    ("x-ratelimit-reset", "tomorrow"),
+                ],
+                None,
+                Some(1.0),
+            ),
             // Several quotas: the longest wait among the exhausted ones.
             (
                 &[
@@ -264,11 +400,19 @@ mod tests {
                 Some(30.0),
                 Some(30.0),
             ),
-            (&[("retry-after", "4"), ("ratelimit", "\"p\";r=0;t=30")], Some(4.0), Some(4.0)),
+            (
+                &[("retry-after", "4"), ("ratelimit", "\"p\";r=0;t=30")],
+                Some(4.0),
+                Some(4.0),
+            ),
         ] {
             let span = |seconds: Option<f64>| seconds.map(Duration::from_secs_f64);
             let answer = answer(headers);
-            assert_eq!(wait_after_refusal(&answer), span(after_refusal), "refused: {headers:?}");
+            assert_eq!(
+                wait_after_refusal(&answer),
+                span(after_refusal),
+                "refused: {headers:?}"
+            );
             assert_eq!(super::pause(&answer), span(pause), "any: {headers:?}");
         }
     }
@@ -276,7 +420,10 @@ mod tests {
     #[test]
     fn a_used_up_budget_or_an_open_wish_asks_for_a_pause() {
         let pause = |headers: &[(&str, &str)]| super::pause(&answer(headers));
-        assert_eq!(pause(&[("ratelimit-remaining", "12"), ("ratelimit-reset", "9")]), None);
+        assert_eq!(
+            pause(&[("ratelimit-remaining", "12"), ("ratelimit-reset", "9")]),
+            None
+        );
         assert_eq!(
             pause(&[("ratelimit-remaining", "0"), ("ratelimit-reset", "9")]),
             Some(Duration::from_secs(9))

@@ -1,7 +1,8 @@
 //! Recognises the mock vendor on any port of this machine, without a request to any vendor.
 //!
-//! `onceward sandbox` holds an abstract Unix socket that is named after its address. Such a name is visible in the same network
-//! namespace as a loopback port, needs no permissions, and ends with its process.
+//! `onceward sandbox` holds an abstract Unix socket that is named after its address. Such a name is
+//! visible in the same network namespace as a loopback port, needs no permissions, and ends with
+//! its process.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -19,7 +20,9 @@ pub(crate) fn set(address: SocketAddr) -> io::Result<UnixDatagram> {
 
 /// Whether a running mock vendor serves this URL. Resolves no host name.
 pub(crate) fn is_on(url: &str) -> bool {
-    let Ok(uri) = url.parse::<Uri>() else { return false };
+    let Ok(uri) = url.parse::<Uri>() else {
+        return false;
+    };
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     let hosts: Vec<IpAddr> = match host.parse() {
         Ok(address) if is_own_address(address) => vec![address],
@@ -27,9 +30,14 @@ pub(crate) fn is_on(url: &str) -> bool {
         _ => return false,
     };
     let port = uri.port_u16().unwrap_or(80);
-    let is_marked = |host| UnixDatagram::unbound()?.connect_addr(&name(SocketAddr::new(host, port))?);
+    let is_marked =
+        |host| UnixDatagram::unbound()?.connect_addr(&name(SocketAddr::new(host, port))?);
     let any = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
-    uri.scheme_str() == Some("http") && hosts.into_iter().chain(any).any(|host| is_marked(host).is_ok())
+    uri.scheme_str() == Some("http")
+        && hosts
+            .into_iter()
+            .chain(any)
+            .any(|host| is_marked(host).is_ok())
 }
 
 fn name(address: SocketAddr) -> io::Result<unix::SocketAddr> {

@@ -1,8 +1,8 @@
-//! Operator queries and actions. Each is a typed [`Request`] that returns a typed response or a [`Refusal`]. The command line, the API and
-//! the page are thin layers over them.
+//! Operator queries and actions. Each is a typed [`Request`] that returns a typed response or a
+//! [`Refusal`]. The command line, the API and the page are thin layers over them.
 //!
-//! Queries read `inbox.db`. Actions go through the dispatcher. While the agent is down, a command runs the relays and the dispatcher
-//! itself, without workers.
+//! Queries read `inbox.db`. Actions go through the dispatcher. While the agent is down, a command
+//! runs the relays and the dispatcher itself, without workers.
 
 pub(crate) mod access;
 pub(crate) mod destinations;
@@ -80,8 +80,9 @@ use crate::store::outbox::shared::ReportExchange;
 pub trait Request: Serialize + DeserializeOwned + Send {
     /// Its name in the local API, like `status`.
     const NAME: &'static str;
-    /// Whether the request needs the dispatcher. While the agent is down, such a request starts the relays and the dispatcher, and waits
-    /// for the outboxes to be ingested. Other requests open the databases directly.
+    /// Whether the request needs the dispatcher. While the agent is down, such a request starts the
+    /// relays and the dispatcher, and waits for the outboxes to be ingested. Other requests open
+    /// the databases directly.
     const ACTS: bool = false;
     /// The response.
     type Answer: Serialize + DeserializeOwned;
@@ -114,8 +115,10 @@ impl Operator {
     /// `dispatcher` is `None` while the agent is down.
     pub fn new(settings: Arc<Settings>, dispatcher: Option<ToDispatcher>) -> Self {
         let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
-        let names_version =
-            dispatcher.as_ref().map(|dispatcher| dispatcher.reloads.names_version()).unwrap_or_default();
+        let names_version = dispatcher
+            .as_ref()
+            .map(|dispatcher| dispatcher.reloads.names_version())
+            .unwrap_or_default();
         // An agent does not start if this fails, so no webhook arrives.
         let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
         let (last_count, last_day, backoffs) = Default::default();
@@ -145,9 +148,16 @@ impl Operator {
     pub(crate) fn successor(&self) -> Option<Self> {
         let reloads = &self.dispatcher.as_ref()?.reloads;
         let names_version = reloads.names_version();
-        let settings = reloads.settings().filter(|settings| !Arc::ptr_eq(settings, &self.settings))?;
+        let settings = reloads
+            .settings()
+            .filter(|settings| !Arc::ptr_eq(settings, &self.settings))?;
         let (reloader, inbox) = (self.reloader.clone(), self.inbox.clone());
-        Some(Self { reloader, names_version, inbox, ..Self::new(settings, self.dispatcher.clone()) })
+        Some(Self {
+            reloader,
+            names_version,
+            inbox,
+            ..Self::new(settings, self.dispatcher.clone())
+        })
     }
 
     /// The settings of the last reload, or `None` before the first.
@@ -158,11 +168,15 @@ impl Operator {
     /// Whether the agent is shutting down.
     pub(crate) fn is_shutting_down(&self) -> bool {
         self.is_stopping.load(Ordering::SeqCst)
-            || self.dispatcher.as_ref().and_then(ToDispatcher::suspension) == Some(Suspension::Stopping)
+            || self.dispatcher.as_ref().and_then(ToDispatcher::suspension)
+                == Some(Suspension::Stopping)
     }
 
     pub(crate) fn health(&self) -> Health {
-        self.dispatcher.as_ref().map(|dispatcher| dispatcher.health.clone()).unwrap_or_default()
+        self.dispatcher
+            .as_ref()
+            .map(|dispatcher| dispatcher.health.clone())
+            .unwrap_or_default()
     }
 
     pub(crate) fn survey<'a>(&'a self, inbox: &'a Connection) -> Survey<'a> {
@@ -187,14 +201,25 @@ impl Operator {
         let mut sources = inbox::sources(reader)?;
         sources.retain(|source| source.kind() == SourceKind::File);
         for source in &mut sources {
-            source.path = self.settings.agent.state_dir.join(&source.path).display().to_string();
+            source.path = self
+                .settings
+                .agent
+                .state_dir
+                .join(&source.path)
+                .display()
+                .to_string();
         }
         Ok(sources)
     }
 
     /// The error for an unknown destination.
     pub fn no_destination(&self, name: &str) -> Refusal {
-        let known: Vec<&str> = self.settings.destinations.iter().map(|one| one.name.as_str()).collect();
+        let known: Vec<&str> = self
+            .settings
+            .destinations
+            .iter()
+            .map(|one| one.name.as_str())
+            .collect();
         Refusal::not_found(format!(
             "unknown destination {name:?}. Available destinations: {}",
             known.join(", ")
@@ -203,7 +228,12 @@ impl Operator {
 
     /// The names of the shared outboxes, such as `shop, school`. Empty if there are none.
     pub fn shared(&self) -> String {
-        let names: Vec<&str> = self.settings.sources.iter().map(|one| one.name.as_str()).collect();
+        let names: Vec<&str> = self
+            .settings
+            .sources
+            .iter()
+            .map(|one| one.name.as_str())
+            .collect();
         names.join(", ")
     }
 
@@ -216,7 +246,9 @@ impl Operator {
     }
 
     pub(crate) fn running(&self) -> Result<&ToDispatcher, Refusal> {
-        self.dispatcher.as_ref().ok_or_else(|| Refusal::unavailable("the agent is not running"))
+        self.dispatcher
+            .as_ref()
+            .ok_or_else(|| Refusal::unavailable("the agent is not running"))
     }
 
     /// Runs `work` in a turn of the dispatcher, and waits until it is on disk.
@@ -224,9 +256,13 @@ impl Operator {
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, Refusal> {
-        self.running()?.write_for(self.names_version, work).map_err(|error| match error {
-            WriteError::NotNow(why) => Refusal::try_again(format!("cannot write to inbox.db: {why}")),
-            WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
-        })
+        self.running()?
+            .write_for(self.names_version, work)
+            .map_err(|error| match error {
+                WriteError::NotNow(why) => {
+                    Refusal::try_again(format!("cannot write to inbox.db: {why}"))
+                }
+                WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
+            })
     }
 }

@@ -79,15 +79,27 @@ pub struct Refusal {
 impl Refusal {
     /// An error without a field.
     pub fn new(kind: Kind, text: impl Into<String>) -> Self {
-        Self { kind, text: text.into(), field: None, line: None }
+        Self {
+            kind,
+            text: text.into(),
+            field: None,
+            line: None,
+        }
     }
     /// An error in one field.
     pub fn in_field(kind: Kind, field: &str, text: impl Into<String>) -> Self {
-        Self { field: Some(field.to_owned()), ..Self::new(kind, text) }
+        Self {
+            field: Some(field.to_owned()),
+            ..Self::new(kind, text)
+        }
     }
     /// A file cannot be read.
     pub fn unreadable(path: &Path, error: &std::io::Error) -> Self {
-        let kind = if error.kind() == ErrorKind::NotFound { Kind::NotFound } else { Kind::Io };
+        let kind = if error.kind() == ErrorKind::NotFound {
+            Kind::NotFound
+        } else {
+            Kind::Io
+        };
         Self::new(kind, format!("{}: {error}", path.display()))
     }
     /// A [`Kind::NotFound`] error.
@@ -120,7 +132,10 @@ impl std::error::Error for Refusal {}
 
 impl From<FieldError> for Refusal {
     fn from(FieldError { field, problem }: FieldError) -> Self {
-        Self { field: Some(field).filter(|field| !field.is_empty()), ..Self::new(Kind::BadData, problem) }
+        Self {
+            field: Some(field).filter(|field| !field.is_empty()),
+            ..Self::new(Kind::BadData, problem)
+        }
     }
 }
 
@@ -140,7 +155,9 @@ impl From<LockError> for Refusal {
     fn from(error: LockError) -> Self {
         let kind = match &error {
             LockError::InUse { .. } => Kind::TryAgain,
-            LockError::Io { error, .. } if error.kind() == std::io::ErrorKind::NotFound => Kind::NotFound,
+            LockError::Io { error, .. } if error.kind() == std::io::ErrorKind::NotFound => {
+                Kind::NotFound
+            }
             LockError::Io { .. } => Kind::NotPermitted,
         };
         Self::new(kind, error.to_string())
@@ -161,7 +178,11 @@ impl From<std::io::Error> for Refusal {
 
 impl From<rusqlite::Error> for Refusal {
     fn from(error: rusqlite::Error) -> Self {
-        let kind = if crate::store::db::is_about_the_file(&error) { Kind::TryAgain } else { Kind::Io };
+        let kind = if crate::store::db::is_about_the_file(&error) {
+            Kind::TryAgain
+        } else {
+            Kind::Io
+        };
         Self::new(kind, format!("inbox.db: {error}"))
     }
 }

@@ -2,7 +2,8 @@
 
 use std::sync::{Condvar, Mutex, PoisonError};
 
-/// One file at a time bounds the agent's memory, and lets a double click see the result of the first.
+/// One file at a time bounds the agent's memory, and lets a double click see the result of the
+/// first.
 pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
 
 /// The key of the batch whose confirmed upload is in progress.
@@ -26,11 +27,16 @@ impl Drop for Writing {
     }
 }
 
-/// Waits while a confirmed upload may add messages whose keys match `pattern`. It never waits for a preview.
+/// Waits while a confirmed upload may add messages whose keys match `pattern`. It never waits for a
+/// preview.
 pub(crate) fn wait_for_upload(pattern: &str) {
     let start = pattern.split(['*', '?', '[']).next().unwrap_or_default();
     let may_match = |key: &mut Option<String>| {
-        key.as_ref().is_some_and(|key| key.starts_with(start) || start.starts_with(key))
+        key.as_ref()
+            .is_some_and(|key| key.starts_with(start) || start.starts_with(key))
     };
-    drop(FINISHED.wait_while(WRITING.lock().unwrap_or_else(PoisonError::into_inner), may_match));
+    drop(FINISHED.wait_while(
+        WRITING.lock().unwrap_or_else(PoisonError::into_inner),
+        may_match,
+    ));
 }

@@ -41,24 +41,29 @@ pub enum Grade {
 impl Verdicts {
     /// Adds a verdict.
     pub fn add(&mut self, verdict: Grade, what: &str, text: impl Into<String>) {
-        self.verdicts.push(Checked { verdict, what: what.to_owned(), text: text.into() });
+        self.verdicts.push(Checked {
+            verdict,
+            what: what.to_owned(),
+            text: text.into(),
+        });
     }
 
-    /// Adds the verdict on a problem, unless a probe of `check` tests the same thing and has the more recent answer.
+    /// Adds the verdict on a problem, unless a probe of `check` tests the same thing and has the
+    /// more recent answer.
     pub(super) fn add_problem(&mut self, problem: &Problem) {
         use ProblemKind::*;
         let (subject, explanation) = (&problem.subject, problem.explanation());
         let whole = problem.text().trim_end_matches('.').to_owned();
         let (grade, what, text) = match problem.kind {
             SourceUnusable
-                if self
-                    .verdicts
-                    .iter()
-                    .any(|one| one.verdict == Grade::Bad && one.what == format!("source {subject}")) =>
+                if self.verdicts.iter().any(|one| {
+                    one.verdict == Grade::Bad && one.what == format!("source {subject}")
+                }) =>
             {
                 return;
             }
-            NotRunning | SourceDrift | ClockUntrusted | BalanceLow | BalanceUnknown | SettingsInvalid => {
+            NotRunning | SourceDrift | ClockUntrusted | BalanceLow | BalanceUnknown
+            | SettingsInvalid => {
                 return;
             }
             HtmlResponses if problem.severity == Severity::Critical => {
@@ -74,11 +79,15 @@ impl Verdicts {
                 (Grade::Bad, "opt-outs".into(), explanation)
             }
             OptOutsInvalid => (Grade::Warning, "opt-outs".into(), explanation),
-            NeedsAdopt | InboxUnwritable | OutboxMoved | DiskFull => {
-                (Grade::Warning, "sending".into(), format!("Sending is suspended: {explanation}"))
-            }
+            NeedsAdopt | InboxUnwritable | OutboxMoved | DiskFull => (
+                Grade::Warning,
+                "sending".into(),
+                format!("Sending is suspended: {explanation}"),
+            ),
             Stopping => (Grade::Warning, "sending".into(), whole),
-            Paused if Scope::parse(subject) == Scope::All => (Grade::Warning, "sending".into(), whole),
+            Paused if Scope::parse(subject) == Scope::All => {
+                (Grade::Warning, "sending".into(), whole)
+            }
             // Only a warning, because the cause may have been fixed since the last request.
             AccountTrouble | DestinationDown => (
                 Grade::Warning,
@@ -117,7 +126,11 @@ impl Verdicts {
     pub(super) fn schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
         let (version, latest) = (drift.version, migrations.latest());
         if let Some(why) = drift.reason(source) {
-            let grade = if drift.needs_repair() { Grade::Bad } else { Grade::Warning };
+            let grade = if drift.needs_repair() {
+                Grade::Bad
+            } else {
+                Grade::Warning
+            };
             self.add(grade, &format!("source {source}"), reason::detail(&why));
         } else if version < latest {
             let text = format!(

@@ -1,9 +1,12 @@
 //! Channel names in opt-outs, and the payload types that they cover.
 
-/// The payload types of BizPpurio's Kakao messages. The first two are Alimtalk, the others are brand messages.
+/// The payload types of BizPpurio's Kakao messages. The first two are Alimtalk, the others are
+/// brand messages.
 const KAKAO: [&str; 10] = ["at", "ai", "ut", "ui", "uw", "ul", "uc", "um", "up", "ua"];
 /// Common payload types of HTTP destinations.
-const COMMON: [&str; 9] = ["email", "mail", "push", "voice", "fax", "whatsapp", "line", "telegram", "slack"];
+const COMMON: [&str; 9] = [
+    "email", "mail", "push", "voice", "fax", "whatsapp", "line", "telegram", "slack",
+];
 
 pub(crate) const NAMES: &str =
     "all, sms (includes lms and mms), kakao, alimtalk, rcs, ntalk, or a Kakao type such as at";
@@ -31,7 +34,9 @@ pub(crate) fn members(name: &str) -> &'static [&'static str] {
 
 /// The smallest group that a payload type belongs to.
 pub(crate) fn group_of(payload_type: &str) -> Option<&'static str> {
-    ["alimtalk", "kakao"].into_iter().find(|group| members(group).contains(&normalize(payload_type).as_str()))
+    ["alimtalk", "kakao"]
+        .into_iter()
+        .find(|group| members(group).contains(&normalize(payload_type).as_str()))
 }
 
 pub(crate) fn covers(name: &str, payload_type: &str) -> bool {

@@ -1,4 +1,5 @@
-//! Whether an opt-out covers a message. An opt-out names a recipient, and can be limited to a destination, a channel or a class.
+//! Whether an opt-out covers a message. An opt-out names a recipient, and can be limited to a
+//! destination, a channel or a class.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,22 +14,36 @@ use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
 
 /// The scope of an opt-out. An empty field matches everything.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
+#[derive(
+    Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema,
+)]
 #[schemars(rename = "OptOutScope")]
 #[serde(default, deny_unknown_fields)]
 pub struct OptOut {
     /// Only messages to this destination
-    #[arg(long = "dest", value_name = "NAME", default_value = "", hide_default_value = true)]
+    #[arg(
+        long = "dest",
+        value_name = "NAME",
+        default_value = "",
+        hide_default_value = true
+    )]
     pub destination: String,
-    /// Only this channel: sms (includes lms and mms), kakao, alimtalk, rcs, ntalk, or a payload type
-    #[arg(long, value_name = "TYPE", default_value = "", hide_default_value = true)]
+    /// Only this channel: sms (includes lms and mms), kakao, alimtalk, rcs, ntalk, or a payload
+    /// type
+    #[arg(
+        long,
+        value_name = "TYPE",
+        default_value = "",
+        hide_default_value = true
+    )]
     pub channel: String,
     /// Only TRANSACTIONAL or ADVERTISING
     #[arg(long, default_value = "", hide_default_value = true)]
     pub class: String,
 }
 
-/// An in-memory list for library users, in region KR. The agent uses the index in `inbox.db` instead.
+/// An in-memory list for library users, in region KR. The agent uses the index in `inbox.db`
+/// instead.
 #[derive(Debug, Default)]
 pub struct OptOuts {
     /// The base list that this one extends.
@@ -36,13 +51,18 @@ pub struct OptOuts {
     pub(crate) by_recipient: HashMap<Box<str>, Vec<OptOut>>,
 }
 
-/// The keys under which opt-outs of the message's recipient are indexed. The first is the number that it is sent to.
+/// The keys under which opt-outs of the message's recipient are indexed. The first is the number
+/// that it is sent to.
 pub(crate) fn keys(message: &Message, region: Region) -> Vec<String> {
     recipient::keys_with_payload(&message.recipient, &message.payload, region)
 }
 
 /// The reason to skip a rendered message, if one of its recipient's opt-outs covers it.
-pub(crate) fn judge_at(settings: &Settings, opt_outs: &[OptOut], message: &Message) -> Option<String> {
+pub(crate) fn judge_at(
+    settings: &Settings,
+    opt_outs: &[OptOut],
+    message: &Message,
+) -> Option<String> {
     if opt_outs.is_empty() {
         return None;
     }
@@ -58,7 +78,10 @@ pub(crate) fn judge(opt_outs: &[OptOut], message: &Message) -> Option<String> {
 }
 
 fn first_reason(opt_outs: &[OptOut], message: &Message, channels: &[String]) -> Option<String> {
-    opt_outs.iter().find(|opt_out| opt_out.covers(message, channels)).map(OptOut::reason)
+    opt_outs
+        .iter()
+        .find(|opt_out| opt_out.covers(message, channels))
+        .map(OptOut::reason)
 }
 
 /// The main channel of a rendered message, then its fallbacks. Empty if the payload names none.
@@ -70,7 +93,10 @@ pub(crate) fn channels(message: &Message) -> Vec<String> {
 }
 
 fn native_channels(message: &Message) -> Vec<String> {
-    Native::parse(&message.payload).channels().map(str::to_owned).collect()
+    Native::parse(&message.payload)
+        .channels()
+        .map(str::to_owned)
+        .collect()
 }
 
 impl OptOut {
@@ -91,23 +117,35 @@ impl OptOut {
 
     /// Whether both are spellings of the same scope.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
-        self.destination.trim().eq_ignore_ascii_case(other.destination.trim())
+        self.destination
+            .trim()
+            .eq_ignore_ascii_case(other.destination.trim())
             && self.class == other.class
             && channel::normalize(&self.channel) == channel::normalize(&other.channel)
     }
 
     /// Fallback channels count too. A payload that names no channel is covered.
     fn covers_channel(&self, channels: &[String]) -> bool {
-        channels.is_empty() || channels.iter().any(|name| channel::covers(&self.channel, name))
+        channels.is_empty()
+            || channels
+                .iter()
+                .any(|name| channel::covers(&self.channel, name))
     }
 
     fn reason(&self) -> String {
-        let parts = [("destination", &self.destination), ("channel", &self.channel), ("class", &self.class)];
+        let parts = [
+            ("destination", &self.destination),
+            ("channel", &self.channel),
+            ("class", &self.class),
+        ];
         let parts = parts
             .iter()
             .filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| format!(" of {name} {value}"));
-        ReasonCode::Consent.with(format_args!("this customer has opted out{}", parts.collect::<String>()))
+        ReasonCode::Consent.with(format_args!(
+            "this customer has opted out{}",
+            parts.collect::<String>()
+        ))
     }
 }
 
@@ -153,12 +191,24 @@ mod tests {
             (("other", "sms", "ADVERTISING"), ad, sms, false),
         ] {
             let (destination, channel, kind) = opt_out;
-            let row = OptOut { destination: destination.into(), channel: channel.into(), class: kind.into() };
+            let row = OptOut {
+                destination: destination.into(),
+                channel: channel.into(),
+                class: kind.into(),
+            };
             let mut opt_outs = OptOuts::default();
             opt_outs.add("821000000001", row);
             let reason = opt_outs.judge(&message(class, "010-0000-0001", payload));
-            assert_eq!(reason.is_some(), skipped, "{opt_out:?} {class:?} {payload}: {reason:?}");
-            assert!(reason.is_none_or(|reason| reason.starts_with("CONSENT: ") && !reason.contains("0100")));
+            assert_eq!(
+                reason.is_some(),
+                skipped,
+                "{opt_out:?} {class:?} {payload}: {reason:?}"
+            );
+            assert!(
+                reason.is_none_or(
+                    |reason| reason.starts_with("CONSENT: ") && !reason.contains("0100")
+                )
+            );
         }
     }
 

@@ -1,5 +1,6 @@
-//! Outside production, only `allowed_recipients` receive messages. The relay, the dispatcher and the worker all check this, so that a bug
-//! in one of them cannot send a test message to a customer.
+//! Outside production, only `allowed_recipients` receive messages. The relay, the dispatcher and
+//! the worker all check this, so that a bug in one of them cannot send a test message to a
+//! customer.
 
 use super::number::canonical;
 use crate::model::message::Message;
@@ -10,21 +11,41 @@ use crate::model::recipient::{self, Region};
 pub struct Environment {
     is_production: bool,
     allowed: Vec<String>,
-    /// Only the most likely reading of each entry, so that an ambiguous entry cannot allow another person's number.
+    /// Only the most likely reading of each entry, so that an ambiguous entry cannot allow another
+    /// person's number.
     allowed_keys: Vec<String>,
     region: Region,
 }
 
 impl Environment {
-    pub(crate) fn in_region(environment: &str, allowed_recipients: &[String], region: Region) -> Self {
-        let allowed = allowed_recipients.iter().map(|recipient| canonical(recipient)).collect();
-        let allowed_keys =
-            allowed_recipients.iter().map(|text| recipient::keys(text, region).swap_remove(0)).collect();
-        Self { is_production: environment == "production", allowed, allowed_keys, region }
+    pub(crate) fn in_region(
+        environment: &str,
+        allowed_recipients: &[String],
+        region: Region,
+    ) -> Self {
+        let allowed = allowed_recipients
+            .iter()
+            .map(|recipient| canonical(recipient))
+            .collect();
+        let allowed_keys = allowed_recipients
+            .iter()
+            .map(|text| recipient::keys(text, region).swap_remove(0))
+            .collect();
+        Self {
+            is_production: environment == "production",
+            allowed,
+            allowed_keys,
+            region,
+        }
     }
 
     /// Like [`Environment::allows`], for the number that the message is sent to.
-    pub(super) fn allows_message(&self, Message { recipient, payload, .. }: &Message) -> bool {
+    pub(super) fn allows_message(
+        &self,
+        Message {
+            recipient, payload, ..
+        }: &Message,
+    ) -> bool {
         self.is_production
             || self.allows(
                 recipient::number_in_other_region(recipient, payload, self.region)
@@ -47,7 +68,11 @@ mod tests {
 
     #[test]
     fn only_production_sends_to_everybody() {
-        let listed = ["010-0000-0001".to_owned(), "store-1".to_owned(), "+1 212 555 0100".to_owned()];
+        let listed = [
+            "010-0000-0001".to_owned(),
+            "store-1".to_owned(),
+            "+1 212 555 0100".to_owned(),
+        ];
         for (environment, recipient, allowed) in [
             ("production", "01099999999", true),
             ("staging", "01099999999", false),

@@ -1,12 +1,16 @@
-//! Validates a message for its destination and measures its texts, without secrets or network access.
+//! Validates a message for its destination and measures its texts, without secrets or network
+//! access.
 
 use crate::adapters::{Fit, Unfit};
 use crate::config::Settings;
 use crate::model::message::Message;
 
-/// Whether the message's destination could ever send it. An unknown destination passes, because the relay parks such messages.
+/// Whether the message's destination could ever send it. An unknown destination passes, because the
+/// relay parks such messages.
 pub fn check(settings: &Settings, message: &Message) -> Result<Fit, Unfit> {
     let destination = settings.destination(message.destination.as_str());
-    destination
-        .map_or_else(|| Ok(Fit::default()), |destination| destination.adapter().check(destination, message))
+    destination.map_or_else(
+        || Ok(Fit::default()),
+        |destination| destination.adapter().check(destination, message),
+    )
 }

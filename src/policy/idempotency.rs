@@ -1,5 +1,6 @@
-//! When a request with an unknown outcome may be repeated: only at the receiver that may have it, with the same key, and while that
-//! receiver provably still remembers the key. `tests/model/doubt.rs` checks these rules in every order of events.
+//! When a request with an unknown outcome may be repeated: only at the receiver that may have it,
+//! with the same key, and while that receiver provably still remembers the key.
+//! `tests/model/doubt.rs` checks these rules in every order of events.
 
 use std::time::Duration;
 
@@ -14,9 +15,11 @@ const DEFAULT_WINDOW: Duration = Duration::from_secs(300);
 /// A destination's identity and window for idempotency keys.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Receiver {
-    /// A short hash of the URL and the credentials. Only this account can tell whether it has received a message.
+    /// A short hash of the URL and the credentials. Only this account can tell whether it has
+    /// received a message.
     pub(crate) account: u32,
-    /// A hash of the settings that decide who receives the key, and of the boot id, because uptimes compare only within a boot.
+    /// A hash of the settings that decide who receives the key, and of the boot id, because uptimes
+    /// compare only within a boot.
     pub(crate) scope: i64,
     window: Duration,
 }
@@ -37,7 +40,9 @@ pub(crate) struct Doubt {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum NoRetry {
-    #[error("the destination's settings changed, or the server was rebooted or upgraded from 0.1.0")]
+    #[error(
+        "the destination's settings changed, or the server was rebooted or upgraded from 0.1.0"
+    )]
     OtherScope,
     #[error("idempotency_window has passed")]
     WindowOver,
@@ -46,25 +51,36 @@ pub(crate) enum NoRetry {
 impl Receiver {
     pub(crate) fn new(settings: &DestinationSettings, boot_id: &str) -> Self {
         let identity = settings.adapter().identity();
-        let account: Vec<&str> = [&settings.url].into_iter().chain(&identity).map(String::as_str).collect();
+        let account: Vec<&str> = [&settings.url]
+            .into_iter()
+            .chain(&identity)
+            .map(String::as_str)
+            .collect();
         let (window, request) = match settings.capabilities().idempotency {
             Some(Idempotency { header, window }) => (window, format!("{header} {window:?}")),
             None => (DEFAULT_WINDOW, String::new()),
         };
         let scope = hash(&[&[boot_id, &settings.name, &request], &account[..]].concat());
-        Self { account: hash(&account) as u32, scope, window }
+        Self {
+            account: hash(&account) as u32,
+            scope,
+            window,
+        }
     }
 
     pub(crate) fn doubt(&self, elapsed: Duration, now: Moment) -> Doubt {
         let left_ms = clock::ms(self.window) - clock::ms(elapsed);
         Doubt {
             scope: self.scope,
-            until: Moment { uptime_ms: now.uptime_ms + left_ms, wall_ms: now.wall_ms + left_ms },
+            until: Moment {
+                uptime_ms: now.uptime_ms + left_ms,
+                wall_ms: now.wall_ms + left_ms,
+            },
         }
     }
 
-    /// How much time is left to begin a retry. Both clocks must agree that there is some: the wall clock can be set back, and the
-    /// uptime can stand still while a virtual machine is paused.
+    /// How much time is left to begin a retry. Both clocks must agree that there is some: the wall
+    /// clock can be set back, and the uptime can stand still while a virtual machine is paused.
     pub(crate) fn time_left(&self, doubt: Doubt, now: Moment) -> Result<Duration, NoRetry> {
         if doubt.scope != self.scope {
             return Err(NoRetry::OtherScope);
@@ -79,5 +95,7 @@ impl Receiver {
 
 fn hash(parts: &[&str]) -> i64 {
     let digest = digest(&SHA256, parts.join("\0").as_bytes());
-    digest.as_ref()[..8].iter().fold(0, |hash, byte| hash << 8 | i64::from(*byte))
+    digest.as_ref()[..8]
+        .iter()
+        .fold(0, |hash, byte| hash << 8 | i64::from(*byte))
 }

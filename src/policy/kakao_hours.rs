@@ -1,4 +1,5 @@
-//! Kakao delivers brand messages to Korean numbers only from 08:00 to 20:50, Korean time, and fails them outside these hours.
+//! Kakao delivers brand messages to Korean numbers only from 08:00 to 20:50, Korean time, and fails
+//! them outside these hours.
 //!
 //! Such a message therefore goes only while both the configured window and Kakao's are open.
 
@@ -18,7 +19,10 @@ pub(super) const DESCRIPTION: &str = "08:00 to 20:50, Korean time";
 pub(super) fn apply_to(settings: &Settings, message: &Message) -> bool {
     let is_brand = match settings.neutral_destination(message.destination.as_str()) {
         Some(destination) if content::is_neutral(&message.payload) => {
-            let takes_brand = destination.capabilities().neutral.is_some_and(|channels| channels.brand);
+            let takes_brand = destination
+                .capabilities()
+                .neutral
+                .is_some_and(|channels| channels.brand);
             takes_brand && content::is_brand(&message.payload)
         }
         _ => Native::parse(&message.payload).has_brand_channel(),
@@ -29,7 +33,10 @@ pub(super) fn apply_to(settings: &Settings, message: &Message) -> bool {
 
     let is_abroad = frozen::abroad(frozen::country(&message.payload).as_deref()).is_some();
     let region = content::region(&message.payload).unwrap_or(recipient::Region::KOREA);
-    !is_abroad && recipient::keys(&message.recipient, region).iter().any(|key| key.starts_with("+82"))
+    !is_abroad
+        && recipient::keys(&message.recipient, region)
+            .iter()
+            .any(|key| key.starts_with("+82"))
 }
 
 /// Like [`Window::judge`], for the times that `configured` shares with Kakao's hours.
@@ -46,13 +53,19 @@ pub(super) fn judge(configured: &Window, due_ms: i64, stage: Stage, now_ms: i64)
     // Each pass moves to a later opening, and the configured window is over after two days.
     let mut at_ms = now_ms;
     loop {
-        // Kakao does not care when the message was due, so any time that today's window covers will do.
+        // Kakao does not care when the message was due, so any time that today's window covers will
+        // do.
         let recently_ms = at_ms - 3_600_000;
-        match (configured.judge(due_ms, stage, at_ms), kakao.judge(recently_ms, stage, at_ms)) {
+        match (
+            configured.judge(due_ms, stage, at_ms),
+            kakao.judge(recently_ms, stage, at_ms),
+        ) {
             (Hours::Over, _) | (_, Hours::Over) => return Hours::Over,
             (Hours::Opens(opens_ms), _) | (_, Hours::Opens(opens_ms)) => at_ms = opens_ms,
             (Hours::Open(_), Hours::Open(_)) if at_ms > now_ms => return Hours::Opens(at_ms),
-            (Hours::Open(first_ms), Hours::Open(second_ms)) => return Hours::Open(first_ms.min(second_ms)),
+            (Hours::Open(first_ms), Hours::Open(second_ms)) => {
+                return Hours::Open(first_ms.min(second_ms));
+            }
         }
     }
 }
@@ -64,7 +77,10 @@ mod tests {
     #[test]
     fn both_windows_must_be_open() {
         let ms = |text: &str| {
-            format!("2026-12-{text}+09:00").parse::<jiff::Timestamp>().expect("a time").as_millisecond()
+            format!("2026-12-{text}+09:00")
+                .parse::<jiff::Timestamp>()
+                .expect("a time")
+                .as_millisecond()
         };
         let window = |opens, closes| {
             let settings = WindowSettings {
@@ -76,16 +92,50 @@ mod tests {
         };
 
         for (configured, stage, now, expected) in [
-            (window(6, 23), Stage::Claim, "02T07:00", Hours::Opens(ms("02T08:00"))),
-            (window(6, 23), Stage::Claim, "02T12:00", Hours::Open(ms("02T20:50"))),
-            (window(6, 23), Stage::Claim, "02T20:45", Hours::Opens(ms("03T08:00"))),
-            (window(6, 23), Stage::Request, "02T20:45", Hours::Open(ms("02T20:50"))),
+            (
+                window(6, 23),
+                Stage::Claim,
+                "02T07:00",
+                Hours::Opens(ms("02T08:00")),
+            ),
+            (
+                window(6, 23),
+                Stage::Claim,
+                "02T12:00",
+                Hours::Open(ms("02T20:50")),
+            ),
+            (
+                window(6, 23),
+                Stage::Claim,
+                "02T20:45",
+                Hours::Opens(ms("03T08:00")),
+            ),
+            (
+                window(6, 23),
+                Stage::Request,
+                "02T20:45",
+                Hours::Open(ms("02T20:50")),
+            ),
             (window(6, 23), Stage::Claim, "03T21:00", Hours::Over),
-            (window(10, 18), Stage::Claim, "02T09:00", Hours::Opens(ms("02T10:00"))),
-            (window(10, 18), Stage::Claim, "02T12:00", Hours::Open(ms("02T18:00"))),
+            (
+                window(10, 18),
+                Stage::Claim,
+                "02T09:00",
+                Hours::Opens(ms("02T10:00")),
+            ),
+            (
+                window(10, 18),
+                Stage::Claim,
+                "02T12:00",
+                Hours::Open(ms("02T18:00")),
+            ),
             (window(22, 6), Stage::Claim, "02T23:00", Hours::Over),
         ] {
-            assert_eq!(judge(&configured, ms("02T07:00"), stage, ms(now)), expected, "{now}");
+            assert_eq!(
+                judge(&configured, ms("02T07:00"), stage, ms(now)),
+                expected,
+                "{now}"
+            );
         }
     }
 }

@@ -11,9 +11,14 @@ use crate::model::reason::ReasonCode;
 /// Quiet hours apply to a message that is later than this.
 pub(crate) const LATE_AFTER_MS: i64 = 3_600_000;
 
-/// How long ago a message was meant to go. Zero if the application's clock was plainly wrong at the insert.
+/// How long ago a message was meant to go. Zero if the application's clock was plainly wrong at the
+/// insert.
 pub(crate) fn age_ms(meant_ms: i64, now_ms: i64) -> i64 {
-    if meant_ms < SECONDS_MAX { 0 } else { (now_ms - meant_ms).max(0) }
+    if meant_ms < SECONDS_MAX {
+        0
+    } else {
+        (now_ms - meant_ms).max(0)
+    }
 }
 
 impl Policy {
@@ -31,7 +36,9 @@ impl Policy {
     /// Whether the message is so late that the quiet hours or `max_age` can stop it.
     pub(crate) fn is_late(&self, message: &Message, now_ms: i64) -> bool {
         self.waits_when_quiet(message, now_ms)
-            || self.too_old(&message.kind, message.meant_ms(), now_ms).is_some()
+            || self
+                .too_old(&message.kind, message.meant_ms(), now_ms)
+                .is_some()
     }
 
     fn waits_when_quiet(&self, message: &Message, now_ms: i64) -> bool {
@@ -42,8 +49,10 @@ impl Policy {
     pub(crate) fn too_old(&self, kind: &str, meant_ms: i64, at_ms: i64) -> Option<String> {
         let max_ms = clock::ms(route::max_age(&self.settings, kind)?);
         (age_ms(meant_ms, at_ms) >= max_ms).then(|| {
-            ReasonCode::MaxAge
-                .with(format_args!("it was not sent within its route's max_age of {}", format::span(max_ms)))
+            ReasonCode::MaxAge.with(format_args!(
+                "it was not sent within its route's max_age of {}",
+                format::span(max_ms)
+            ))
         })
     }
 
@@ -52,11 +61,23 @@ impl Policy {
         let (from, until) = self.settings.agent.quiet_hours?;
         let now = clock::local(now_ms, &self.timezone);
         let (has_begun, is_before_end) = (now.time() >= from, now.time() < until);
-        if !(if from < until { has_begun && is_before_end } else { has_begun || is_before_end }) {
+        if !(if from < until {
+            has_begun && is_before_end
+        } else {
+            has_begun || is_before_end
+        }) {
             return None;
         }
-        let day = if is_before_end { now.date() } else { now.date().saturating_add(1.day()) };
-        let end = self.timezone.to_ambiguous_timestamp(day.to_datetime(until)).later().ok()?;
+        let day = if is_before_end {
+            now.date()
+        } else {
+            now.date().saturating_add(1.day())
+        };
+        let end = self
+            .timezone
+            .to_ambiguous_timestamp(day.to_datetime(until))
+            .later()
+            .ok()?;
         Some(end.as_millisecond())
     }
 
@@ -66,8 +87,12 @@ impl Policy {
         if let Some(reason) = too_old_at(now_ms) {
             return Some(Verdict::Expire(reason));
         }
-        let until_ms = self.waits_when_quiet(message, now_ms).then(|| self.quiet_until(now_ms))??;
-        let has_time = message.expires_at_ms.is_none_or(|deadline_ms| until_ms < deadline_ms)
+        let until_ms = self
+            .waits_when_quiet(message, now_ms)
+            .then(|| self.quiet_until(now_ms))??;
+        let has_time = message
+            .expires_at_ms
+            .is_none_or(|deadline_ms| until_ms < deadline_ms)
             && too_old_at(until_ms).is_none();
         Some(if has_time {
             Verdict::Wait {
@@ -77,8 +102,9 @@ impl Policy {
             }
         } else {
             Verdict::Expire(
-                ReasonCode::QuietHours
-                    .with("it is more than an hour late, and would expire before the quiet hours end"),
+                ReasonCode::QuietHours.with(
+                    "it is more than an hour late, and would expire before the quiet hours end",
+                ),
             )
         })
     }
@@ -100,7 +126,10 @@ mod tests {
 
     /// A day in December and a time, in Seoul.
     fn ms(text: &str) -> i64 {
-        format!("2026-12-{text}+09:00").parse::<jiff::Timestamp>().expect("a moment").as_millisecond()
+        format!("2026-12-{text}+09:00")
+            .parse::<jiff::Timestamp>()
+            .expect("a moment")
+            .as_millisecond()
     }
 
     #[test]
@@ -114,7 +143,14 @@ mod tests {
             ("K", 0, "01T12:00", None, "04T03:00", "go"),
             ("K", 5, "04T02:00", None, "04T03:00", "go"),
             ("K", 5, "04T01:59", None, "04T03:00", "04T08:00"),
-            ("K", 5, "01T12:00", Some("04T08:00"), "04T03:00", "QUIET_HOURS"),
+            (
+                "K",
+                5,
+                "01T12:00",
+                Some("04T08:00"),
+                "04T03:00",
+                "QUIET_HOURS",
+            ),
             ("K", 5, "01T12:00", Some("04T08:01"), "04T03:00", "04T08:00"),
             ("REMINDER", 5, "04T09:00", None, "04T14:59", "go"),
             ("REMINDER", 0, "04T09:00", None, "04T15:00", "MAX_AGE"),
@@ -135,7 +171,9 @@ mod tests {
                 let verdict = policy.judge(&message, Stage::Claim, Now::sure(ms(now)));
                 let is_expected = match &verdict {
                     Verdict::Go(_) => expected == "go",
-                    Verdict::Wait { until_ms, .. } => expected.starts_with('0') && *until_ms == ms(expected),
+                    Verdict::Wait { until_ms, .. } => {
+                        expected.starts_with('0') && *until_ms == ms(expected)
+                    }
                     Verdict::Expire(reason) | Verdict::Skip(reason) => reason.starts_with(expected),
                 };
                 assert!(is_expected, "{kind} {priority} {meant} {now}: {verdict:?}");
@@ -145,15 +183,20 @@ mod tests {
 
     #[test]
     fn quiet_hours_always_end_in_the_future_and_within_a_day() {
-        for (zone, hours) in
-            [("Europe/Berlin", "['22:00', '02:30']"), ("America/New_York", "['00:00', '01:30']")]
-        {
+        for (zone, hours) in [
+            ("Europe/Berlin", "['22:00', '02:30']"),
+            ("America/New_York", "['00:00', '01:30']"),
+        ] {
             let policy = policy(zone, hours);
             let moments = (0..366 * 96).map(|quarter| ms("01T00:00") + quarter * 900_000);
-            let waits: Vec<i64> =
-                moments.filter_map(|now_ms| Some(policy.quiet_until(now_ms)? - now_ms)).collect();
+            let waits: Vec<i64> = moments
+                .filter_map(|now_ms| Some(policy.quiet_until(now_ms)? - now_ms))
+                .collect();
             assert!(
-                waits.len() > 2_000 && waits.iter().all(|wait_ms| (1..=6 * 3_600_000).contains(wait_ms)),
+                waits.len() > 2_000
+                    && waits
+                        .iter()
+                        .all(|wait_ms| (1..=6 * 3_600_000).contains(wait_ms)),
                 "{zone}"
             );
         }

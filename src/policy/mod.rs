@@ -1,5 +1,6 @@
-//! Rules for whether a message may be sent now, where it goes, and when it is retried. They read neither the clock nor a database. Length
-//! limits are in the adapters, because each vendor counts differently.
+//! Rules for whether a message may be sent now, where it goes, and when it is retried. They read
+//! neither the clock nor a database. Length limits are in the adapters, because each vendor counts
+//! differently.
 
 pub(crate) mod channel;
 pub mod consent;
@@ -76,7 +77,11 @@ impl Policy {
             settings: settings.clone(),
             timezone: agent.timezone.clone(),
             advertising: Window::new(agent.timezone.clone(), settings.advertising.clone()),
-            environment: Environment::in_region(&agent.environment, &agent.allowed_recipients, agent.region),
+            environment: Environment::in_region(
+                &agent.environment,
+                &agent.allowed_recipients,
+                agent.region,
+            ),
         }
     }
 
@@ -91,7 +96,11 @@ impl Policy {
 
     /// Whether advertising that is due now could be sent at once.
     pub fn advertises(&self, now: Now) -> bool {
-        now.trusted && matches!(self.advertising.judge(now.ms, Stage::Claim, now.ms), Hours::Open(_))
+        now.trusted
+            && matches!(
+                self.advertising.judge(now.ms, Stage::Claim, now.ms),
+                Hours::Open(_)
+            )
     }
 
     /// The reason for which a claim would expire the message now.
@@ -119,7 +128,8 @@ impl Policy {
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         if deadline_ms < SECONDS_MAX {
             return Verdict::Expire(
-                ReasonCode::Deadline.with("expires_at_ms takes milliseconds, and this looks like seconds"),
+                ReasonCode::Deadline
+                    .with("expires_at_ms takes milliseconds, and this looks like seconds"),
             );
         }
         if deadline_ms <= now.ms {
@@ -147,36 +157,58 @@ impl Policy {
         match hours {
             Hours::Open(until_ms) => Verdict::Go(Some(until_ms.min(deadline_ms))),
             Hours::Opens(at_ms) if at_ms < deadline_ms => {
-                let mut detail = format!("advertising is sent only from {}", self.advertising.describe());
-                let is_window_open = matches!(self.advertising.judge(due_ms, stage, now_ms), Hours::Open(_));
+                let mut detail = format!(
+                    "advertising is sent only from {}",
+                    self.advertising.describe()
+                );
+                let is_window_open = matches!(
+                    self.advertising.judge(due_ms, stage, now_ms),
+                    Hours::Open(_)
+                );
                 if is_brand && is_window_open {
-                    detail = format!("a Kakao brand message is sent only from {}", kakao_hours::DESCRIPTION);
+                    detail = format!(
+                        "a Kakao brand message is sent only from {}",
+                        kakao_hours::DESCRIPTION
+                    );
                 }
-                Verdict::Wait { until_ms: at_ms, reason: ReasonCode::Window.with(detail) }
+                Verdict::Wait {
+                    until_ms: at_ms,
+                    reason: ReasonCode::Window.with(detail),
+                }
             }
             Hours::Opens(_) => Verdict::Expire(
                 ReasonCode::Window.with("its deadline comes before advertising may be sent again"),
             ),
-            Hours::Over => {
-                Verdict::Expire(ReasonCode::Window.with("it could not be sent on its day or the next"))
-            }
+            Hours::Over => Verdict::Expire(
+                ReasonCode::Window.with("it could not be sent on its day or the next"),
+            ),
         }
     }
 }
 
 pub(crate) fn wait_for_clock(now: Now) -> Verdict {
     Verdict::Wait {
-        until_ms: if now.trusted_from_ms > now.ms { now.trusted_from_ms } else { now.ms + CLOCK_RETRY_MS },
-        reason: ReasonCode::Clock
-            .with("this server's clock is not synchronised, and the message depends on the time of day"),
+        until_ms: if now.trusted_from_ms > now.ms {
+            now.trusted_from_ms
+        } else {
+            now.ms + CLOCK_RETRY_MS
+        },
+        reason: ReasonCode::Clock.with(
+            "this server's clock is not synchronised, and the message depends on the time of day",
+        ),
     }
 }
 
-/// The intended send time: now, if the message is unscheduled and the application's clock was wrong at the insert.
+/// The intended send time: now, if the message is unscheduled and the application's clock was wrong
+/// at the insert.
 fn wanted_ms(message: &Message, now_ms: i64) -> i64 {
     let is_scheduled = message.not_before_ms > message.created_at_ms;
     let is_plausible = (SECONDS_MAX..=now_ms).contains(&message.not_before_ms);
-    if is_scheduled || is_plausible { message.not_before_ms } else { now_ms }
+    if is_scheduled || is_plausible {
+        message.not_before_ms
+    } else {
+        now_ms
+    }
 }
 
 #[cfg(test)]
@@ -192,7 +224,10 @@ mod tests {
     }
 
     fn ms(text: &str) -> i64 {
-        format!("{text}+09:00").parse::<jiff::Timestamp>().expect("a moment").as_millisecond()
+        format!("{text}+09:00")
+            .parse::<jiff::Timestamp>()
+            .expect("a moment")
+            .as_millisecond()
     }
 
     fn message(class: Class, not_before: &str, expires_at_ms: Option<i64>) -> Message {
@@ -218,7 +253,14 @@ mod tests {
     fn deadlines_windows_and_both_together() {
         let noon = "2026-11-30T12:00:00";
         for (class, due, deadline, stage, now, expected) in [
-            (Class::Transactional, noon, None, Stage::Request, "2026-11-30T03:00:00", "go"),
+            (
+                Class::Transactional,
+                noon,
+                None,
+                Stage::Request,
+                "2026-11-30T03:00:00",
+                "go",
+            ),
             (
                 Class::Transactional,
                 noon,
@@ -235,12 +277,54 @@ mod tests {
                 "2026-11-30T12:30:00",
                 "expire",
             ),
-            (Class::Advertising, noon, None, Stage::Claim, "2026-11-30T20:39:59.999", "go"),
-            (Class::Advertising, noon, None, Stage::Claim, "2026-11-30T20:40:00", "wait"),
-            (Class::Advertising, noon, None, Stage::Request, "2026-11-30T20:49:59.999", "go"),
-            (Class::Advertising, noon, None, Stage::Request, "2026-11-30T20:50:00", "wait"),
-            (Class::Advertising, noon, None, Stage::Request, "2026-12-01T09:00:00", "go"),
-            (Class::Advertising, noon, None, Stage::Request, "2026-12-02T09:00:00", "expire"),
+            (
+                Class::Advertising,
+                noon,
+                None,
+                Stage::Claim,
+                "2026-11-30T20:39:59.999",
+                "go",
+            ),
+            (
+                Class::Advertising,
+                noon,
+                None,
+                Stage::Claim,
+                "2026-11-30T20:40:00",
+                "wait",
+            ),
+            (
+                Class::Advertising,
+                noon,
+                None,
+                Stage::Request,
+                "2026-11-30T20:49:59.999",
+                "go",
+            ),
+            (
+                Class::Advertising,
+                noon,
+                None,
+                Stage::Request,
+                "2026-11-30T20:50:00",
+                "wait",
+            ),
+            (
+                Class::Advertising,
+                noon,
+                None,
+                Stage::Request,
+                "2026-12-01T09:00:00",
+                "go",
+            ),
+            (
+                Class::Advertising,
+                noon,
+                None,
+                Stage::Request,
+                "2026-12-02T09:00:00",
+                "expire",
+            ),
             // The deadline precedes the next window, so waiting is pointless.
             (
                 Class::Advertising,
@@ -261,7 +345,11 @@ mod tests {
         ] {
             let message = message(class, due, deadline.map(ms));
             let verdict = policy("production").judge(&message, stage, Now::sure(ms(now)));
-            assert_eq!(word(&verdict), expected, "{class:?} {stage:?} {now}: {verdict:?}");
+            assert_eq!(
+                word(&verdict),
+                expected,
+                "{class:?} {stage:?} {now}: {verdict:?}"
+            );
         }
     }
 
@@ -287,17 +375,29 @@ mod tests {
         let now = ms("2026-11-30T12:00:00");
         for stage in [Stage::TakeOver, Stage::Claim, Stage::Request] {
             let mut message = message(Class::Transactional, "2026-11-30T10:00:00", None);
-            assert_eq!(policy("staging").judge(&message, stage, Now::sure(now)), Verdict::Go(None));
+            assert_eq!(
+                policy("staging").judge(&message, stage, Now::sure(now)),
+                Verdict::Go(None)
+            );
             message.recipient = "01099999999".into();
-            assert_eq!(word(&policy("staging").judge(&message, stage, Now::sure(now))), "skip");
-            assert_eq!(policy("production").judge(&message, stage, Now::sure(now)), Verdict::Go(None));
+            assert_eq!(
+                word(&policy("staging").judge(&message, stage, Now::sure(now))),
+                "skip"
+            );
+            assert_eq!(
+                policy("production").judge(&message, stage, Now::sure(now)),
+                Verdict::Go(None)
+            );
         }
     }
 
     #[test]
     fn while_the_clock_may_be_wrong_only_what_does_not_depend_on_it_goes_out() {
         let noon = "2026-11-30T12:00:00";
-        let now = Now { trusted: false, ..Now::sure(ms(noon)) };
+        let now = Now {
+            trusted: false,
+            ..Now::sure(ms(noon))
+        };
         for (class, due_in_ms, deadline, expected) in [
             (Class::Transactional, 0, None, "go"),
             (Class::Advertising, 0, None, "wait"),
@@ -308,7 +408,11 @@ mod tests {
             let mut message = message(class, noon, deadline.map(|offset| now.ms + offset));
             message.not_before_ms += due_in_ms;
             let verdict = policy("production").judge(&message, Stage::Request, now);
-            assert_eq!(word(&verdict), expected, "{class:?} {due_in_ms} {deadline:?}");
+            assert_eq!(
+                word(&verdict),
+                expected,
+                "{class:?} {due_in_ms} {deadline:?}"
+            );
         }
     }
 

@@ -1,4 +1,5 @@
-//! Whether an opt-out can match any message under the current settings. Commands, `check` and alerts share these rules.
+//! Whether an opt-out can match any message under the current settings. Commands, `check` and
+//! alerts share these rules.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +21,8 @@ pub(crate) enum RecipientKind {
 
 impl RecipientKind {
     pub(crate) fn of(text: &str, region: Region) -> Self {
-        let is_padded_id = || !text.starts_with("01") && text.bytes().all(|byte| byte.is_ascii_digit());
+        let is_padded_id =
+            || !text.starts_with("01") && text.bytes().all(|byte| byte.is_ascii_digit());
         match strict::parse(text, region) {
             Ok(Recipient::Phone(_)) | Err(RecipientError::SeveralNumbers) => Self::Phone,
             Ok(_) => Self::Other,
@@ -33,7 +35,8 @@ impl RecipientKind {
     }
 }
 
-/// Why an opt-out matches nothing. Quotes no column, because any of them may hold a phone number by mistake.
+/// Why an opt-out matches nothing. Quotes no column, because any of them may hold a phone number by
+/// mistake.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub(crate) enum Defect {
     #[error("the recipient is blank or not valid UTF-8")]
@@ -53,16 +56,28 @@ pub(crate) enum Defect {
 }
 
 pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -> Option<Defect> {
-    let covered = || settings.destinations.iter().filter(|one| scope.covers_destination(&one.name));
+    let covered = || {
+        settings
+            .destinations
+            .iter()
+            .filter(|one| scope.covers_destination(&one.name))
+    };
     let is_http = |one: &DestinationSettings| one.capabilities().any_recipient;
-    let (has_http, names_destination) = (covered().any(is_http), !scope.destination.trim().is_empty());
+    let (has_http, names_destination) =
+        (covered().any(is_http), !scope.destination.trim().is_empty());
     match kind {
         RecipientKind::Unreadable => Some(Defect::Unreadable),
         _ if names_destination && covered().next().is_none() => Some(Defect::Destination),
         RecipientKind::Other if !has_http => Some(Defect::NotAPhoneNumber),
-        RecipientKind::DamagedPhone if !(has_http && names_destination) => Some(Defect::NotAPhoneNumber),
+        RecipientKind::DamagedPhone if !(has_http && names_destination) => {
+            Some(Defect::NotAPhoneNumber)
+        }
         _ if channel::is_built_in(&scope.channel) => None,
-        _ if !has_http || scope.channel.contains([',', ';', char::REPLACEMENT_CHARACTER]) => {
+        _ if !has_http
+            || scope
+                .channel
+                .contains([',', ';', char::REPLACEMENT_CHARACTER]) =>
+        {
             Some(Defect::Channel)
         }
         _ if channel::is_common(&scope.channel)

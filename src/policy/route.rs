@@ -14,27 +14,52 @@ pub(crate) const MANUAL_KIND: &str = "MANUAL";
 
 /// The destination of a kind, if a route names one.
 pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
-    routes.iter().find(|route| matches(&route.kind, kind)).map(|route| route.destination.as_str())
+    routes
+        .iter()
+        .find(|route| matches(&route.kind, kind))
+        .map(|route| route.destination.as_str())
 }
 
 pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
-    let route = settings.routes.iter().find(|route| matches(&route.kind, kind) && kind != CHECK_KIND)?;
-    settings.fallbacks.iter().find(|fallback| fallback.route == *route)
+    let route = settings
+        .routes
+        .iter()
+        .find(|route| matches(&route.kind, kind) && kind != CHECK_KIND)?;
+    settings
+        .fallbacks
+        .iter()
+        .find(|fallback| fallback.route == *route)
 }
 
 pub(crate) fn max_age(settings: &Settings, kind: &str) -> Option<Duration> {
-    let route = settings.routes.iter().find(|route| matches(&route.kind, kind))?;
-    settings.max_ages.iter().find(|one| one.route == *route).map(|one| one.age)
+    let route = settings
+        .routes
+        .iter()
+        .find(|route| matches(&route.kind, kind))?;
+    settings
+        .max_ages
+        .iter()
+        .find(|one| one.route == *route)
+        .map(|one| one.age)
 }
 
 pub(crate) fn keeps_first(settings: &Settings, kind: &str) -> bool {
-    let route = || settings.routes.iter().find(|route| matches(&route.kind, kind));
-    !settings.keeping_first.is_empty() && route().is_some_and(|route| settings.keeping_first.contains(route))
+    let route = || {
+        settings
+            .routes
+            .iter()
+            .find(|route| matches(&route.kind, kind))
+    };
+    !settings.keeping_first.is_empty()
+        && route().is_some_and(|route| settings.keeping_first.contains(route))
 }
 
-/// The destinations whose vendors may have a message, if part of its history is missing. A destination that is no longer in the settings
-/// may have been replaced by any other.
-pub(crate) fn possible_destinations<'a>(settings: &'a Settings, message: &'a Message) -> BTreeSet<&'a str> {
+/// The destinations whose vendors may have a message, if part of its history is missing. A
+/// destination that is no longer in the settings may have been replaced by any other.
+pub(crate) fn possible_destinations<'a>(
+    settings: &'a Settings,
+    message: &'a Message,
+) -> BTreeSet<&'a str> {
     let mut names = BTreeSet::from([message.destination.as_str()]);
     if settings.destination(message.destination.as_str()).is_none() {
         names.extend(settings.destinations.iter().map(|one| one.name.as_str()));

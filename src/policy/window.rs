@@ -1,7 +1,8 @@
 //! The daily window in which advertising may be sent.
 //!
-//! A message is sent in the window of its due day or of the next day. A window that closes before it opens spans midnight. A daylight
-//! saving change shortens a window rather than allowing a wrong hour.
+//! A message is sent in the window of its due day or of the next day. A window that closes before
+//! it opens spans midnight. A daylight saving change shortens a window rather than allowing a wrong
+//! hour.
 
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
@@ -37,17 +38,41 @@ impl Window {
 
     /// Whether a message that is due at `due_ms` may go out at `now_ms`, and if not, when.
     pub fn judge(&self, due_ms: i64, stage: Stage, now_ms: i64) -> Hours {
-        let WindowSettings { opens, closes, relay_until } = self.settings;
+        let WindowSettings {
+            opens,
+            closes,
+            relay_until,
+        } = self.settings;
         let due = clock::local(due_ms, &self.zone).date();
         // The previous day's window may span midnight.
-        for day in [due.saturating_sub(1.day()), due, due.saturating_add(1.day())] {
-            let end =
-                |time: Time| self.ends(if time <= opens { day.saturating_add(1.day()) } else { day }, time);
+        for day in [
+            due.saturating_sub(1.day()),
+            due,
+            due.saturating_add(1.day()),
+        ] {
+            let end = |time: Time| {
+                self.ends(
+                    if time <= opens {
+                        day.saturating_add(1.day())
+                    } else {
+                        day
+                    },
+                    time,
+                )
+            };
             let (opens_ms, last_begin_ms, closes_ms) =
                 (self.begins(day, opens), end(relay_until), end(closes));
-            let until_ms = if stage == Stage::Request { closes_ms } else { last_begin_ms };
+            let until_ms = if stage == Stage::Request {
+                closes_ms
+            } else {
+                last_begin_ms
+            };
             if due_ms < last_begin_ms && opens_ms < last_begin_ms && now_ms < until_ms {
-                return if now_ms < opens_ms { Hours::Opens(opens_ms) } else { Hours::Open(closes_ms) };
+                return if now_ms < opens_ms {
+                    Hours::Opens(opens_ms)
+                } else {
+                    Hours::Open(closes_ms)
+                };
             }
         }
         Hours::Over
@@ -56,18 +81,28 @@ impl Window {
     /// For display: `08:00 to 20:50`.
     pub fn describe(&self) -> String {
         let short = |time: Time| time.strftime("%H:%M").to_string();
-        format!("{} to {}", short(self.settings.opens), short(self.settings.closes))
+        format!(
+            "{} to {}",
+            short(self.settings.opens),
+            short(self.settings.closes)
+        )
     }
 
     /// Resolves an ambiguous or skipped local time to the later instant.
     fn begins(&self, day: Date, time: Time) -> i64 {
-        let moment = self.zone.to_ambiguous_timestamp(day.to_datetime(time)).later();
+        let moment = self
+            .zone
+            .to_ambiguous_timestamp(day.to_datetime(time))
+            .later();
         moment.map_or(i64::MAX, Timestamp::as_millisecond)
     }
 
     /// Resolves an ambiguous or skipped local time to the earlier instant.
     fn ends(&self, day: Date, time: Time) -> i64 {
-        let moment = self.zone.to_ambiguous_timestamp(day.to_datetime(time)).earlier();
+        let moment = self
+            .zone
+            .to_ambiguous_timestamp(day.to_datetime(time))
+            .earlier();
         moment.map_or(i64::MIN, Timestamp::as_millisecond)
     }
 }
@@ -78,13 +113,18 @@ mod tests {
 
     fn window(zone: &str, opens: &str, closes: &str, relay_until: &str) -> Window {
         let time = |text: &str| text.parse().expect("a time");
-        let settings =
-            WindowSettings { opens: time(opens), closes: time(closes), relay_until: time(relay_until) };
+        let settings = WindowSettings {
+            opens: time(opens),
+            closes: time(closes),
+            relay_until: time(relay_until),
+        };
         Window::new(TimeZone::get(zone).expect("a zone"), settings)
     }
 
     fn ms(text: &str) -> i64 {
-        text.parse::<Timestamp>().expect("a moment").as_millisecond()
+        text.parse::<Timestamp>()
+            .expect("a moment")
+            .as_millisecond()
     }
 
     #[test]
@@ -130,11 +170,18 @@ mod tests {
 
     #[test]
     fn no_moment_outside_the_hours_is_ever_open() {
-        for zone in ["Asia/Seoul", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe"] {
+        for zone in [
+            "Asia/Seoul",
+            "Europe/Berlin",
+            "America/New_York",
+            "Australia/Lord_Howe",
+        ] {
             let tz = TimeZone::get(zone).expect("a zone");
-            for (opens, closes, cut) in
-                [("08:00", "20:50", "20:40"), ("22:00", "02:15", "01:45"), ("00:00", "02:30", "02:10")]
-            {
+            for (opens, closes, cut) in [
+                ("08:00", "20:50", "20:40"),
+                ("22:00", "02:15", "01:45"),
+                ("00:00", "02:30", "02:10"),
+            ] {
                 let window = window(zone, opens, closes, cut);
                 let (opens, closes) = (window.settings.opens, window.settings.closes);
                 for quarter in 0..366 * 96 {
@@ -148,7 +195,9 @@ mod tests {
                         false => wall >= opens || wall < closes,
                     };
                     match window.judge(now_ms - 3 * 3_600_000, Stage::Request, now_ms) {
-                        Hours::Open(until_ms) => assert!(is_inside && until_ms > now_ms, "{zone} {wall}"),
+                        Hours::Open(until_ms) => {
+                            assert!(is_inside && until_ms > now_ms, "{zone} {wall}")
+                        }
                         Hours::Opens(next_ms) => assert!(next_ms > now_ms, "{zone} {wall}"),
                         Hours::Over => {}
                     }

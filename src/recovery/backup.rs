@@ -1,4 +1,5 @@
-//! `backup`: copies both databases and the mirrors into a folder as plain SQLite files. It bypasses the agent, so that root can save anywhere.
+//! `backup`: copies both databases and the mirrors into a folder as plain SQLite files. It bypasses
+//! the agent, so that root can save anywhere.
 
 use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -67,15 +68,21 @@ pub(super) fn copy_all(
     missing::note_copy(&db::open(&inbox, Use::Application)?, Some(began_ms))
         .map_err(|error| DbError::new(&inbox, error))?;
     let time = clock::local(began_ms, zone);
-    let why = format!("inbox.db was restored from a backup of {}", time.strftime("%Y-%m-%d %H:%M"));
+    let why = format!(
+        "inbox.db was restored from a backup of {}",
+        time.strftime("%Y-%m-%d %H:%M")
+    );
     mark_as_backup(&outbox, &inbox, &why)?;
-    FinalMark::remove(&db::open(&inbox, Use::Application)?).map_err(|error| DbError::new(&inbox, error))?;
+    FinalMark::remove(&db::open(&inbox, Use::Application)?)
+        .map_err(|error| DbError::new(&inbox, error))?;
     mirrors
         .iter()
         .map(|mirror| folder.join(&mirror.name))
         .chain([outbox, inbox, folder.to_owned()])
         .try_for_each(|path| {
-            File::open(&path).and_then(|file| file.sync_all()).map_err(|error| cannot(&path, &error))
+            File::open(&path)
+                .and_then(|file| file.sync_all())
+                .map_err(|error| cannot(&path, &error))
         })
 }
 
@@ -101,11 +108,20 @@ pub(super) struct Database {
 
 pub(super) fn databases(state_dir: &Path) -> [Database; 2] {
     [
-        Database { path: sqlite::own_path(state_dir), name: "outbox.db".into(), mode: 0o660, store: OUTBOX },
+        Database {
+            path: sqlite::own_path(state_dir),
+            name: "outbox.db".into(),
+            mode: 0o660,
+            store: OUTBOX,
+        },
         Database {
             path: inbox::path(state_dir),
             name: "inbox.db".into(),
-            mode: if inbox::is_readable_by_group(state_dir) { 0o640 } else { 0o600 },
+            mode: if inbox::is_readable_by_group(state_dir) {
+                0o640
+            } else {
+                0o600
+            },
             store: INBOX,
         },
     ]
@@ -123,7 +139,8 @@ pub(super) fn mirrors(state_dir: &Path, folder: &Path) -> Result<Vec<Database>, 
     Ok(sources.iter().map(database).collect())
 }
 
-/// Makes two copies wait for `adopt`, and removes what applied only to the files that they were copied from.
+/// Makes two copies wait for `adopt`, and removes what applied only to the files that they were
+/// copied from.
 pub(super) fn mark_as_backup(outbox: &Path, inbox: &Path, why: &str) -> Result<(), DbError> {
     sqlite::retirement::lift(&db::open(outbox, Use::Application)?)
         .map_err(|error| DbError::new(outbox, error))?;

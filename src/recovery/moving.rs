@@ -1,4 +1,5 @@
-//! `backup --final`: the old server's half of a planned move. [`crate::store::inbox::recovery::moving`] has the two marks.
+//! `backup --final`: the old server's half of a planned move.
+//! [`crate::store::inbox::recovery::moving`] has the two marks.
 
 use std::path::Path;
 
@@ -16,8 +17,13 @@ use crate::store::lock::{Lock, LockError};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{self, adopt, retirement};
 
-/// Retires the state folder and backs it up. On a folder that is retired already, it only makes another final backup.
-pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+/// Retires the state folder and backs it up. On a folder that is retired already, it only makes
+/// another final backup.
+pub(crate) fn final_backup(
+    state_dir: &Path,
+    zone: &TimeZone,
+    folder: &Path,
+) -> Result<(), Refusal> {
     user::as_owner_of(state_dir, || retire_and_copy(state_dir, zone, folder))
 }
 
@@ -44,8 +50,7 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
     let is_confirmed =
         Witness::open_to_read(state_dir).is_ok_and(|witness| witness.confirms(&agent, last_turn));
     if !is_confirmed || inbox::needs_adopt(&turn)?.is_some() {
-        let text =
-            "these databases are restored or copied, so they may lack sends. Run `onceward adopt` first";
+        let text = "these databases are restored or copied, so they may lack sends. Run `onceward adopt` first";
         return Err(Refusal::new(Kind::Conflict, text));
     }
     let mark = FinalMark {
@@ -71,20 +76,36 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
     let _ = kill::point("move-before-final-mark");
     let copy = folder.join("inbox.db");
     user::as_caller(|| {
-        Ok(mark.store(&db::open(&copy, Use::Application)?).map_err(|error| DbError::new(&copy, error))?)
+        Ok(mark
+            .store(&db::open(&copy, Use::Application)?)
+            .map_err(|error| DbError::new(&copy, error))?)
     })
 }
 
 /// The outbox files that are not known to belong to another agent.
-fn own_sources(inbox: &rusqlite::Connection, state_dir: &Path, agent: &str) -> rusqlite::Result<Vec<String>> {
-    let files = inbox::sources(inbox)?.into_iter().filter(|source| source.kind() == SourceKind::File);
-    let files = files.map(|source| Source { name: source.name, path: state_dir.join(source.path) });
-    let is_foreign =
-        |source: &Source| adopt::served_by(source).is_ok_and(|owner| owner.as_deref() != Some(agent));
-    Ok(files.filter(|source| !is_foreign(source)).map(|source| source.name).collect())
+fn own_sources(
+    inbox: &rusqlite::Connection,
+    state_dir: &Path,
+    agent: &str,
+) -> rusqlite::Result<Vec<String>> {
+    let files = inbox::sources(inbox)?
+        .into_iter()
+        .filter(|source| source.kind() == SourceKind::File);
+    let files = files.map(|source| Source {
+        name: source.name,
+        path: state_dir.join(source.path),
+    });
+    let is_foreign = |source: &Source| {
+        adopt::served_by(source).is_ok_and(|owner| owner.as_deref() != Some(agent))
+    };
+    Ok(files
+        .filter(|source| !is_foreign(source))
+        .map(|source| source.name)
+        .collect())
 }
 
-/// A final backup is being restored on the server that it retired, so it must not start another one. Returns what to tell the operator.
+/// A final backup is being restored on the server that it retired, so it must not start another
+/// one. Returns what to tell the operator.
 pub(super) fn call_off(folder: &Path) -> String {
     let path = folder.join("inbox.db");
     let remove_mark =

@@ -1,4 +1,5 @@
-//! A database that one user opens and another copies, because the state and a backup can have different owners.
+//! A database that one user opens and another copies, because the state and a backup can have
+//! different owners.
 
 use std::path::{Path, PathBuf};
 
@@ -18,7 +19,10 @@ impl Original {
     pub(super) fn open(path: &Path) -> Result<Self, Refusal> {
         let reader = db::open(path, Use::Reading)?;
         db::keep_files_open(&reader).map_err(|error| DbError::new(path, error))?;
-        Ok(Self { path: path.to_owned(), reader })
+        Ok(Self {
+            path: path.to_owned(),
+            reader,
+        })
     }
 
     /// Makes a consistent snapshot. Fails on a damaged file.
@@ -26,18 +30,26 @@ impl Original {
         self.copy_with(to, || db::whole_file::copy_rows(&self.reader, to))
     }
 
-    /// Like [`Self::copy_rows`], but each page keeps its place, so that two copies have most of their bytes in common. It copies damage too.
+    /// Like [`Self::copy_rows`], but each page keeps its place, so that two copies have most of
+    /// their bytes in common. It copies damage too.
     pub(super) fn copy_pages(&self, to: &Path) -> Result<(), Refusal> {
         self.copy_with(to, || {
             // In one step, because a commit would restart the next.
             match Backup::new(&self.reader, &mut Connection::open(to)?)?.step(-1)? {
                 StepResult::Done => Ok(()),
-                _ => Err(rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_BUSY), None)),
+                _ => Err(rusqlite::Error::SqliteFailure(
+                    ffi::Error::new(ffi::SQLITE_BUSY),
+                    None,
+                )),
             }
         })
     }
 
-    fn copy_with(&self, to: &Path, copy: impl FnOnce() -> rusqlite::Result<()>) -> Result<(), Refusal> {
+    fn copy_with(
+        &self,
+        to: &Path,
+        copy: impl FnOnce() -> rusqlite::Result<()>,
+    ) -> Result<(), Refusal> {
         // A file without a WAL can be read from any medium.
         let copied = copy().and_then(|()| db::whole_file::leave_wal_mode(&Connection::open(to)?));
         copied.map_err(|error| match error.sqlite_error_code() {
@@ -45,7 +57,10 @@ impl Original {
                 let folder = to.parent().unwrap_or(to).display();
                 Refusal::new(
                     Kind::Io,
-                    format!("the disk of {folder} has no room for a copy of {}", self.path.display()),
+                    format!(
+                        "the disk of {folder} has no room for a copy of {}",
+                        self.path.display()
+                    ),
                 )
             }
             Some(ErrorCode::CannotOpen) if !to.parent().is_some_and(db::is_writable) => {

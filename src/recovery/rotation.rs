@@ -1,7 +1,8 @@
 //! `backup --keep N`: dated backups in one directory, of which the newest are kept.
 //!
-//! A backup is deleted only after a new one is on disk, and only if its manifest shows that this agent made it and that nobody has
-//! renamed it or changed its files. Backups are ordered by a counter, so a wrong clock cannot make the newest look old.
+//! A backup is deleted only after a new one is on disk, and only if its manifest shows that this
+//! agent made it and that nobody has renamed it or changed its files. Backups are ordered by a
+//! counter, so a wrong clock cannot make the newest look old.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -52,54 +53,84 @@ pub(crate) fn rotate(
     make_folder(parent, 0o700)?;
     let _lock = user::as_owner_of(state_dir, || lock(state_dir))?;
     // Backups are made and deleted under this name, so that a dated directory is always complete.
-    let scratch =
-        parent.join(format!(".incomplete-{}", hex(&digest(&SHA256, agent.as_bytes()).as_ref()[..8])));
+    let scratch = parent.join(format!(
+        ".incomplete-{}",
+        hex(&digest(&SHA256, agent.as_bytes()).as_ref()[..8])
+    ));
     discard(&scratch)?;
     let found = with_manifest(parent).map_err(|error| cannot(parent, &error))?;
-    let mut older: Vec<Manifest> =
-        found.iter().filter_map(|folder| intact(folder)).filter(|one| one.agent == agent).collect();
+    let mut older: Vec<Manifest> = found
+        .iter()
+        .filter_map(|folder| intact(folder))
+        .filter(|one| one.agent == agent)
+        .collect();
     older.sort_by_key(|manifest| Reverse(manifest.number));
 
-    let number = older.first().map_or(1, |newest| newest.number.saturating_add(1));
+    let number = older
+        .first()
+        .map_or(1, |newest| newest.number.saturating_add(1));
     let name = free_name(parent, zone);
     let created = parent.join(&name);
     let made = backup::copy_both(state_dir, zone, &scratch).and_then(|()| {
         let _ = kill::point("backup-before-publish");
         sizes(&scratch)
-            .and_then(|sizes| publish(&scratch, parent, &Manifest { agent, name, number, sizes }))
+            .and_then(|sizes| {
+                publish(
+                    &scratch,
+                    parent,
+                    &Manifest {
+                        agent,
+                        name,
+                        number,
+                        sizes,
+                    },
+                )
+            })
             .map_err(|error| cannot(&created, &error))
     });
     made.inspect_err(|_| drop(discard(&scratch)))?;
     backup::record_time(state_dir)?;
 
-    let deleted: Vec<PathBuf> =
-        older.iter().skip(keep.get() - 1).map(|manifest| parent.join(&manifest.name)).collect();
+    let deleted: Vec<PathBuf> = older
+        .iter()
+        .skip(keep.get() - 1)
+        .map(|manifest| parent.join(&manifest.name))
+        .collect();
     for folder in &deleted {
         fs::rename(folder, &scratch).map_err(|error| cannot(folder, &error))?;
         discard(&scratch)?;
     }
-    Ok(Rotated { created, deleted, unmanaged: found.len() - older.len() })
+    Ok(Rotated {
+        created,
+        deleted,
+        unmanaged: found.len() - older.len(),
+    })
 }
 
 fn agent_id(state_dir: &Path) -> Result<String, Refusal> {
-    Ok(inbox::agent_id(&Inbox::open_reader(&inbox::path(state_dir))?)?)
+    Ok(inbox::agent_id(&Inbox::open_reader(&inbox::path(
+        state_dir,
+    ))?)?)
 }
 
-/// Locks the state directory rather than the target, which may be on a network file system. The agent locks only `inbox/`.
+/// Locks the state directory rather than the target, which may be on a network file system. The
+/// agent locks only `inbox/`.
 fn lock(state_dir: &Path) -> Result<File, Refusal> {
     let directory = File::open(state_dir).map_err(|error| cannot(state_dir, &error))?;
     match directory.try_lock() {
         Ok(()) => Ok(directory),
-        Err(TryLockError::WouldBlock) => {
-            Err(Refusal::try_again("another backup is running. Try again when it has finished"))
-        }
+        Err(TryLockError::WouldBlock) => Err(Refusal::try_again(
+            "another backup is running. Try again when it has finished",
+        )),
         Err(TryLockError::Error(error)) => Err(cannot(state_dir, &error)),
     }
 }
 
 /// The local time, without colons, which the file systems of USB drives refuse.
 fn free_name(parent: &Path, zone: &TimeZone) -> String {
-    let time = clock::local(clock::wall_ms(), zone).strftime("%Y-%m-%d_%H%M%S").to_string();
+    let time = clock::local(clock::wall_ms(), zone)
+        .strftime("%Y-%m-%d_%H%M%S")
+        .to_string();
     std::iter::once(time.clone())
         .chain((2_u32..).map(|count| format!("{time}_{count}")))
         .find(|name| parent.join(name).symlink_metadata().is_err())
@@ -131,7 +162,8 @@ pub(super) fn with_manifest(parent: &Path) -> io::Result<Vec<PathBuf>> {
 /// The manifest, if it still describes the directory.
 fn intact(folder: &Path) -> Option<Manifest> {
     let manifest: Manifest =
-        serde_json::from_reader(io::BufReader::new(File::open(folder.join(MANIFEST)).ok()?)).ok()?;
+        serde_json::from_reader(io::BufReader::new(File::open(folder.join(MANIFEST)).ok()?))
+            .ok()?;
     (folder.file_name()? == manifest.name.as_str() && sizes(folder).ok()? == manifest.sizes)
         .then_some(manifest)
 }
@@ -140,7 +172,10 @@ fn sizes(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
     let mut sizes = BTreeMap::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        sizes.insert(entry.file_name().to_string_lossy().into_owned(), entry.metadata()?.len());
+        sizes.insert(
+            entry.file_name().to_string_lossy().into_owned(),
+            entry.metadata()?.len(),
+        );
     }
     sizes.remove(MANIFEST);
     Ok(sizes)
@@ -150,7 +185,10 @@ fn sizes(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
 fn discard(scratch: &Path) -> Result<(), Refusal> {
     if scratch.symlink_metadata().is_ok_and(|found| found.is_dir()) {
         let mirrors = files::sources_in(scratch).map_err(|error| cannot(scratch, &error))?;
-        let mut names = mirrors.iter().map(|source| files::file_name(source)).chain(FILES.map(str::to_owned));
+        let mut names = mirrors
+            .iter()
+            .map(|source| files::file_name(source))
+            .chain(FILES.map(str::to_owned));
         names.try_for_each(|name| remove(&scratch.join(name)))?;
     }
     match fs::remove_dir(scratch) {

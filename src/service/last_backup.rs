@@ -1,4 +1,5 @@
-//! When the last backup completed. The time is in a file of its own, because `backup` only reads the databases.
+//! When the last backup completed. The time is in a file of its own, because `backup` only reads
+//! the databases.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
@@ -36,8 +37,13 @@ pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
         .inspect_err(|_| drop(fs::remove_file(&new)))
 }
 
-/// `None` if no backup is recorded. A time in the future counts by its distance, so that a wrong clock cannot hide missing backups.
+/// `None` if no backup is recorded. A time in the future counts by its distance, so that a wrong
+/// clock cannot hide missing backups.
 pub(crate) fn age_ms(state_dir: &Path) -> Option<i64> {
-    let time: Timestamp = fs::read_to_string(state_dir.join(FILE)).ok()?.trim().parse().ok()?;
+    let time: Timestamp = fs::read_to_string(state_dir.join(FILE))
+        .ok()?
+        .trim()
+        .parse()
+        .ok()?;
     Some((clock::wall_ms() - time.as_millisecond()).abs())
 }

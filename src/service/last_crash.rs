@@ -1,5 +1,6 @@
-//! Notices at a start that the previous run did not stop cleanly. This uses files in the state directory, because a backup must not
-//! carry the mark of a running agent, and a crashing agent may be unable to write to its database.
+//! Notices at a start that the previous run did not stop cleanly. This uses files in the state
+//! directory, because a backup must not carry the mark of a running agent, and a crashing agent may
+//! be unable to write to its database.
 
 use std::fs::{self, File};
 use std::os::unix::fs::OpenOptionsExt;
@@ -25,11 +26,17 @@ pub(crate) struct Run {
 }
 
 impl Run {
-    /// `None` if another agent is running, or the state directory cannot be written. The start then reports that.
+    /// `None` if another agent is running, or the state directory cannot be written. The start then
+    /// reports that.
     pub(crate) fn begin(state_dir: &Path) -> Option<Self> {
         let path = state_dir.join(RUNNING);
         let was_left = path.exists();
-        let lock = File::options().append(true).create(true).mode(0o600).open(&path).ok()?;
+        let lock = File::options()
+            .append(true)
+            .create(true)
+            .mode(0o600)
+            .open(&path)
+            .ok()?;
         flock(&lock, FlockOperation::NonBlockingLockExclusive).ok()?;
         if was_left {
             Crash::record(state_dir);
@@ -64,8 +71,14 @@ impl Crash {
     fn record(state_dir: &Path) {
         let now_ms = clock::wall_ms();
         let series_ms = Self::recent(state_dir).map(|earlier| earlier.series_ms);
-        let series_ms = series_ms.filter(|ms| (now_ms - ms).abs() < SERIES_MS).unwrap_or(now_ms);
-        let text = serde_json::json!(Self { restarted_ms: now_ms, series_ms }).to_string();
+        let series_ms = series_ms
+            .filter(|ms| (now_ms - ms).abs() < SERIES_MS)
+            .unwrap_or(now_ms);
+        let text = serde_json::json!(Self {
+            restarted_ms: now_ms,
+            series_ms
+        })
+        .to_string();
         if let Err(error) = last_start::replace(&state_dir.join(CRASH), &text) {
             log::error!(
                 "the last run did not stop cleanly, which cannot be recorded in {}: {error}",

@@ -1,5 +1,5 @@
-//! Two files in the state directory that describe the last start: the settings that worked, or why it failed. They are no part of a
-//! database, because a start can fail before it opens one.
+//! Two files in the state directory that describe the last start: the settings that worked, or why
+//! it failed. They are no part of a database, because a start can fail before it opens one.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -49,17 +49,28 @@ pub(crate) fn record_success(settings: &Settings) {
 
 /// The text that `file` had when the agent last started or reloaded with it.
 pub(crate) fn working_settings(state_dir: &Path, file: &Path) -> Option<String> {
-    Some(fs::read_to_string(state_dir.join(SETTINGS)).ok()?.strip_prefix(&heading(file))?.to_owned())
+    Some(
+        fs::read_to_string(state_dir.join(SETTINGS))
+            .ok()?
+            .strip_prefix(&heading(file))?
+            .to_owned(),
+    )
 }
 
 fn heading(file: &Path) -> String {
-    format!("# The last version of {file:?} that worked. Its [alert] section reports a failed start.\n")
+    format!(
+        "# The last version of {file:?} that worked. Its [alert] section reports a failed start.\n"
+    )
 }
 
 pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
     let new = path.with_extension("new");
     let _ = fs::remove_file(&new);
-    let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;
+    let mut file = File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(&new)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(&new, path)

@@ -1,4 +1,5 @@
-//! The running process: [`agent`] starts and stops the engine, and the other modules are its background threads.
+//! The running process: [`agent`] starts and stops the engine, and the other modules are its
+//! background threads.
 
 pub mod agent;
 pub mod alert;

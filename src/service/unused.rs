@@ -30,7 +30,10 @@ pub(crate) fn collect(state_dir: &Path, dispatcher: &ToDispatcher) -> Result<(),
     }
 
     let inputs = Vec::from_iter(found.notes.iter().map(|note| note.input.clone()));
-    if dispatcher.write(move |turn| turn.note_unused(OWN, &inputs)).is_ok() {
+    if dispatcher
+        .write(move |turn| turn.note_unused(OWN, &inputs))
+        .is_ok()
+    {
         found.delete(&db::open(&path, Use::Own)?).map_err(failed)?;
     }
     Ok(())
@@ -50,7 +53,10 @@ pub(crate) fn all(
 
     let mut keys = BTreeSet::new();
     // An unreadable outbox is a problem of its own.
-    let all = uncollected(state_dir, now_ms).unwrap_or_default().into_iter().chain(stored);
+    let all = uncollected(state_dir, now_ms)
+        .unwrap_or_default()
+        .into_iter()
+        .chain(stored);
     let latest = all.filter(|input| input.dedup_key.clone().is_none_or(|key| keys.insert(key)));
     Ok(latest.take(KEPT_MAX).collect())
 }
@@ -58,9 +64,19 @@ pub(crate) fn all(
 fn uncollected(state_dir: &Path, now_ms: i64) -> Option<Vec<UnusedInput>> {
     let outbox = db::open(&sqlite::own_path(state_dir), Use::Reading).ok()?;
     let is_open = |input: &UnusedInput| {
-        let is_accepted = input.dedup_key.as_ref().is_some_and(|key| put::status(&outbox, key).is_ok());
+        let is_accepted = input
+            .dedup_key
+            .as_ref()
+            .is_some_and(|key| put::status(&outbox, key).is_ok());
         !is_accepted && (now_ms - input.at_ms).abs() < SHOWN_MS
     };
     let notes = Notes::read(&outbox).ok()?.notes;
-    Some(notes.into_iter().rev().map(|note| note.input).filter(is_open).collect())
+    Some(
+        notes
+            .into_iter()
+            .rev()
+            .map(|note| note.input)
+            .filter(is_open)
+            .collect(),
+    )
 }

@@ -33,13 +33,18 @@ impl ContentSettings {
     pub(crate) fn read(section: &Section<'_>, takes_neutral: bool) -> Self {
         for key in ["default_subject", "advertising", "alimtalk_templates"] {
             if section.has(key) && !takes_neutral {
-                section
-                    .problem(key, "applies only to neutral payloads; add payload = \"neutral\" or remove it");
+                section.problem(
+                    key,
+                    "applies only to neutral payloads; add payload = \"neutral\" or remove it",
+                );
             }
         }
         let codes = section.table("alimtalk_templates");
         let renaming = |(name, code): (&str, &DeValue<'_>)| {
-            Some((name.to_owned(), word(code).map_err(|what| codes.problem(name, what)).ok()?))
+            Some((
+                name.to_owned(),
+                word(code).map_err(|what| codes.problem(name, what)).ok()?,
+            ))
         };
         Self {
             default_subject: section.get(
@@ -64,8 +69,12 @@ fn advertiser(destination: &Section<'_>) -> Advertiser {
         captures!(r"^080-?\d{3,4}-?\d{4}$", number).map(|_| number.to_owned())
     });
     Advertiser {
-        name: section.optional("name", "", korean_line(ADVERTISER_BYTES_MAX)).unwrap_or_default(),
-        opt_out_number: section.optional("opt_out_number", "", toll_free).unwrap_or_default(),
+        name: section
+            .optional("name", "", korean_line(ADVERTISER_BYTES_MAX))
+            .unwrap_or_default(),
+        opt_out_number: section
+            .optional("opt_out_number", "", toll_free)
+            .unwrap_or_default(),
     }
 }
 
@@ -74,7 +83,13 @@ pub(crate) fn templates(root: &Section<'_>) -> Vec<Template> {
     for section in root.tables("template") {
         let template = template(&section);
         if !template.name.is_empty() && templates.iter().any(|other| other.name == template.name) {
-            section.problem("name", format!("is {:?}, which another template already uses", template.name));
+            section.problem(
+                "name",
+                format!(
+                    "is {:?}, which another template already uses",
+                    template.name
+                ),
+            );
         }
         templates.push(template);
     }
@@ -82,8 +97,14 @@ pub(crate) fn templates(root: &Section<'_>) -> Vec<Template> {
 }
 
 fn template(section: &Section<'_>) -> Template {
-    if !["text", "alimtalk", "brand"].iter().any(|key| section.has(key)) {
-        section.missing("text", "is missing; for example: text = \"Order #{no} is ready.\"");
+    if !["text", "alimtalk", "brand"]
+        .iter()
+        .any(|key| section.has(key))
+    {
+        section.missing(
+            "text",
+            "is missing; for example: text = \"Order #{no} is ready.\"",
+        );
     }
     if section.has("alimtalk") && section.has("brand") {
         section.problem("brand", "cannot stand beside alimtalk; use two templates");
@@ -92,15 +113,26 @@ fn template(section: &Section<'_>) -> Template {
     let body = section.optional("text", "", with_placeholders);
     let alimtalk_section = section.table("alimtalk");
     let brand_section = section.table("brand");
-    let class =
-        section.get("class", "'TRANSACTIONAL'", text("\"TRANSACTIONAL\" or \"ADVERTISING\"", Class::parse));
+    let class = section.get(
+        "class",
+        "'TRANSACTIONAL'",
+        text("\"TRANSACTIONAL\" or \"ADVERTISING\"", Class::parse),
+    );
     Template {
         name: section.required("name", "\"order_ready\"", word),
-        class: if section.has("brand") { Class::Advertising } else { class },
+        class: if section.has("brand") {
+            Class::Advertising
+        } else {
+            class
+        },
         content: Neutral {
             subject: section.get("subject", "''", unless_empty(with_placeholders)),
-            alimtalk: section.has("alimtalk").then(|| alimtalk(&alimtalk_section, body.as_deref())),
-            brand: section.has("brand").then(|| brand(&brand_section, body.as_deref())),
+            alimtalk: section
+                .has("alimtalk")
+                .then(|| alimtalk(&alimtalk_section, body.as_deref())),
+            brand: section
+                .has("brand")
+                .then(|| brand(&brand_section, body.as_deref())),
             text: body,
             region: None,
         },
@@ -109,8 +141,10 @@ fn template(section: &Section<'_>) -> Template {
 
 fn brand(section: &Section<'_>, default_text: Option<&str>) -> Brand {
     if default_text.is_none() && !section.has("text") {
-        section
-            .missing("text", "is missing; for example: brand.text = \"#{name}, your coupon has arrived.\"");
+        section.missing(
+            "text",
+            "is missing; for example: brand.text = \"#{name}, your coupon has arrived.\"",
+        );
     }
 
     let own_text = section.optional("text", "the value of text", with_placeholders);
@@ -118,20 +152,34 @@ fn brand(section: &Section<'_>, default_text: Option<&str>) -> Brand {
         text: own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned()),
         template: section.get("template", "''", unless_empty(word)),
         buttons: section.get("buttons", "[]", list(part(Button::parse))),
-        audience: section.get("audience", "'friends'", text(Audience::NAMES, Audience::parse)),
+        audience: section.get(
+            "audience",
+            "'friends'",
+            text(Audience::NAMES, Audience::parse),
+        ),
         ..Brand::default()
     };
 
     if let Err(error) = brand.validate_fixed_parts() {
-        let key = if section.has("buttons") { "buttons" } else { "template" };
-        section.problem(key, format!("can never be sent: {}", reason::detail(&error.reason)));
+        let key = if section.has("buttons") {
+            "buttons"
+        } else {
+            "template"
+        };
+        section.problem(
+            key,
+            format!("can never be sent: {}", reason::detail(&error.reason)),
+        );
     }
     brand
 }
 
 fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
     if default_text.is_none() && !section.has("text") {
-        section.missing("text", "is missing; write the text that is registered with Kakao");
+        section.missing(
+            "text",
+            "is missing; write the text that is registered with Kakao",
+        );
     }
     let own_text = section.optional("text", "the value of text", with_placeholders);
     let alimtalk = Alimtalk {
@@ -150,16 +198,24 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
     if let Err(error) = alimtalk.validate_fixed_parts()
         && section.are_sound(&["text", "title", "header", "highlight", "items", "summary"])
     {
-        section.problem("template", format!("can never be sent: {}", reason::detail(&error.reason)));
+        section.problem(
+            "template",
+            format!("can never be sent: {}", reason::detail(&error.reason)),
+        );
     }
     alimtalk
 }
 
 /// A table of texts, which is read like the same part of a payload.
-fn part<T>(parse: fn(&str) -> Result<T, ContentError>) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
+fn part<T>(
+    parse: fn(&str) -> Result<T, ContentError>,
+) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
     move |value| {
         let table = value.as_table().ok_or_else(|| {
-            wrong(value, r#"a table such as { name = "Open", url = "https://shop.example/#{no}" }"#)
+            wrong(
+                value,
+                r#"a table such as { name = "Open", url = "https://shop.example/#{no}" }"#,
+            )
         })?;
         let mut fields = serde_json::Map::new();
         for (key, field) in table {
@@ -175,15 +231,20 @@ fn part<T>(parse: fn(&str) -> Result<T, ContentError>) -> impl Fn(&DeValue<'_>) 
 }
 
 fn with_placeholders(value: &DeValue<'_>) -> Result<String, String> {
-    let text = value.as_str().filter(|text| !text.trim().is_empty()).ok_or_else(|| wrong(value, "a text"))?;
-    variables::names(text).map_err(|error| format!("is invalid: {}", reason::detail(&error.reason)))?;
+    let text = value
+        .as_str()
+        .filter(|text| !text.trim().is_empty())
+        .ok_or_else(|| wrong(value, "a text"))?;
+    variables::names(text)
+        .map_err(|error| format!("is invalid: {}", reason::detail(&error.reason)))?;
     // The file's line endings are no part of the message, and Kakao compares texts exactly.
     Ok(text.replace("\r\n", "\n"))
 }
 
 fn word(value: &DeValue<'_>) -> Result<String, String> {
-    let is_word =
-        |text: &&str| !text.is_empty() && !text.contains(|c: char| c.is_whitespace() || c.is_control());
+    let is_word = |text: &&str| {
+        !text.is_empty() && !text.contains(|c: char| c.is_whitespace() || c.is_control())
+    };
     value
         .as_str()
         .filter(is_word)
@@ -198,7 +259,11 @@ fn korean_line(bytes_max: usize) -> impl Fn(&DeValue<'_>) -> Result<String, Stri
         let fits = (1..=bytes_max).contains(&size.bytes)
             && size.unencodable.is_none()
             && !line.contains(char::is_control);
-        fits.then_some(line)
-            .ok_or_else(|| wrong(value, &format!("one line of at most {bytes_max} bytes in EUC-KR")))
+        fits.then_some(line).ok_or_else(|| {
+            wrong(
+                value,
+                &format!("one line of at most {bytes_max} bytes in EUC-KR"),
+            )
+        })
     }
 }

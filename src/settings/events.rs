@@ -30,8 +30,11 @@ impl EventSettings {
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let url = section.get("webhook", "''", unless_empty(safe_url(insecure_http)));
-        let secret =
-            section.get("secret", "''", unless_empty(secrets.get(|text| SigningKey::parse(text).map(drop))));
+        let secret = section.get(
+            "secret",
+            "''",
+            unless_empty(secrets.get(|text| SigningKey::parse(text).map(drop))),
+        );
         if url.is_some() && secret.is_none() && section.are_sound(&["secret"]) {
             section.missing(
                 "secret",
@@ -49,6 +52,9 @@ impl EventSettings {
             proxy_password,
             ca_file,
         });
-        Self { keep: section.get("keep", "'7d'", duration("1h", "3650d")), webhook }
+        Self {
+            keep: section.get("keep", "'7d'", duration("1h", "3650d")),
+            webhook,
+        }
     }
 }

@@ -52,7 +52,11 @@ impl Quota {
         let (messages, unit) = text.split_once('/')?;
         let messages = messages.parse().ok().filter(|messages| *messages > 0)?;
         let unit = ["m", "h", "d"].into_iter().find(|known| *known == unit)?;
-        Some(Self { messages, window: parse_duration(&format!("1{unit}"))?, unit })
+        Some(Self {
+            messages,
+            window: parse_duration(&format!("1{unit}"))?,
+            unit,
+        })
     }
 }
 
@@ -70,9 +74,22 @@ mod tests {
     fn a_quota_is_a_positive_count_per_minute_hour_or_day() {
         for (text, seconds) in [("1/m", 60), ("20/h", 3_600), ("500000/d", 86_400)] {
             let quota = Quota::parse(text).expect("a quota");
-            assert_eq!((quota.to_string().as_str(), quota.window.as_secs()), (text, seconds));
+            assert_eq!(
+                (quota.to_string().as_str(), quota.window.as_secs()),
+                (text, seconds)
+            );
         }
-        for text in ["20", "0/d", "-1/d", "1.5/d", "5,000/d", "20/2d", "20/M", "20/", "99999999999/d"] {
+        for text in [
+            "20",
+            "0/d",
+            "-1/d",
+            "1.5/d",
+            "5,000/d",
+            "20/2d",
+            "20/M",
+            "20/",
+            "99999999999/d",
+        ] {
             assert_eq!(Quota::parse(text), None, "{text}");
         }
     }

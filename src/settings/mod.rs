@@ -1,4 +1,5 @@
-//! The reader of the settings file, and the sections that do not depend on an adapter. [`crate::config`] assembles them.
+//! The reader of the settings file, and the sections that do not depend on an adapter.
+//! [`crate::config`] assembles them.
 
 pub(crate) mod content;
 pub(crate) mod events;

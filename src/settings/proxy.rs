@@ -8,12 +8,21 @@ use super::secret::{Secret, Secrets};
 use super::values::{unless_empty, url};
 
 /// Returns the proxy's URL, which may name a user, and that user's password.
-pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> (Option<String>, Option<Secret>) {
+pub(crate) fn read(
+    section: &Section<'_>,
+    secrets: Secrets<'_>,
+) -> (Option<String>, Option<Secret>) {
     let address = section.get("proxy", "''", unless_empty(address));
-    let password = section.get("proxy_password", "''", unless_empty(secrets.get(|_| Ok(()))));
+    let password = section.get(
+        "proxy_password",
+        "''",
+        unless_empty(secrets.get(|_| Ok(()))),
+    );
     if section.are_sound(&["proxy", "proxy_password"]) {
         match (address.as_deref().and_then(split_user), &password) {
-            (Some(_), None) => section.problem("proxy", "names a user, so proxy_password is required"),
+            (Some(_), None) => {
+                section.problem("proxy", "names a user, so proxy_password is required")
+            }
             (None, Some(_)) => section.problem(
                 "proxy_password",
                 "requires a proxy with a user, like \"http://branch01@proxy:3128\"",
@@ -38,7 +47,8 @@ pub(crate) fn with_password(address: Option<&str>, password: Option<&Secret>) ->
 /// The scheme, the user and the rest of a URL that names a user.
 fn split_user(address: &str) -> Option<(&str, &str, &str)> {
     let (scheme, rest) = address.split_once("://")?;
-    rest.rsplit_once('@').map(|(user, host)| (scheme, user, host))
+    rest.rsplit_once('@')
+        .map(|(user, host)| (scheme, user, host))
 }
 
 fn address(value: &DeValue<'_>) -> Result<String, String> {
@@ -46,13 +56,18 @@ fn address(value: &DeValue<'_>) -> Result<String, String> {
     let with_user = split_user(text);
     if with_user.is_some_and(|(_, user, _)| user.contains(':')) {
         return Err(
-            "contains a password; secrets are not allowed in the settings file. Use proxy_password".into()
+            "contains a password; secrets are not allowed in the settings file. Use proxy_password"
+                .into(),
         );
     }
-    let uri = url(&with_user.map_or(text.to_owned(), |(scheme, _, host)| format!("{scheme}://{host}")))?;
+    let uri = url(&with_user.map_or(text.to_owned(), |(scheme, _, host)| {
+        format!("{scheme}://{host}")
+    }))?;
     match uri.path() {
         "" | "/" if with_user.is_some() => Ok(text.to_owned()),
         "" | "/" => Ok(uri.to_string()),
-        _ => Err("has a path, expected only scheme, host and port, like \"http://proxy:3128\"".into()),
+        _ => Err(
+            "has a path, expected only scheme, host and port, like \"http://proxy:3128\"".into(),
+        ),
     }
 }

@@ -43,7 +43,9 @@ impl PublicUrl {
 
     /// Whether a `Host` header names this address.
     pub(crate) fn has_host(&self, host: &str) -> bool {
-        host.strip_suffix(":443").unwrap_or(host).eq_ignore_ascii_case(&self.authority)
+        host.strip_suffix(":443")
+            .unwrap_or(host)
+            .eq_ignore_ascii_case(&self.authority)
     }
 }
 

@@ -1,5 +1,6 @@
-//! Reads settings key by key. One call names a key, its default and its parser. So a single pass finds every error with its line, including
-//! unknown keys, and also lists all keys for the documentation.
+//! Reads settings key by key. One call names a key, its default and its parser. So a single pass
+//! finds every error with its line, including unknown keys, and also lists all keys for the
+//! documentation.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -9,7 +10,9 @@ use toml::de::{DeTable, DeValue};
 use crate::base::text::invisible;
 
 /// Keys whose values may contain any character.
-pub(crate) const FREE_TEXT: [&str; 7] = ["text", "subject", "title", "body", "matches", "equals", "command"];
+pub(crate) const FREE_TEXT: [&str; 7] = [
+    "text", "subject", "title", "body", "matches", "equals", "command",
+];
 
 /// An error in the settings file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,12 +62,20 @@ impl Notes {
 
     pub(crate) fn problem(&self, at: usize, place: String, what: impl Into<String>) {
         let line = self.line_at(at);
-        self.problems.borrow_mut().push(Problem { line, place, what: what.into() });
+        self.problems.borrow_mut().push(Problem {
+            line,
+            place,
+            what: what.into(),
+        });
     }
 
     /// Notes the first syntax error of a line. The rest of the file is still checked.
     pub(crate) fn syntax_error(&self, at: usize, message: &str) {
-        if self.syntax_error_lines.borrow_mut().insert(self.line_at(at)) {
+        if self
+            .syntax_error_lines
+            .borrow_mut()
+            .insert(self.line_at(at))
+        {
             self.problem(at, String::new(), format!("is not valid TOML: {message}"));
         }
     }
@@ -75,11 +86,16 @@ impl Notes {
 
     pub(crate) fn into_parts(self) -> (Vec<Problem>, Vec<Key>) {
         let mut problems = self.problems.into_inner();
-        // On a line with a syntax error, and below a section header with one, the parser has only guessed.
+        // On a line with a syntax error, and below a section header with one, the parser has only
+        // guessed.
         let broken = self.syntax_error_lines.into_inner();
         let is_guess = |line: usize| {
             broken.contains(&line)
-                || self.header_lines.range(..=line).next_back().is_some_and(|header| broken.contains(header))
+                || self
+                    .header_lines
+                    .range(..=line)
+                    .next_back()
+                    .is_some_and(|header| broken.contains(header))
         };
         problems.retain(|problem| problem.place.is_empty() || !is_guess(problem.line));
         problems.sort_by_key(|problem| problem.line);
@@ -125,7 +141,8 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// The key's value or its default. The default also replaces an invalid value, so that reading can continue.
+    /// The key's value or its default. The default also replaces an invalid value, so that reading
+    /// can continue.
     pub(crate) fn get<T>(
         &self,
         key: &'static str,
@@ -144,7 +161,11 @@ impl<'a> Section<'a> {
         read: impl Fn(&DeValue<'_>) -> Result<T, String>,
     ) -> Option<T> {
         let (section, name) = (self.name.clone(), format!("{}{key}", self.inside));
-        let known = Key { section, name, default: default.replace('\'', "\"") };
+        let known = Key {
+            section,
+            name,
+            default: default.replace('\'', "\""),
+        };
         let mut keys = self.notes.keys.borrow_mut();
         if !keys.contains(&known) {
             keys.push(known);
@@ -194,7 +215,10 @@ impl<'a> Section<'a> {
         let (mut tables, inside) = (Vec::new(), format!("{}{key}.", self.inside));
         for entry in self.value(key)?.0.as_array()?.iter() {
             match entry.get_ref().as_table() {
-                None => self.problem(key, format!("has an entry that {}", wrong(entry.get_ref(), "a table"))),
+                None => self.problem(
+                    key,
+                    format!("has an entry that {}", wrong(entry.get_ref(), "a table")),
+                ),
                 table => tables.push(Self::new(
                     self.notes,
                     self.name.clone(),
@@ -210,14 +234,23 @@ impl<'a> Section<'a> {
     /// All `[[key]]`.
     pub(crate) fn tables(&self, key: &'static str) -> Vec<Self> {
         let name = format!("[[{key}]]");
-        let Some((value, at)) = self.value(key) else { return Vec::new() };
-        let entries = value.as_array().into_iter().flat_map(|entries| entries.iter());
+        let Some((value, at)) = self.value(key) else {
+            return Vec::new();
+        };
+        let entries = value
+            .as_array()
+            .into_iter()
+            .flat_map(|entries| entries.iter());
         let tables: Vec<Self> = entries
             .filter_map(|entry| Some((entry.get_ref().as_table()?, entry.span().start)))
             .map(|(table, at)| Self::new(self.notes, name.clone(), String::new(), at, Some(table)))
             .collect();
         if tables.is_empty() {
-            self.notes.problem(at, name.clone(), format!("must be written as {name}, with double brackets"));
+            self.notes.problem(
+                at,
+                name.clone(),
+                format!("must be written as {name}, with double brackets"),
+            );
         }
         tables
     }
@@ -226,9 +259,15 @@ impl<'a> Section<'a> {
     pub(crate) fn entries(&self) -> Vec<(&'a str, &'a DeValue<'a>)> {
         self.takes_any_key.set(true);
         let name = self.inside.trim_end_matches('.').to_owned();
-        self.notes.keys.borrow_mut().push(Key { section: self.name.clone(), name, default: "{}".into() });
+        self.notes.keys.borrow_mut().push(Key {
+            section: self.name.clone(),
+            name,
+            default: "{}".into(),
+        });
         let entries = self.table.into_iter().flat_map(|table| table.iter());
-        entries.map(|(key, value)| (key.get_ref().as_ref(), value.get_ref())).collect()
+        entries
+            .map(|(key, value)| (key.get_ref().as_ref(), value.get_ref()))
+            .collect()
     }
 
     pub(crate) fn allow_key(&self, key: &'static str) {
@@ -241,7 +280,13 @@ impl<'a> Section<'a> {
     /// The keys that `read` asks for. Its errors are discarded.
     pub(crate) fn keys_read_by(&self, read: impl FnOnce(&Section<'_>)) -> Vec<&'static str> {
         let notes = Notes::default();
-        let copy = Section::new(&notes, self.name.clone(), self.inside.clone(), self.at, self.table);
+        let copy = Section::new(
+            &notes,
+            self.name.clone(),
+            self.inside.clone(),
+            self.at,
+            self.table,
+        );
         read(&copy);
         copy.known.borrow().clone()
     }
@@ -252,13 +297,17 @@ impl<'a> Section<'a> {
 
     /// Whether the value is `"off"` instead of a table.
     pub(crate) fn is_off(&self, key: &'static str) -> bool {
-        self.value(key).is_some_and(|(value, _)| value.as_str() == Some("off"))
+        self.value(key)
+            .is_some_and(|(value, _)| value.as_str() == Some("off"))
     }
 
     /// Whether these keys are valid, so that their values can be compared.
     pub(crate) fn are_sound(&self, keys: &[&str]) -> bool {
         let problems = self.notes.problems.borrow();
-        let is_about = |problem: &Problem| keys.iter().any(|key| problem.place.starts_with(&self.place(key)));
+        let is_about = |problem: &Problem| {
+            keys.iter()
+                .any(|key| problem.place.starts_with(&self.place(key)))
+        };
         !problems[self.problems_before..].iter().any(is_about)
     }
 
@@ -266,15 +315,26 @@ impl<'a> Section<'a> {
     pub(crate) fn problem(&self, key: &str, what: impl Into<String>) {
         let entry = self.table.and_then(|table| table.get_key_value(key));
         let at = entry.map_or(self.at, |(key, _)| key.span().start);
-        let value =
-            entry.and_then(|(_, value)| value.get_ref().as_str()).filter(|_| !FREE_TEXT.contains(&key));
-        let what = invisible::explain(invisible::explain(what.into(), value.unwrap_or_default()), key);
+        let value = entry
+            .and_then(|(_, value)| value.get_ref().as_str())
+            .filter(|_| !FREE_TEXT.contains(&key));
+        let what = invisible::explain(
+            invisible::explain(what.into(), value.unwrap_or_default()),
+            key,
+        );
         self.notes.problem(at, self.place(key), what);
     }
 
     /// Notes a missing key, unless the key may be on a line with a syntax error.
     pub(crate) fn missing(&self, key: &str, what: impl Into<String>) {
-        if self.notes.syntax_error_lines.borrow().range(self.notes.line_at(self.at)..).next().is_none() {
+        if self
+            .notes
+            .syntax_error_lines
+            .borrow()
+            .range(self.notes.line_at(self.at)..)
+            .next()
+            .is_none()
+        {
             self.problem(key, what);
         }
     }
@@ -288,7 +348,9 @@ impl<'a> Section<'a> {
 
     fn value(&self, key: &'static str) -> Option<(&'a DeValue<'a>, usize)> {
         self.allow_key(key);
-        self.table?.get(key).map(|value| (value.get_ref(), value.span().start))
+        self.table?
+            .get(key)
+            .map(|value| (value.get_ref(), value.span().start))
     }
 }
 
@@ -312,7 +374,10 @@ impl Drop for Section<'_> {
 pub(crate) fn nearest<'w>(word: &str, known: impl IntoIterator<Item = &'w str>) -> Option<&'w str> {
     let word = word.to_lowercase();
     let edits = |known: &&str| strsim::osa_distance(&word, &known.to_lowercase());
-    known.into_iter().min_by_key(edits).filter(|near| edits(near) <= (word.len() / 3).max(1))
+    known
+        .into_iter()
+        .min_by_key(edits)
+        .filter(|near| edits(near) <= (word.len() / 3).max(1))
 }
 
 /// The error text "is VALUE, expected ...".
@@ -328,5 +393,7 @@ pub(crate) fn wrong(value: &DeValue<'_>, expected: &str) -> String {
 }
 
 fn parsed(default: &'static str) -> DeValue<'static> {
-    DeValue::parse(default).expect("defaults are TOML").into_inner()
+    DeValue::parse(default)
+        .expect("defaults are TOML")
+        .into_inner()
 }

@@ -82,12 +82,17 @@ const PLACES: &str =
 
 impl<'a> Secrets<'a> {
     pub(crate) fn new(read: Reading<'a>, beside: &'a Path) -> Self {
-        Self { read, beside, state_dir: None }
+        Self {
+            read,
+            beside,
+            state_dir: None,
+        }
     }
 }
 
 impl Secrets<'_> {
-    /// Parses a secret and validates it with `check`. Errors never quote an invalid reference, which may be the secret itself.
+    /// Parses a secret and validates it with `check`. Errors never quote an invalid reference,
+    /// which may be the secret itself.
     pub(crate) fn get(
         self,
         check: impl Fn(&str) -> Result<(), String>,
@@ -104,10 +109,13 @@ impl Secrets<'_> {
             let text = self.fetch(place, credentials.as_deref().map(Path::new));
             let text = text.and_then(|text| {
                 one_line(text).and_then(|line| {
-                    check(&line).map_err(|error| invisible::explain(error, &line)).map(|()| line)
+                    check(&line)
+                        .map_err(|error| invisible::explain(error, &line))
+                        .map(|()| line)
                 })
             });
-            text.map(Secret).map_err(|what| format!("({}:{}) {what}", place.0, place.1))
+            text.map(Secret)
+                .map_err(|what| format!("({}:{}) {what}", place.0, place.1))
         }
     }
 
@@ -119,7 +127,11 @@ impl Secrets<'_> {
         }
     }
 
-    fn fetch(self, (kind, name): (&str, &str), credentials: Option<&Path>) -> Result<String, String> {
+    fn fetch(
+        self,
+        (kind, name): (&str, &str),
+        credentials: Option<&Path>,
+    ) -> Result<String, String> {
         let read = |path: &Path| read_file(path).map_err(|error| unreadable(path, &error));
         match kind {
             "credential" => read(&credentials.map(|folder| folder.join(name)).ok_or_else(|| {
@@ -132,7 +144,8 @@ impl Secrets<'_> {
         }
     }
 
-    /// An error has the whole remedy, so that mending the mode does not just reveal the wrong owner.
+    /// An error has the whole remedy, so that mending the mode does not just reveal the wrong
+    /// owner.
     fn read_private(self, path: &Path) -> Result<String, String> {
         let file = std::fs::metadata(path).map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied => format!(
@@ -141,8 +154,10 @@ impl Secrets<'_> {
             ),
             _ => unreadable(path, &error),
         })?;
-        let agent =
-            self.state_dir.and_then(|folder| std::fs::metadata(folder).ok()).map(|folder| folder.uid());
+        let agent = self
+            .state_dir
+            .and_then(|folder| std::fs::metadata(folder).ok())
+            .map(|folder| folder.uid());
         let chmod = format!("chmod 600 '{}'", path.display());
         let remedy = agent.filter(|agent| ![0, file.uid()].contains(agent)).map(|agent| {
             let agent = user::name(agent).unwrap_or_else(|| agent.to_string());
@@ -178,11 +193,16 @@ pub(crate) fn place(text: &str) -> Option<(&str, &str)> {
 }
 
 fn one_line(text: String) -> Result<String, String> {
-    let mut lines =
-        text.trim_start_matches('\u{feff}').split(['\n', '\r']).filter(|line| !line.trim().is_empty());
+    let mut lines = text
+        .trim_start_matches('\u{feff}')
+        .split(['\n', '\r'])
+        .filter(|line| !line.trim().is_empty());
     match (lines.next(), lines.next()) {
         (Some(line), None) if !line.contains(char::is_control) => Ok(line.to_owned()),
-        (Some(line), None) => Err(invisible::explain("must not contain control characters".into(), line)),
+        (Some(line), None) => Err(invisible::explain(
+            "must not contain control characters".into(),
+            line,
+        )),
         (Some(_), Some(_)) => Err("has more than one line".into()),
         (None, _) => Err("is empty".into()),
     }
@@ -208,12 +228,16 @@ mod tests {
         ] {
             let _ = std::fs::remove_file(&path);
             std::fs::write(&path, content).expect("written");
-            std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).expect("changed");
+            std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))
+                .expect("changed");
             let read = secrets.get(|_| Ok(()))(&DeValue::String("file:gateway".into()));
             match (read, expected) {
                 (Ok(secret), Ok(expected)) => assert_eq!(secret.reveal(), expected),
                 (Err(what), Err(expected)) => {
-                    assert!(what.contains(expected) && !what.contains("hunter2"), "{what}")
+                    assert!(
+                        what.contains(expected) && !what.contains("hunter2"),
+                        "{what}"
+                    )
                 }
                 (read, expected) => panic!("{read:?}, expected {expected:?}"),
             }
@@ -226,7 +250,15 @@ mod tests {
         std::fs::write(folder.path().join("gateway"), "hunter2").expect("written");
         let secrets = Secrets::new(Reading::All, Path::new("/"));
         let place = ("credential", "gateway");
-        assert_eq!(secrets.fetch(place, Some(folder.path())).as_deref(), Ok("hunter2"));
-        assert!(secrets.fetch(place, None).expect_err("no service").contains("LoadCredential=gateway"));
+        assert_eq!(
+            secrets.fetch(place, Some(folder.path())).as_deref(),
+            Ok("hunter2")
+        );
+        assert!(
+            secrets
+                .fetch(place, None)
+                .expect_err("no service")
+                .contains("LoadCredential=gateway")
+        );
     }
 }

@@ -93,7 +93,9 @@ pub struct RelaySettings {
 
 impl RelaySettings {
     pub(crate) fn read(section: Section<'_>) -> Self {
-        Self { poll: section.get("poll", "'2s'", duration("100ms", "1m")) }
+        Self {
+            poll: section.get("poll", "'2s'", duration("100ms", "1m")),
+        }
     }
 }
 
@@ -124,7 +126,10 @@ impl RetrySettings {
                 every: repeat.get("every", every, duration("0s", "7d")),
             }
         };
-        Self { quick: repeat("quick", "2", "'1s'"), later: repeat("later", "3", "'10m'") }
+        Self {
+            quick: repeat("quick", "2", "'1s'"),
+            later: repeat("later", "3", "'10m'"),
+        }
     }
 }
 
@@ -161,7 +166,9 @@ impl SourceSettings {
 
     fn validate_url(&self) -> Result<(), String> {
         match self.database().ok_or(NOT_A_URL)? {
-            SharedDatabase::Postgres => PostgresUrl::validate_setting(&self.url, self.ca_file.as_deref()),
+            SharedDatabase::Postgres => {
+                PostgresUrl::validate_setting(&self.url, self.ca_file.as_deref())
+            }
         }
     }
 
@@ -178,11 +185,16 @@ impl SourceSettings {
             name: section.required(
                 "name",
                 "\"shop\"",
-                text("up to 40 letters, digits, - and _, and not \"outbox\"", |text| {
-                    Self::can_be_called(text).then(|| text.to_owned())
-                }),
+                text(
+                    "up to 40 letters, digits, - and _, and not \"outbox\"",
+                    |text| Self::can_be_called(text).then(|| text.to_owned()),
+                ),
             ),
-            url: section.required("url", "\"postgres://onceward@db.example.com/shop\"", address),
+            url: section.required(
+                "url",
+                "\"postgres://onceward@db.example.com/shop\"",
+                address,
+            ),
             password: section.get("password", "''", unless_empty(secrets.get(|_| Ok(())))),
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
         };
@@ -192,8 +204,14 @@ impl SourceSettings {
         {
             section.problem("url", problem);
         }
-        if above.iter().any(|other| other.name == source.name && !other.name.is_empty()) {
-            section.problem("name", format!("is {:?}, which another source already uses", source.name));
+        if above
+            .iter()
+            .any(|other| other.name == source.name && !other.name.is_empty())
+        {
+            section.problem(
+                "name",
+                format!("is {:?}, which another source already uses", source.name),
+            );
         }
         source
     }
@@ -206,7 +224,8 @@ pub struct WindowSettings {
     pub opens: Time,
     /// Closing, local time. If it is before `opens`, on the next day.
     pub closes: Time,
-    /// No advertising is claimed after this time, so that requests in flight finish before `closes`.
+    /// No advertising is claimed after this time, so that requests in flight finish before
+    /// `closes`.
     pub relay_until: Time,
 }
 
@@ -221,7 +240,8 @@ impl WindowSettings {
                 }
             });
         let before_closing = closes.wrapping_sub(jiff::SignedDuration::from_mins(10));
-        let relay_until = section.optional("relay_until", "ten minutes before the end", time_of_day);
+        let relay_until =
+            section.optional("relay_until", "ten minutes before the end", time_of_day);
         let relay_until = relay_until.unwrap_or(before_closing);
         let after_opening = |time: Time| time.duration_until(opens).as_secs().rem_euclid(86_400);
         let is_inside = relay_until != opens && after_opening(relay_until) >= after_opening(closes)
@@ -229,7 +249,11 @@ impl WindowSettings {
         if section.are_sound(&["window", "relay_until"]) && !is_inside {
             section.problem("relay_until", "is not inside the window");
         }
-        Self { opens, closes, relay_until }
+        Self {
+            opens,
+            closes,
+            relay_until,
+        }
     }
 }
 
@@ -249,14 +273,20 @@ pub struct ListenSettings {
 impl ListenSettings {
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
         let loopback = text("a loopback address like \"127.0.0.1:7780\"", |text| {
-            text.parse().ok().filter(|address: &SocketAddr| address.ip().is_loopback())
+            text.parse()
+                .ok()
+                .filter(|address: &SocketAddr| address.ip().is_loopback())
         });
         let long = |token: &str| match token.len() {
             16.. => Ok(()),
             _ => Err("is too short, expected at least 16 characters".into()),
         };
         let listen = Self {
-            socket: section.get("socket", "'/run/onceward/onceward.sock'", path(secrets.beside)),
+            socket: section.get(
+                "socket",
+                "'/run/onceward/onceward.sock'",
+                path(secrets.beside),
+            ),
             http: section.get("http", "''", unless_empty(loopback)),
             token: section.get("token", "''", unless_empty(secrets.get(long))),
             public_url: section.get("public_url", "''", unless_empty(PublicUrl::read)),
@@ -302,8 +332,15 @@ impl AlertSettings {
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
         let command = |value: &DeValue<'_>| match list(some_text)(value)? {
             // The service's PATH differs from that of the administrator's shell.
-            words if words.first().is_some_and(|program| !program.starts_with('/')) => {
-                Err("must start with an absolute path, for example [\"/usr/local/bin/notify\"]".into())
+            words
+                if words
+                    .first()
+                    .is_some_and(|program| !program.starts_with('/')) =>
+            {
+                Err(
+                    "must start with an absolute path, for example [\"/usr/local/bin/notify\"]"
+                        .into(),
+                )
             }
             words => Ok(words),
         };
@@ -349,13 +386,20 @@ impl RetentionSettings {
         // Only that many days are counted.
         let days = retention.keys.saturating_sub(retention.bodies).as_secs() / 86_400;
         let undecided = section.optional("undecided", "", duration("1d", "3650d"));
-        if section.are_sound(&["bodies", "keys"]) && undecided > Some(Duration::from_secs(days * 86_400)) {
-            section.problem("undecided", "must not be longer than [retention].keys minus bodies");
+        if section.are_sound(&["bodies", "keys"])
+            && undecided > Some(Duration::from_secs(days * 86_400))
+        {
+            section.problem(
+                "undecided",
+                "must not be longer than [retention].keys minus bodies",
+            );
         }
         (retention, undecided)
     }
 }
 
 pub(crate) fn some_text(value: &DeValue<'_>) -> Result<String, String> {
-    text("a non-empty quoted string", |text| (!text.is_empty()).then(|| text.to_owned()))(value)
+    text("a non-empty quoted string", |text| {
+        (!text.is_empty()).then(|| text.to_owned())
+    })(value)
 }

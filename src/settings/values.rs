@@ -13,7 +13,10 @@ use super::reader::{nearest, wrong};
 /// `500ms`, `10s`, `15m`, `2h` or `30d`.
 pub fn parse_duration(text: &str) -> Option<Duration> {
     let span: jiff::Span = text.parse().ok()?;
-    span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
+    span.to_duration(jiff::SpanRelativeTo::days_are_24_hours())
+        .ok()?
+        .try_into()
+        .ok()
 }
 
 /// A maximum request rate: `20/s`, `100/m` or `1/h`.
@@ -26,8 +29,13 @@ pub struct Rate {
 impl Rate {
     fn parse(text: &str) -> Option<Self> {
         let (requests, unit) = text.split_once('/')?;
-        let requests = requests.parse().ok().filter(|requests| (1..=10_000).contains(requests))?;
-        let unit = ['s', 'm', 'h'].into_iter().find(|known| unit == known.to_string())?;
+        let requests = requests
+            .parse()
+            .ok()
+            .filter(|requests| (1..=10_000).contains(requests))?;
+        let unit = ['s', 'm', 'h']
+            .into_iter()
+            .find(|known| unit == known.to_string())?;
         Some(Self { requests, unit })
     }
 
@@ -52,26 +60,44 @@ pub(crate) fn text<T>(
     expected: &str,
     parse: impl Fn(&str) -> Option<T>,
 ) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
-    move |value| value.as_str().and_then(&parse).ok_or_else(|| wrong(value, expected))
+    move |value| {
+        value
+            .as_str()
+            .and_then(&parse)
+            .ok_or_else(|| wrong(value, expected))
+    }
 }
 
 /// `""` means that it is not set.
 pub(crate) fn unless_empty<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Option<T>, String> {
-    move |value| if value.as_str() == Some("") { Ok(None) } else { read(value).map(Some) }
+    move |value| {
+        if value.as_str() == Some("") {
+            Ok(None)
+        } else {
+            read(value).map(Some)
+        }
+    }
 }
 
 pub(crate) fn list<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Vec<T>, String> {
     move |value| {
-        let entries = value.as_array().ok_or_else(|| wrong(value, "an array in [ ]"))?;
+        let entries = value
+            .as_array()
+            .ok_or_else(|| wrong(value, "an array in [ ]"))?;
         let results: Vec<_> = entries.iter().map(|entry| read(entry.get_ref())).collect();
-        let errors: Vec<&str> =
-            results.iter().filter_map(|result| Some(result.as_ref().err()?.as_str())).collect();
+        let errors: Vec<&str> = results
+            .iter()
+            .filter_map(|result| Some(result.as_ref().err()?.as_str()))
+            .collect();
         if !errors.is_empty() {
-            return Err(format!("has an entry that {}", errors.join("; and one that ")));
+            return Err(format!(
+                "has an entry that {}",
+                errors.join("; and one that ")
+            ));
         }
         results.into_iter().collect()
     }
@@ -81,7 +107,12 @@ pub(crate) fn whole(first: i64, last: i64) -> impl Fn(&DeValue<'_>) -> Result<u3
     move |value| {
         let number = integer(value).filter(|number| (first..=last).contains(number));
         let number = number.and_then(|number| u32::try_from(number).ok());
-        number.ok_or_else(|| wrong(value, &format!("a number from {first} to {last}, without quotes")))
+        number.ok_or_else(|| {
+            wrong(
+                value,
+                &format!("a number from {first} to {last}, without quotes"),
+            )
+        })
     }
 }
 
@@ -91,17 +122,26 @@ pub(crate) fn integer(value: &DeValue<'_>) -> Option<i64> {
 }
 
 pub(crate) fn yes_or_no(value: &DeValue<'_>) -> Result<bool, String> {
-    value.as_bool().ok_or_else(|| wrong(value, "true or false, without quotes"))
+    value
+        .as_bool()
+        .ok_or_else(|| wrong(value, "true or false, without quotes"))
 }
 
-pub(crate) fn duration(first: &str, last: &str) -> impl Fn(&DeValue<'_>) -> Result<Duration, String> {
+pub(crate) fn duration(
+    first: &str,
+    last: &str,
+) -> impl Fn(&DeValue<'_>) -> Result<Duration, String> {
     move |value| {
         let given = value.as_str().and_then(parse_duration);
-        let within =
-            |given: &Duration| parse_duration(first) <= Some(*given) && Some(*given) <= parse_duration(last);
-        given
-            .filter(within)
-            .ok_or_else(|| wrong(value, &format!("a duration from {first} to {last}, like \"{last}\"")))
+        let within = |given: &Duration| {
+            parse_duration(first) <= Some(*given) && Some(*given) <= parse_duration(last)
+        };
+        given.filter(within).ok_or_else(|| {
+            wrong(
+                value,
+                &format!("a duration from {first} to {last}, like \"{last}\""),
+            )
+        })
     }
 }
 
@@ -119,39 +159,64 @@ pub(crate) fn size(value: &DeValue<'_>) -> Result<u64, String> {
 }
 
 pub(crate) fn rate(value: &DeValue<'_>) -> Result<Rate, String> {
-    text("a rate like \"20/s\", \"100/m\" or \"1/h\", at most 10000", Rate::parse)(value)
+    text(
+        "a rate like \"20/s\", \"100/m\" or \"1/h\", at most 10000",
+        Rate::parse,
+    )(value)
 }
 
 pub(crate) fn time_of_day(value: &DeValue<'_>) -> Result<Time, String> {
-    text("a time of day like \"08:00\"", crate::base::text::time::time_of_day)(value)
+    text(
+        "a time of day like \"08:00\"",
+        crate::base::text::time::time_of_day,
+    )(value)
 }
 
 pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     let name = value.as_str().unwrap_or_default();
     // "Etc/Unknown" is a name that stands for no zone.
-    if let Some(zone) = TimeZone::get(name).ok().filter(|zone| !name.is_empty() && !zone.is_unknown()) {
+    if let Some(zone) = TimeZone::get(name)
+        .ok()
+        .filter(|zone| !name.is_empty() && !zone.is_unknown())
+    {
         return Ok(zone);
     }
-    let known: Vec<String> = jiff::tz::db().available().map(|name| name.to_string()).collect();
+    let known: Vec<String> = jiff::tz::db()
+        .available()
+        .map(|name| name.to_string())
+        .collect();
     let hint = match nearest_zone(name, &known) {
-        _ if known.is_empty() => "; no time zone database was found: install the tzdata package".to_owned(),
+        _ if known.is_empty() => {
+            "; no time zone database was found: install the tzdata package".to_owned()
+        }
         Some(near) => format!("; did you mean {near}?"),
         None => String::new(),
     };
-    Err(format!("{}{hint}", wrong(value, "a time zone like \"Asia/Seoul\"")))
+    Err(format!(
+        "{}{hint}",
+        wrong(value, "a time zone like \"Asia/Seoul\"")
+    ))
 }
 
-/// Only the name of a place is suggested. Among abbreviations and offsets, one other character means other hours.
+/// Only the name of a place is suggested. Among abbreviations and offsets, one other character
+/// means other hours.
 fn nearest_zone<'a>(name: &str, known: &'a [String]) -> Option<&'a str> {
     let city = |zone: &'a String| Some(zone.rsplit_once('/').filter(|(area, _)| *area != "Etc")?.1);
     let wanted = name.rsplit('/').next().filter(|city| city.len() > 4)?;
     let near = nearest(wanted, known.iter().filter_map(city))?;
-    known.iter().find(|zone| city(zone) == Some(near)).map(String::as_str)
+    known
+        .iter()
+        .find(|zone| city(zone) == Some(near))
+        .map(String::as_str)
 }
 
 /// Resolves a relative path against the directory of the settings file.
 pub(crate) fn path(beside: &Path) -> impl Fn(&DeValue<'_>) -> Result<PathBuf, String> {
-    move |value| text("a path", |path| (!path.is_empty()).then(|| beside.join(path)))(value)
+    move |value| {
+        text("a path", |path| {
+            (!path.is_empty()).then(|| beside.join(path))
+        })(value)
+    }
 }
 
 /// An HTTP or HTTPS URL. Errors do not quote it, because it may contain a password.
@@ -159,9 +224,14 @@ pub(crate) fn url(text: &str) -> Result<Uri, String> {
     let uri = text.parse::<Uri>().ok();
     let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
     let uri = uri.ok_or("is not a URL like \"https://api.example.com/send\"")?;
-    let (host, authority) = (uri.host().unwrap_or_default(), uri.authority().map_or("", |all| all.as_str()));
+    let (host, authority) = (
+        uri.host().unwrap_or_default(),
+        uri.authority().map_or("", |all| all.as_str()),
+    );
     if authority.contains('@') {
-        return Err("contains a user name or password; secrets are not allowed in the settings file".into());
+        return Err(
+            "contains a user name or password; secrets are not allowed in the settings file".into(),
+        );
     }
     if host.is_empty() || (authority != host && uri.port_u16().is_none()) {
         return Err("has no host, or a port that is not a number".into());
@@ -175,7 +245,9 @@ pub(crate) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<U
         let uri = url(value.as_str().unwrap_or_default())?;
         let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
         let is_here = host == "localhost"
-            || host.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback());
+            || host
+                .parse::<std::net::IpAddr>()
+                .is_ok_and(|address| address.is_loopback());
         if uri.scheme_str() == Some("http") && !is_here && !insecure_http {
             return Err(format!(
                 "uses unencrypted http to {host}; use https, or set \
@@ -191,7 +263,10 @@ mod tests {
     use super::*;
 
     /// The parsed value in debug format, or `-` for an error.
-    fn read<T: std::fmt::Debug>(toml: &str, read: impl Fn(&DeValue<'_>) -> Result<T, String>) -> String {
+    fn read<T: std::fmt::Debug>(
+        toml: &str,
+        read: impl Fn(&DeValue<'_>) -> Result<T, String>,
+    ) -> String {
         let value = DeValue::parse(toml).expect("TOML");
         read(value.get_ref()).map_or("-".into(), |value| format!("{value:?}"))
     }
@@ -232,9 +307,14 @@ mod tests {
         ] {
             assert_eq!(read(toml, time_of_day), expected, "{toml}");
         }
-        for (toml, expected) in
-            [("1", "1"), ("0x10", "16"), ("256", "256"), ("257", "-"), ("'5'", "-"), ("1.5", "-")]
-        {
+        for (toml, expected) in [
+            ("1", "1"),
+            ("0x10", "16"),
+            ("256", "256"),
+            ("257", "-"),
+            ("'5'", "-"),
+            ("1.5", "-"),
+        ] {
             assert_eq!(read(toml, whole(1, 256)), expected, "{toml}");
         }
     }
@@ -243,9 +323,14 @@ mod tests {
     fn a_rate_is_the_pause_between_two_requests() {
         for (text, gap_ms) in [("20/s", 50), ("120/m", 500), ("1/h", 3_600_000)] {
             let rate = Rate::parse(text).expect("a rate");
-            assert_eq!((rate.gap().as_millis(), rate.to_string().as_str()), (gap_ms, text));
+            assert_eq!(
+                (rate.gap().as_millis(), rate.to_string().as_str()),
+                (gap_ms, text)
+            );
         }
-        for text in ["", "20", "/s", "0/s", "-1/s", "1.5/s", "20/d", "20/ss", "10001/s"] {
+        for text in [
+            "", "20", "/s", "0/s", "-1/s", "1.5/s", "20/d", "20/ss", "10001/s",
+        ] {
             assert_eq!(Rate::parse(text), None, "{text}");
         }
     }
@@ -270,7 +355,10 @@ mod tests {
             let read = safe_url(false)(&DeValue::String(text.into()));
             assert_eq!(read.is_ok(), fits, "{text}: {read:?}");
             if !text.contains("localhost") {
-                assert!(read.is_ok() || !read.unwrap_err().contains("hunter2"), "{text}");
+                assert!(
+                    read.is_ok() || !read.unwrap_err().contains("hunter2"),
+                    "{text}"
+                );
             }
         }
     }

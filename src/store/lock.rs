@@ -1,6 +1,8 @@
-//! Allows one agent per state directory. A command that writes while the agent is stopped takes the same lock.
+//! Allows one agent per state directory. A command that writes while the agent is stopped takes the
+//! same lock.
 //!
-//! The `flock` is on the directory `inbox/`, because a lock file could be deleted and recreated. The lock ends with the process.
+//! The `flock` is on the directory `inbox/`, because a lock file could be deleted and recreated.
+//! The lock ends with the process.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -19,8 +21,9 @@ pub struct Lock {
 }
 
 impl Drop for Lock {
-    /// The holder was the last writer, and SQLite has deleted `-wal` and `-shm` with its connection. A user who may only read the inbox
-    /// cannot create them, and cannot open the database without them. A read-only connection creates them and leaves them behind.
+    /// The holder was the last writer, and SQLite has deleted `-wal` and `-shm` with its
+    /// connection. A user who may only read the inbox cannot create them, and cannot open the
+    /// database without them. A read-only connection creates them and leaves them behind.
     fn drop(&mut self) {
         if inbox::is_readable_by_group(&self.state_dir) {
             let _ = Inbox::open_reader(&inbox::path(&self.state_dir));
@@ -53,14 +56,23 @@ impl Lock {
     /// Takes the lock, or fails at once.
     pub fn take(state_dir: &Path) -> Result<Self, LockError> {
         let path = state_dir.join("inbox");
-        let folder = File::open(&path).map_err(|error| LockError::Io { folder: path.clone(), error })?;
+        let folder = File::open(&path).map_err(|error| LockError::Io {
+            folder: path.clone(),
+            error,
+        })?;
         match flock(&folder, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Self { _folder: folder, state_dir: state_dir.to_owned() }),
+            Ok(()) => Ok(Self {
+                _folder: folder,
+                state_dir: state_dir.to_owned(),
+            }),
             Err(rustix::io::Errno::WOULDBLOCK) => Err(LockError::InUse {
                 state_dir: state_dir.to_owned(),
                 holder: holder::of_folder(&path).unwrap_or_else(|| "another process".into()),
             }),
-            Err(error) => Err(LockError::Io { folder: path, error: error.into() }),
+            Err(error) => Err(LockError::Io {
+                folder: path,
+                error: error.into(),
+            }),
         }
     }
 }
@@ -75,7 +87,10 @@ mod tests {
         std::fs::create_dir(dir.path().join("inbox")).expect("made");
         let first = Lock::take(dir.path()).expect("free");
         let refused = Lock::take(dir.path()).expect_err("taken").to_string();
-        assert!(refused.contains(&format!("pid {}", std::process::id())), "{refused}");
+        assert!(
+            refused.contains(&format!("pid {}", std::process::id())),
+            "{refused}"
+        );
         drop(first);
         // A child process that another test is starting may inherit the lock for a moment.
         let free = (0..200).any(|_| {

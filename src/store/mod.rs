@@ -1,4 +1,5 @@
-//! All SQL: the agent's own [`inbox`], the applications' [`outbox`] tables, and what the SQLite files have in common.
+//! All SQL: the agent's own [`inbox`], the applications' [`outbox`] tables, and what the SQLite
+//! files have in common.
 
 pub mod db;
 pub mod inbox;

@@ -1,4 +1,5 @@
-//! `POST /v1/ask/NAME`: how commands reach a running agent. The request and its response or refusal are JSON.
+//! `POST /v1/ask/NAME`: how commands reach a running agent. The request and its response or refusal
+//! are JSON.
 
 use onceward_wire::Answer;
 use serde::Serialize;
@@ -9,12 +10,13 @@ use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::enqueue::PreviewEnqueue;
 use crate::operations::{
-    AddOptOuts, AddSourceTable, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check, CreateLogin,
-    Enqueue, ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys, ImportOptOuts, Kind, Ledger,
-    ListLogins, ListOptOuts, ListSources, MarkHandled, Metrics, Migrate, MigrationScript, NoteUnused,
-    Operator, Pause, Probe, Purge, Queue, QueueSelection, ReadEvents, Reassign, Refusal, ReleaseRestored,
-    Reload, RemoveOptOuts, RemoveSource, Replace, Request, Reschedule, Resend, Resume, RevokeLogins, Settle,
-    SettleFromList, Show, SwitchAllServers, TryAlerts, WhyStopped,
+    AddOptOuts, AddSourceTable, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check,
+    CreateLogin, Enqueue, ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys,
+    ImportOptOuts, Kind, Ledger, ListLogins, ListOptOuts, ListSources, MarkHandled, Metrics,
+    Migrate, MigrationScript, NoteUnused, Operator, Pause, Probe, Purge, Queue, QueueSelection,
+    ReadEvents, Reassign, Refusal, ReleaseRestored, Reload, RemoveOptOuts, RemoveSource, Replace,
+    Request, Reschedule, Resend, Resume, RevokeLogins, Settle, SettleFromList, Show,
+    SwitchAllServers, TryAlerts, WhyStopped,
 };
 use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved};
 use crate::usage::MonthlyReport;
@@ -59,21 +61,29 @@ impl Operator {
 }
 
 pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
-    operator
-        .answer(name, body, who)
-        .map_or_else(|refusal| refused(&refusal), |answer| Answer::json(200, answer))
+    operator.answer(name, body, who).map_or_else(
+        |refusal| refused(&refusal),
+        |answer| Answer::json(200, answer),
+    )
 }
 
 /// A refusal, with the HTTP status of its kind.
 pub fn refused(refusal: &Refusal) -> Answer {
     let status = refusal.kind.codes().1;
     let answer = json(status, refusal);
-    if status == 503 { answer.header("Retry-After", "10") } else { answer }
+    if status == 503 {
+        answer.header("Retry-After", "10")
+    } else {
+        answer
+    }
 }
 
 pub fn json(status: u16, value: &impl Serialize) -> Answer {
     match serde_json::to_vec(value) {
         Ok(body) => Answer::json(status, body),
-        Err(error) => Answer::text(500, format!("Cannot serialize the response as JSON: {error}\n")),
+        Err(error) => Answer::text(
+            500,
+            format!("Cannot serialize the response as JSON: {error}\n"),
+        ),
     }
 }

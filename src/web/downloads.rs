@@ -18,7 +18,10 @@ pub(super) struct MessageFile {
 impl MessageFile {
     pub(super) fn answer(self, operator: &Operator, who: &str) -> Result<Answer, Refusal> {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
-        let mut request = ExportMessages { filter: self.filter, ..ExportMessages::default() };
+        let mut request = ExportMessages {
+            filter: self.filter,
+            ..ExportMessages::default()
+        };
         let mut text = sheet.message_headings();
         let (mut exported, mut results) = (Exported::default(), ListResults::default());
         while text.len() + results.bytes <= BYTES_MAX {
@@ -36,7 +39,11 @@ impl MessageFile {
             if request.after.is_none() {
                 return Ok(attachment(
                     "messages",
-                    if request.is_of_batch() { results.into_file(&sheet, usize::MAX) } else { text },
+                    if request.is_of_batch() {
+                        results.into_file(&sheet, usize::MAX)
+                    } else {
+                        text
+                    },
                 ));
             }
         }
@@ -53,6 +60,8 @@ impl MessageFile {
 }
 
 pub(super) fn attachment(name: &str, csv: String) -> Answer {
-    Answer::new(200, "text/csv; charset=utf-8", csv)
-        .header("Content-Disposition", &format!("attachment; filename=\"onceward-{name}.csv\""))
+    Answer::new(200, "text/csv; charset=utf-8", csv).header(
+        "Content-Disposition",
+        &format!("attachment; filename=\"onceward-{name}.csv\""),
+    )
 }

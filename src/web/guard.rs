@@ -20,14 +20,19 @@ impl Token {
         Self { address, token }
     }
 
-    /// Admits a request, or returns the error response. After a reload, the token is that of `reloaded`.
+    /// Admits a request, or returns the error response. After a reload, the token is that of
+    /// `reloaded`.
     pub fn admits(&self, head: &Head, reloaded: Option<&Settings>) -> Result<(), Answer> {
-        // Vendors post reports through a proxy, under any host name. The adapter authenticates them.
+        // Vendors post reports through a proxy, under any host name. The adapter authenticates
+        // them.
         if head.path().starts_with("/v1/reports/") {
             return Ok(());
         }
-        // A foreign web page in a local browser can send requests here. Its name is then in Origin, or in Host (DNS rebinding).
-        let origin = head.header("Origin").map(|origin| origin.trim_start_matches("http://"));
+        // A foreign web page in a local browser can send requests here. Its name is then in Origin,
+        // or in Host (DNS rebinding).
+        let origin = head
+            .header("Origin")
+            .map(|origin| origin.trim_start_matches("http://"));
         if !head.header("Host").is_some_and(|host| self.is_us(host))
             || !origin.is_none_or(|host| self.is_us(host))
         {
@@ -39,7 +44,9 @@ impl Token {
         if page::is_at(head.path()) || matches!(head.path(), "/healthz" | "/readyz") {
             return Ok(());
         }
-        let given = head.header("Authorization").and_then(|text| text.strip_prefix("Bearer "));
+        let given = head
+            .header("Authorization")
+            .and_then(|text| text.strip_prefix("Bearer "));
         let token = reloaded.map_or(&self.token, |settings| &settings.listen.token);
         let is_valid = |(given, token): (&str, &Secret)| {
             token.is(given) || head.path() == "/metrics" && metrics_token(token).is(given)
@@ -51,18 +58,22 @@ impl Token {
         Err(Answer::text(401, text).header("WWW-Authenticate", "Bearer"))
     }
 
-    /// Whether a host name can only mean this machine. The port is ignored, because an ssh tunnel changes it.
+    /// Whether a host name can only mean this machine. The port is ignored, because an ssh tunnel
+    /// changes it.
     fn is_us(&self, host: &str) -> bool {
         let name = match host.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
             _ => host,
         };
         let own = self.address.ip().to_string();
-        ["localhost", "127.0.0.1", "[::1]", &own].iter().any(|known| known.eq_ignore_ascii_case(name))
+        ["localhost", "127.0.0.1", "[::1]", &own]
+            .iter()
+            .any(|known| known.eq_ignore_ascii_case(name))
     }
 }
 
-/// A token that reads only the metrics, so that Prometheus cannot send messages. It is derived, and therefore needs no setting.
+/// A token that reads only the metrics, so that Prometheus cannot send messages. It is derived, and
+/// therefore needs no setting.
 fn metrics_token(token: &Secret) -> Secret {
     Secret::new(digest_of(&format!("metrics {}", token.reveal())))
 }

@@ -1,8 +1,8 @@
-//! The HTTP server, on a Unix socket for members of its group, and optionally on a loopback address with a token. `api/` has the routes,
-//! and `guard.rs` the access control.
+//! The HTTP server, on a Unix socket for members of its group, and optionally on a loopback address
+//! with a token. `api/` has the routes, and `guard.rs` the access control.
 //!
-//! One thread accepts connections, and each connection has its own thread. Their number and every wait are bounded, so that a slow or
-//! hostile client blocks only its own connection.
+//! One thread accepts connections, and each connection has its own thread. Their number and every
+//! wait are bounded, so that a slow or hostile client blocks only its own connection.
 
 mod api;
 pub(crate) mod ask;
@@ -72,16 +72,26 @@ impl Server {
     pub fn start(settings: &ListenSettings, operator: Arc<Operator>) -> io::Result<Self> {
         let named = |place: &dyn std::fmt::Display| {
             let place = place.to_string();
-            move |error: io::Error| io::Error::new(error.kind(), format!("[listen] {place}: {error}"))
+            move |error: io::Error| {
+                io::Error::new(error.kind(), format!("[listen] {place}: {error}"))
+            }
         };
         let socket = settings.socket.clone();
         let listener = bind_socket(&socket).map_err(named(&socket.display()))?;
-        let mut listeners = vec![Listener { fd: listener.into(), token: None, open: Arc::default() }];
+        let mut listeners = vec![Listener {
+            fd: listener.into(),
+            token: None,
+            open: Arc::default(),
+        }];
         if let Some(address) = settings.http {
             let listener = TcpListener::bind(address).map_err(named(&address))?;
             listener.set_nonblocking(true)?;
             let token = Some(Token::new(listener.local_addr()?, settings.token.clone()));
-            listeners.push(Listener { fd: listener.into(), token, open: Arc::default() });
+            listeners.push(Listener {
+                fd: listener.into(),
+                token,
+                open: Arc::default(),
+            });
         }
         let shared = Arc::new(Shared {
             operator: Current::new(operator),
@@ -94,7 +104,11 @@ impl Server {
         let thread = std::thread::Builder::new()
             .name("listen".into())
             .spawn(move || accept(&accepting, &listeners))?;
-        Ok(Self { shared, thread, socket })
+        Ok(Self {
+            shared,
+            thread,
+            socket,
+        })
     }
 
     /// Stops accepting connections, and waits briefly for requests in flight.
@@ -119,7 +133,9 @@ fn bind_socket(path: &Path) -> io::Result<UnixListener> {
                 "another process is already listening on it",
             ));
         }
-        Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => std::fs::remove_file(path)?,
+        Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+            std::fs::remove_file(path)?
+        }
         Err(_) => {}
     }
     let listener = UnixListener::bind(path).map_err(|error| match error.kind() {
@@ -137,15 +153,19 @@ fn bind_socket(path: &Path) -> io::Result<UnixListener> {
 fn accept(shared: &Arc<Shared>, listeners: &[Listener]) {
     while !shared.stopping.load(Ordering::SeqCst) {
         let mut fds = vec![PollFd::new(shared.waker.fd(), PollFlags::IN)];
-        fds.extend(listeners.iter().map(|listener| PollFd::new(&listener.fd, PollFlags::IN)));
+        fds.extend(
+            listeners
+                .iter()
+                .map(|listener| PollFd::new(&listener.fd, PollFlags::IN)),
+        );
         let _ = poll(&mut fds, None);
         for listener in listeners {
             let begun = match accept_with(&listener.fd, SocketFlags::CLOEXEC) {
                 Err(Errno::WOULDBLOCK) => continue,
                 // `UnixStream` also works for a TCP socket.
-                accepted => {
-                    accepted.map_err(Into::into).and_then(|socket| serve(shared, socket.into(), listener))
-                }
+                accepted => accepted
+                    .map_err(Into::into)
+                    .and_then(|socket| serve(shared, socket.into(), listener)),
             };
             if let Err(error) = begun {
                 shared
@@ -168,7 +188,11 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
     if listener.token.is_some() {
         sockopt::set_tcp_nodelay(&stream, true)?;
     }
-    let (shared, open, token) = (shared.clone(), listener.open.clone(), listener.token.clone());
+    let (shared, open, token) = (
+        shared.clone(),
+        listener.open.clone(),
+        listener.token.clone(),
+    );
     let work = move || {
         let _open = open;
         let mut connection =
@@ -202,12 +226,14 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
             if is_upload {
                 connection.extend_deadline(uploads::TIMEOUT);
             }
-            let Ok(body) = connection.body(&head) else { return api::note_unread_body(&operator, &head) };
-            let answer = operator
-                .health()
-                .guard(Thread::Api, || answer(&operator, &head, body, &who, token.is_none()));
-            let answer =
-                answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
+            let Ok(body) = connection.body(&head) else {
+                return api::note_unread_body(&operator, &head);
+            };
+            let answer = operator.health().guard(Thread::Api, || {
+                answer(&operator, &head, body, &who, token.is_none())
+            });
+            let answer = answer
+                .unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
             // Closing the connection frees the buffer of a large body.
             let keep_alive = head.keep_alive && slot.is_none();
             if connection.answer(&answer, keep_alive).is_err() || !keep_alive {
@@ -215,14 +241,19 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
             }
         }
     };
-    std::thread::Builder::new().name("request".into()).spawn(work).map(drop)
+    std::thread::Builder::new()
+        .name("request".into())
+        .spawn(work)
+        .map(drop)
 }
 
 impl Shared {
     /// A request keeps its operator, and so its settings, even if they are reloaded meanwhile.
     fn operator(&self) -> Arc<Operator> {
         let operator = self.operator.get();
-        let Some(successor) = operator.successor().map(Arc::new) else { return operator };
+        let Some(successor) = operator.successor().map(Arc::new) else {
+            return operator;
+        };
         self.operator.set(successor.clone());
         successor
     }
@@ -232,7 +263,9 @@ impl Shared {
 fn admit(operator: &Operator, head: &Head, token: Option<&Token>) -> Result<(), Answer> {
     match proxy::public_url(operator, head) {
         Some(url) => proxy::admit(url, head),
-        None => token.map_or(Ok(()), |token| token.admits(head, operator.reloaded_settings().as_deref())),
+        None => token.map_or(Ok(()), |token| {
+            token.admits(head, operator.reloaded_settings().as_deref())
+        }),
     }
 }
 

@@ -1,7 +1,8 @@
 //! Requests that arrive through the TLS proxy of `[listen] public_url`.
 //!
-//! The proxy connects from this machine, but its clients are strangers. They reach only the page and the vendors' webhooks, which check
-//! their own credentials. Forwarding headers can only take trust away, so forging one gains nothing.
+//! The proxy connects from this machine, but its clients are strangers. They reach only the page
+//! and the vendors' webhooks, which check their own credentials. Forwarding headers can only take
+//! trust away, so forging one gains nothing.
 
 use onceward_wire::{Answer, Head};
 
@@ -9,15 +10,25 @@ use super::page;
 use crate::config::PublicUrl;
 use crate::operations::Operator;
 
-const FORWARDING_HEADERS: [&str; 6] =
-    ["Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"];
+const FORWARDING_HEADERS: [&str; 6] = [
+    "Forwarded",
+    "Via",
+    "X-Forwarded-For",
+    "X-Forwarded-Host",
+    "X-Forwarded-Proto",
+    "X-Real-IP",
+];
 
 /// The public address, if the request came through a proxy.
 pub(super) fn public_url<'a>(operator: &'a Operator, head: &Head) -> Option<&'a PublicUrl> {
     let url = operator.settings.listen.public_url.as_ref()?;
     // Commands send `Host: localhost`, and must work even if that is also the public name.
-    let has_public_host = head.header("Host").is_some_and(|host| host != "localhost" && url.has_host(host));
-    let is_forwarded = FORWARDING_HEADERS.iter().any(|name| head.header(name).is_some());
+    let has_public_host = head
+        .header("Host")
+        .is_some_and(|host| host != "localhost" && url.has_host(host));
+    let is_forwarded = FORWARDING_HEADERS
+        .iter()
+        .any(|name| head.header(name).is_some());
     (has_public_host || is_forwarded).then_some(url)
 }
 
@@ -34,13 +45,28 @@ pub(super) fn admit(url: &PublicUrl, head: &Head) -> Result<(), Answer> {
         return Ok(());
     }
     let (status, text) = if !head.header("Host").is_some_and(|host| url.has_host(host)) {
-        (421, "The Host header does not match [listen] public_url. The proxy must forward it unchanged.\n")
-    } else if head.header("X-Forwarded-Proto").is_some_and(|scheme| !scheme.eq_ignore_ascii_case("https")) {
+        (
+            421,
+            "The Host header does not match [listen] public_url. The proxy must forward it unchanged.\n",
+        )
+    } else if head
+        .header("X-Forwarded-Proto")
+        .is_some_and(|scheme| !scheme.eq_ignore_ascii_case("https"))
+    {
         (421, "This page requires HTTPS.\n")
-    } else if head.header("Origin").is_some_and(|origin| origin != url.to_string()) {
-        (421, "The Origin header does not match [listen] public_url.\n")
+    } else if head
+        .header("Origin")
+        .is_some_and(|origin| origin != url.to_string())
+    {
+        (
+            421,
+            "The Origin header does not match [listen] public_url.\n",
+        )
     } else if !page::is_at(head.path()) {
-        (404, "The public address serves only the web page and vendors' webhooks.\n")
+        (
+            404,
+            "The public address serves only the web page and vendors' webhooks.\n",
+        )
     } else {
         return Ok(());
     };

@@ -1,4 +1,5 @@
-//! Requests that carry a file. They may be larger and slower than others, so only a few are read at a time.
+//! Requests that carry a file. They may be larger and slower than others, so only a few are read at
+//! a time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,7 +31,8 @@ pub(super) struct Slots(Arc<()>);
 
 /// Whether the request may take up to [`TIMEOUT`] and [`BYTES_MAX`].
 pub(super) fn is_upload(operator: &Operator, head: &Head) -> bool {
-    head.method == "POST" && (UPLOAD_PATHS.contains(&head.path()) || page::is_upload(operator, head))
+    head.method == "POST"
+        && (UPLOAD_PATHS.contains(&head.path()) || page::is_upload(operator, head))
 }
 
 impl Slots {
@@ -48,7 +50,8 @@ impl Slots {
         let slot = self.clone();
         if Arc::strong_count(&slot.0) > 1 + CONCURRENT_MAX {
             return Err(
-                Answer::text(503, "Other uploads are in progress. Try again.\n").header("Retry-After", "10")
+                Answer::text(503, "Other uploads are in progress. Try again.\n")
+                    .header("Retry-After", "10"),
             );
         }
         Ok(Some(slot))

@@ -7,7 +7,8 @@ use crate::support::{World, wait};
 const HOUR_MS: i64 = 3_600_000;
 const TEN_MINUTES: Duration = Duration::from_secs(600);
 
-/// The clock is wrong for a while. What depends on the time of day waits until it is right and steady.
+/// The clock is wrong for a while. What depends on the time of day waits until it is right and
+/// steady.
 fn is_wrong_by(off_ms: i64) {
     let world = World::new();
     world.write("steady", &TEN_MINUTES.as_millis().to_string());
@@ -18,21 +19,29 @@ fn is_wrong_by(off_ms: i64) {
     let deadline = (world.now_ms() + HOUR_MS).to_string();
 
     world.set_clock_off(right + off_ms);
-    wait("the agent sees it", || world.command(&["metrics"]).out.contains("clock_trusted 0"));
+    wait("the agent sees it", || {
+        world.command(&["metrics"]).out.contains("clock_trusted 0")
+    });
     let order = world.insert("order");
     let offer = world.insert_with("offer", &[("expires_at_ms", &deadline)]);
     let advertising = world.insert_with("advertising", &[("class", "'ADVERTISING'")]);
     world.ends(&order, "SENT", 1);
     for id in [&offer, &advertising] {
         wait("it waits for the clock", || {
-            world.ask("inbox", &format!("SELECT reason LIKE 'CLOCK%' FROM inbox WHERE message_id = '{id}'"))
-                == Some(true)
+            world.ask(
+                "inbox",
+                &format!("SELECT reason LIKE 'CLOCK%' FROM inbox WHERE message_id = '{id}'"),
+            ) == Some(true)
         });
     }
     world.skip(Duration::from_secs(5));
     let another = world.insert("another");
     world.ends(&another, "SENT", 1);
-    assert_eq!(world.count("PENDING"), 2, "none has expired by a wrong clock");
+    assert_eq!(
+        world.count("PENDING"),
+        2,
+        "none has expired by a wrong clock"
+    );
 
     world.set_clock_off(right);
     let later = world.insert("later");

@@ -21,11 +21,19 @@ impl<'a> Disk<'a> {
         for folder in ["state", "state-witness"] {
             std::fs::remove_dir_all(world.path(folder)).expect("removed");
         }
-        let disk = Self { world, state: world.path("state") };
+        let disk = Self {
+            world,
+            state: world.path("state"),
+        };
         std::fs::create_dir(&disk.state).expect("made");
         let image = world.path("disk");
-        File::create(&image).and_then(|file| file.set_len(size)).expect("a sparse file");
-        let made = Command::new(programs::find("mkfs.ext4")).args(["-q", "-m", "0"]).arg(&image).status();
+        File::create(&image)
+            .and_then(|file| file.set_len(size))
+            .expect("a sparse file");
+        let made = Command::new(programs::find("mkfs.ext4"))
+            .args(["-q", "-m", "0"])
+            .arg(&image)
+            .status();
         assert!(made.expect("mkfs.ext4 runs").success());
         disk.mount();
         let init = world.command(&["init"]);
@@ -35,18 +43,32 @@ impl<'a> Disk<'a> {
 
     fn mount(&self) {
         let mut mount = Command::new("mount");
-        mount.args(["-o", "loop"]).arg(self.world.path("disk")).arg(&self.state);
-        assert!(mount.status().expect("mount runs").success(), "cannot mount a loop device");
+        mount
+            .args(["-o", "loop"])
+            .arg(self.world.path("disk"))
+            .arg(&self.state);
+        assert!(
+            mount.status().expect("mount runs").success(),
+            "cannot mount a loop device"
+        );
     }
 
     /// Takes the power from the disk and the agent. Whatever was not synced is lost.
     fn cut_power(&self, agent: Agent) {
-        // EXT4_IOC_SHUTDOWN without a flush; in Python, since such a call is unsafe code. The agent is stopped first: a sync
-        // that is under way says "done" although it is not, and nobody must live to believe it.
+        // EXT4_IOC_SHUTDOWN without a flush; in Python, since such a call is unsafe code. The agent
+        // is stopped first: a sync that is under way says "done" although it is not, and nobody
+        // must live to believe it.
         const CUT: &str = "import fcntl, os, struct, sys
 fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack('I', 2))";
-        kill_process(Pid::from_raw(agent.pid() as i32).expect("a child"), Signal::STOP).expect("stopped");
-        let cut = Command::new("python3").args(["-c", CUT]).arg(&self.state).status();
+        kill_process(
+            Pid::from_raw(agent.pid() as i32).expect("a child"),
+            Signal::STOP,
+        )
+        .expect("stopped");
+        let cut = Command::new("python3")
+            .args(["-c", CUT])
+            .arg(&self.state)
+            .status();
         assert!(cut.expect("python3 runs").success());
         agent.kill();
         self.unmount();
@@ -54,14 +76,23 @@ fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack('I', 2))"
     }
 
     fn unmount(&self) {
-        assert!(Command::new("umount").arg(&self.state).status().expect("umount runs").success());
+        assert!(
+            Command::new("umount")
+                .arg(&self.state)
+                .status()
+                .expect("umount runs")
+                .success()
+        );
     }
 
     /// Takes all the room that is left.
     fn fill(&self) {
         let mut piece = 1 << 30;
         while piece >= 1 << 10 {
-            let name = format!("ballast-{piece}-{}", onceward::disk::free_bytes(&self.state).unwrap_or(0));
+            let name = format!(
+                "ballast-{piece}-{}",
+                onceward::disk::free_bytes(&self.state).unwrap_or(0)
+            );
             let file = File::create(self.state.join(name)).expect("an empty file");
             if fallocate(&file, FallocateFlags::empty(), 0, piece).is_err() {
                 piece /= 2;
@@ -82,7 +113,10 @@ impl Drop for Disk<'_> {
     fn drop(&mut self) {
         self.world.explain();
         // If a test has failed, its agent may still be there.
-        let _ = Command::new("umount").arg("--lazy").arg(&self.state).status();
+        let _ = Command::new("umount")
+            .arg("--lazy")
+            .arg(&self.state)
+            .status();
     }
 }
 
@@ -98,7 +132,13 @@ fn f17_power_cuts_lose_no_message_and_send_none_twice() {
         // A connection of its own for each, which syncs its commit.
         ids.extend((0..30).map(|number| world.insert(&format!("{cut}:{number}"))));
         disk.cut_power(agent);
-        ids.iter().for_each(|id| assert_ne!(world.told(id), "", "cut {cut}: {id} was inserted and is gone"));
+        ids.iter().for_each(|id| {
+            assert_ne!(
+                world.told(id),
+                "",
+                "cut {cut}: {id} was inserted and is gone"
+            )
+        });
         for id in world.vendor.ledger().order() {
             assert_ne!(
                 world.status(&id),
@@ -108,8 +148,11 @@ fn f17_power_cuts_lose_no_message_and_send_none_twice() {
         }
     }
     let agent = world.start();
-    wait("all have ended", || world.count("SENT") + world.count("ERROR") == ids.len() as i64);
-    ids.iter().for_each(|id| assert!(world.requests(id) <= 1, "{id}"));
+    wait("all have ended", || {
+        world.count("SENT") + world.count("ERROR") == ids.len() as i64
+    });
+    ids.iter()
+        .for_each(|id| assert!(world.requests(id) <= 1, "{id}"));
     agent.stop();
 }
 
@@ -120,22 +163,34 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
     let disk = Disk::under(&world, 160 << 20);
     world.faults(&["delay=1s"]);
     let agent = world.start();
-    let ids: Vec<String> = (0..10).map(|number| world.insert(&number.to_string())).collect();
+    let ids: Vec<String> = (0..10)
+        .map(|number| world.insert(&number.to_string()))
+        .collect();
     assert!(world.vendor.ledger().wait_for(5, SOON));
     disk.fill();
     let insert = "INSERT INTO outbox (dedup_key, kind, recipient, payload)
                   VALUES (hex(randomblob(9)), 'K', '1', hex(zeroblob(30000)))";
     let outbox = world.open("outbox");
-    let refused = (0..100).find_map(|_| outbox.execute(insert, []).err()).expect("there is no room");
+    let refused = (0..100)
+        .find_map(|_| outbox.execute(insert, []).err())
+        .expect("there is no room");
     assert_eq!(refused.to_string(), "database or disk is full");
     wait("the requests are over", || {
         world.count("SENT") == 5 || agent.log().contains("until writes succeed")
     });
     let status = world.command(&["status"]).out;
-    assert!(status.contains("Sending is suspended") && status.contains("disk"), "{status}");
+    assert!(
+        status.contains("Sending is suspended") && status.contains("disk"),
+        "{status}"
+    );
     assert_eq!(world.vendor.ledger().totals().arrived, 5);
 
-    outbox.execute("DELETE FROM outbox WHERE status = 'PENDING' AND recipient = '1'", []).ok();
+    outbox
+        .execute(
+            "DELETE FROM outbox WHERE status = 'PENDING' AND recipient = '1'",
+            [],
+        )
+        .ok();
     disk.make_room();
     ids.iter().for_each(|id| world.ends(id, "SENT", 1));
     agent.stop();
@@ -181,12 +236,19 @@ fn f19_a_log_that_a_reader_has_kept_long_is_short_again() {
     let world = World::new();
     let agent = world.start();
     let reader = world.open("inbox");
-    reader.execute_batch("BEGIN; SELECT count(*) FROM inbox").expect("reads");
-    let insert = "WITH RECURSIVE number (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM number WHERE n < 700)
+    reader
+        .execute_batch("BEGIN; SELECT count(*) FROM inbox")
+        .expect("reads");
+    let insert =
+        "WITH RECURSIVE number (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM number WHERE n < 700)
                   INSERT INTO outbox (dedup_key, kind, recipient, payload)
                   SELECT n, 'K', '1', '\"' || hex(zeroblob(30000)) || '\"' FROM number";
     world.open("outbox").execute(insert, []).expect("inserted");
-    let log = || std::fs::metadata(world.path("state/inbox/inbox.db-wal")).expect("there").len();
+    let log = || {
+        std::fs::metadata(world.path("state/inbox/inbox.db-wal"))
+            .expect("there")
+            .len()
+    };
     assert!(world.vendor.ledger().wait_for(700, SOON));
     assert!(log() > LIMIT);
     reader.execute_batch("COMMIT").expect("ended");
@@ -201,7 +263,8 @@ fn f19_a_log_that_a_reader_has_kept_long_is_short_again() {
 
 #[test]
 fn f31_nothing_is_sent_on_a_claim_whose_commit_reports_an_error() {
-    // After its start the agent commits the claim first. It fails, or it is in the file all the same.
+    // After its start the agent commits the claim first. It fails, or it is in the file all the
+    // same.
     for point in ["turn-before-commit:2", "turn-commit-lies:2"] {
         let world = World::new();
         let agent = world.start_with(&[("FAIL_AT", point)]);
@@ -215,7 +278,10 @@ fn f31_nothing_is_sent_on_a_claim_whose_commit_reports_an_error() {
 #[test]
 fn f31_dies_before_it_takes_back_a_claim_that_is_in_the_file_after_all() {
     let world = World::new();
-    let variables = [("FAIL_AT", "turn-commit-lies:2"), ("KILL_AT", "turn-before-commit:3")];
+    let variables = [
+        ("FAIL_AT", "turn-commit-lies:2"),
+        ("KILL_AT", "turn-before-commit:3"),
+    ];
     let mut agent = world.start_with(&variables);
     let id = world.insert("order");
     agent.wait_for_end();
@@ -225,31 +291,45 @@ fn f31_dies_before_it_takes_back_a_claim_that_is_in_the_file_after_all() {
     agent.stop();
 }
 
-/// SQLite skips an UPDATE that changes nothing, so `check` would pass on a disk that takes no write.
+/// SQLite skips an UPDATE that changes nothing, so `check` would pass on a disk that takes no
+/// write.
 #[test]
 fn check_really_writes_to_both_databases() {
     let world = World::new();
     let _agent = world.start();
     let databases = ["outbox", "inbox"].map(|name| world.open(name));
     let commits = || {
-        databases
-            .each_ref()
-            .map(|one| one.pragma_query_value(None, "data_version", |row| row.get::<_, i64>(0)).unwrap())
+        databases.each_ref().map(|one| {
+            one.pragma_query_value(None, "data_version", |row| row.get::<_, i64>(0))
+                .unwrap()
+        })
     };
     world.exits(0, &["check"]); // whatever the start writes is done now
     let before = commits();
     world.exits(0, &["check"]);
     let after = commits();
-    assert!(before[0] != after[0] && before[1] != after[1], "{before:?} {after:?}");
+    assert!(
+        before[0] != after[0] && before[1] != after[1],
+        "{before:?} {after:?}"
+    );
 }
 
 #[test]
 fn every_writer_of_the_inbox_records_the_boot() {
     let world = World::new();
-    let (record, backup) = ("state/inbox/boot-id", world.path("backup").display().to_string());
+    let (record, backup) = (
+        "state/inbox/boot-id",
+        world.path("backup").display().to_string(),
+    );
     let this_boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").expect("readable");
     world.exits(0, &["backup", &backup]);
-    for command in [&["run"][..], &["pause"], &["purge"], &["restore", &backup], &["adopt"]] {
+    for command in [
+        &["run"][..],
+        &["pause"],
+        &["purge"],
+        &["restore", &backup],
+        &["adopt"],
+    ] {
         world.write(record, "00000000-0000-0000-0000-000000000000");
         match command {
             ["run"] => world.start().kill(),
@@ -257,6 +337,9 @@ fn every_writer_of_the_inbox_records_the_boot() {
         }
         // A container with a boot id of its own has no record.
         let recorded = std::fs::read_to_string(world.path(record));
-        assert!(recorded.ok().is_none_or(|id| id == this_boot.trim()), "{command:?}");
+        assert!(
+            recorded.ok().is_none_or(|id| id == this_boot.trim()),
+            "{command:?}"
+        );
     }
 }

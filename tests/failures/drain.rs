@@ -16,9 +16,12 @@ fn a_message_on_its_way_into_the_inbox_is_counted() {
     for inserted in 1..=200 {
         world.insert(&inserted.to_string());
         let request = onceward::operator::GetStatus::default();
-        let status = onceward::cli::reach::ask_agent(&world.path("socket"), &request).unwrap().unwrap();
+        let status = onceward::cli::reach::ask_agent(&world.path("socket"), &request)
+            .unwrap()
+            .unwrap();
         assert!(
-            status.total.waiting + status.total.later >= inserted || status.sources[0].waiting.is_none(),
+            status.total.waiting + status.total.later >= inserted
+                || status.sources[0].waiting.is_none(),
             "{inserted}"
         );
     }
@@ -40,8 +43,10 @@ fn a_shared_row_is_left_before_the_first_start_and_during_its_handover() {
     let world = World::with(&Server::settings(server.port));
     server.insert("order", 1);
     assert_eq!(drain(&world), 69);
-    let _agent =
-        world.start_with(&[("WAIT_AT", &format!("relay-before-handover:{}", world.path("gate").display()))]);
+    let _agent = world.start_with(&[(
+        "WAIT_AT",
+        &format!("relay-before-handover:{}", world.path("gate").display()),
+    )]);
     wait("it is claimed", || server.count("PUBLISHING") == 1);
     assert_eq!(drain(&world), 1);
 }

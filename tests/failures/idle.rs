@@ -1,4 +1,5 @@
-//! An idle relay makes one round for each poll, whatever its own reads do to the application's folder.
+//! An idle relay makes one round for each poll, whatever its own reads do to the application's
+//! folder.
 
 use std::mem::MaybeUninit;
 use std::time::{Duration, Instant};
@@ -19,11 +20,17 @@ fn run_as_application(world: &World, sql: &str) {
     shop.execute_batch(sql).unwrap();
 }
 
-/// Each round opens the application's file, which counts the rounds from outside. Returns the count, and the time that it took.
+/// Each round opens the application's file, which counts the rounds from outside. Returns the
+/// count, and the time that it took.
 fn count_opens(world: &World) -> (u128, Duration) {
     let events = inotify::init(CreateFlags::NONBLOCK).unwrap();
     // The closes keep the kernel from merging the opens.
-    inotify::add_watch(&events, world.path("app/shop.db"), WatchFlags::OPEN | WatchFlags::CLOSE).unwrap();
+    inotify::add_watch(
+        &events,
+        world.path("app/shop.db"),
+        WatchFlags::OPEN | WatchFlags::CLOSE,
+    )
+    .unwrap();
     let mut buffer = [MaybeUninit::uninit(); 4096];
     let mut reader = inotify::Reader::new(&events, &mut buffer);
 
@@ -40,32 +47,45 @@ fn count_opens(world: &World) -> (u128, Duration) {
 
 #[test]
 fn a_source_that_no_program_keeps_open_is_only_polled() {
-    side_by_side([("WAL", "outbox"), ("DELETE", "outbox"), ("WAL", "onceward_log")], |(mode, table)| {
-        let world = World::with(&format!("[relay]\npoll = '{}ms'", POLL.as_millis()));
-        std::fs::create_dir(world.path("app")).unwrap();
-        let schema = match table {
-            "outbox" => "CREATE TABLE orders (id)".to_owned(),
-            _ => world.exits(0, &["schema", "--follow"]),
-        };
-        run_as_application(&world, &format!("PRAGMA journal_mode = {mode}; {schema}"));
+    side_by_side(
+        [
+            ("WAL", "outbox"),
+            ("DELETE", "outbox"),
+            ("WAL", "onceward_log"),
+        ],
+        |(mode, table)| {
+            let world = World::with(&format!("[relay]\npoll = '{}ms'", POLL.as_millis()));
+            std::fs::create_dir(world.path("app")).unwrap();
+            let schema = match table {
+                "outbox" => "CREATE TABLE orders (id)".to_owned(),
+                _ => world.exits(0, &["schema", "--follow"]),
+            };
+            run_as_application(&world, &format!("PRAGMA journal_mode = {mode}; {schema}"));
 
-        let file = world.path("app/shop.db").display().to_string();
-        let follow: &[&str] = if table == "outbox" { &[] } else { &["--follow"] };
-        world.exits(0, &[&["source", "add", "shop", &file], follow].concat());
-        let _agent = world.start();
+            let file = world.path("app/shop.db").display().to_string();
+            let follow: &[&str] = if table == "outbox" {
+                &[]
+            } else {
+                &["--follow"]
+            };
+            world.exits(0, &[&["source", "add", "shop", &file], follow].concat());
+            let _agent = world.start();
 
-        let (opens, time) = count_opens(&world);
-        let polls = time.as_millis() / POLL.as_millis();
-        assert!(
-            opens <= OPENS_AT_START_MAX + OPENS_PER_POLL_MAX * polls,
-            "{mode}, {table}: {opens} opens in {time:?}"
-        );
+            let (opens, time) = count_opens(&world);
+            let polls = time.as_millis() / POLL.as_millis();
+            assert!(
+                opens <= OPENS_AT_START_MAX + OPENS_PER_POLL_MAX * polls,
+                "{mode}, {table}: {opens} opens in {time:?}"
+            );
 
-        let columns = "dedup_key, kind, recipient, payload";
-        run_as_application(
-            &world,
-            &format!("INSERT INTO {table} ({columns}) VALUES ('a', 'K', '01000000001', '{{}}')"),
-        );
-        wait("it is sent", || world.count("SENT") == 1);
-    });
+            let columns = "dedup_key, kind, recipient, payload";
+            run_as_application(
+                &world,
+                &format!(
+                    "INSERT INTO {table} ({columns}) VALUES ('a', 'K', '01000000001', '{{}}')"
+                ),
+            );
+            wait("it is sent", || world.count("SENT") == 1);
+        },
+    );
 }

@@ -1,5 +1,5 @@
-//! F29 and F34: what vendors say after the request. Also what becomes of messages long after their end, and who hears of
-//! trouble.
+//! F29 and F34: what vendors say after the request. Also what becomes of messages long after their
+//! end, and who hears of trouble.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -28,11 +28,23 @@ fn with_reports(reports: &str) -> World {
 fn insert(world: &World, digits: &str) -> String {
     let recipient = format!("'0100000{digits}'");
     let payload = r#"'{"type":"sms","content":{"sms":{"message":"hello"}}}'"#;
-    world.insert_with(digits, &[("destination", "'biz'"), ("recipient", &recipient), ("payload", payload)])
+    world.insert_with(
+        digits,
+        &[
+            ("destination", "'biz'"),
+            ("recipient", &recipient),
+            ("payload", payload),
+        ],
+    )
 }
 
 fn delivery(world: &World, id: &str) -> String {
-    world.ask("inbox", &format!("SELECT delivery FROM inbox WHERE message_id = '{id}'")).unwrap_or_default()
+    world
+        .ask(
+            "inbox",
+            &format!("SELECT delivery FROM inbox WHERE message_id = '{id}'"),
+        )
+        .unwrap_or_default()
 }
 
 #[test]
@@ -67,7 +79,9 @@ fn f29_reports_that_are_fetched_settle_what_the_request_left_open() {
 fn post(world: &World, secret: &str, body: &serde_json::Value) -> u16 {
     let socket = UnixStream::connect(world.path("socket")).expect("the agent listens");
     let path = format!("/v1/reports/biz/{secret}");
-    onceward_wire::post(socket, &path, &[], body.to_string().as_bytes()).expect("an answer").0
+    onceward_wire::post(socket, &path, &[], body.to_string().as_bytes())
+        .expect("an answer")
+        .0
 }
 
 fn report(id: &str, item: &str, result: &str) -> serde_json::Value {
@@ -81,7 +95,10 @@ fn f29_a_webhook_is_answered_once_the_report_is_on_disk() {
     let agent = world.start();
     let id = insert(&world, "0505");
     world.ends(&id, "ERROR", 1);
-    assert_eq!(post(&world, "a-wrong-secret", &report(&id, "m1", "4100")), 404);
+    assert_eq!(
+        post(&world, "a-wrong-secret", &report(&id, "m1", "4100")),
+        404
+    );
     assert_eq!(world.status(&id), "ERROR");
     assert_eq!(post(&world, SECRET, &report(&id, "m1", "4410")), 200);
     assert_eq!(world.status(&id), "FAILED");
@@ -102,7 +119,12 @@ fn f34_delivered_is_believed_although_a_person_said_not_sent() {
     // It would go again at once, but for the pause.
     assert_eq!(world.command(&["pause", "biz"]).code, 0);
     let settled = world.command(&["settle", &id, "--not-sent", "--note", "they said so"]);
-    assert_eq!((settled.code, world.status(&id).as_str()), (0, "PENDING"), "{}", settled.text());
+    assert_eq!(
+        (settled.code, world.status(&id).as_str()),
+        (0, "PENDING"),
+        "{}",
+        settled.text()
+    );
     assert_eq!(post(&world, SECRET, &report(&id, "m1", "4100")), 200);
     assert_eq!(world.command(&["resume", "biz"]).code, 0);
     world.ends(&id, "SENT", 1);
@@ -125,10 +147,13 @@ fn what_a_vendor_has_never_received_goes_again_once_and_not_too_early() {
     let agent = world.start();
     world.ends(received, "SENT", 1);
     let has_been_asked = |id: &str| {
-        let sql = format!("SELECT due_ms > updated_at_ms + 5000 FROM inbox WHERE message_id = '{id}'");
+        let sql =
+            format!("SELECT due_ms > updated_at_ms + 5000 FROM inbox WHERE message_id = '{id}'");
         world.ask("inbox", &sql) == Some(true)
     };
-    wait("both are looked up", || has_been_asked(lost) && has_been_asked(lost_again));
+    wait("both are looked up", || {
+        has_been_asked(lost) && has_been_asked(lost_again)
+    });
     world.ends(lost, "ERROR", 1);
     world.skip(Duration::from_secs(90));
     world.ends(lost, "SENT", 2);
@@ -137,7 +162,10 @@ fn what_a_vendor_has_never_received_goes_again_once_and_not_too_early() {
     assert_eq!(world.ask("inbox", audit), Some(2));
     for _ in 0..3 {
         let due_ms = || {
-            world.ask::<i64>("inbox", &format!("SELECT due_ms FROM inbox WHERE message_id = '{lost_again}'"))
+            world.ask::<i64>(
+                "inbox",
+                &format!("SELECT due_ms FROM inbox WHERE message_id = '{lost_again}'"),
+            )
         };
         wait("it is looked up again", || has_been_asked(lost_again));
         let before = due_ms();
@@ -166,17 +194,30 @@ fn f24_a_text_goes_after_its_time_and_its_event_is_known_until_its_key_goes_too(
         let sql = format!("SELECT recipient = '' AND payload NOT LIKE '{{%' FROM {database}");
         world.ask(database, &sql) == Some(true)
     };
-    wait("inbox and outbox lose its text", || wiped("inbox") && wiped("outbox"));
+    wait("inbox and outbox lose its text", || {
+        wiped("inbox") && wiped("outbox")
+    });
     // As after a cleaning by the program.
-    world.open("outbox").execute("DELETE FROM outbox", []).expect("deleted");
+    world
+        .open("outbox")
+        .execute("DELETE FROM outbox", [])
+        .expect("deleted");
     let again = world.insert("order");
     wait("the event is known", || world.told(&id) == "SENT");
-    assert_eq!((world.status(&again).as_str(), world.requests(&id)), ("", 1));
+    assert_eq!(
+        (world.status(&again).as_str(), world.requests(&id)),
+        ("", 1)
+    );
 
     pass(1);
     pass(371);
     let purge = world.command(&["purge"]);
-    assert_eq!((purge.code, world.status(&id).as_str()), (0, ""), "{}", purge.text());
+    assert_eq!(
+        (purge.code, world.status(&id).as_str()),
+        (0, ""),
+        "{}",
+        purge.text()
+    );
     world.skip(DAY / 24);
     wait("its outbox forgets it, too", || world.told(&id).is_empty());
     let after_years = world.insert("order");
@@ -187,8 +228,13 @@ fn f24_a_text_goes_after_its_time_and_its_event_is_known_until_its_key_goes_too(
 #[test]
 fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_missed() {
     let world = World::new();
-    let script = format!("cd {} && test -e works && cat >> alerts", world.folder.path().display());
-    world.configure(&format!("[alert]\ninterval = '1s'\ncommand = ['/bin/sh', '-c', '{script}']"));
+    let script = format!(
+        "cd {} && test -e works && cat >> alerts",
+        world.folder.path().display()
+    );
+    world.configure(&format!(
+        "[alert]\ninterval = '1s'\ncommand = ['/bin/sh', '-c', '{script}']"
+    ));
     let alerts = || std::fs::read_to_string(world.path("alerts")).unwrap_or_default();
     let id = world.insert("order");
     world.dies_at("worker-before-request");
@@ -207,7 +253,10 @@ fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_
     agent.stop();
     let agent = world.start();
     // Its outbox has to hear again how it stands. People have not.
-    world.open("outbox").execute("DELETE FROM outbox", []).expect("deleted");
+    world
+        .open("outbox")
+        .execute("DELETE FROM outbox", [])
+        .expect("deleted");
     world.insert("order");
     wait("the event is known", || world.told(&id) == "ERROR");
     world.faults(&["status=500"]);
@@ -217,6 +266,9 @@ fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_
     });
     assert_eq!(alerts().matches("AGENT_DIED").count(), 1, "{}", alerts());
     let log = std::fs::read_to_string(world.path("log")).expect("read");
-    assert_eq!(log.matches("alert: ERROR at gateway, AGENT_DIED").count(), 1);
+    assert_eq!(
+        log.matches("alert: ERROR at gateway, AGENT_DIED").count(),
+        1
+    );
     agent.stop();
 }

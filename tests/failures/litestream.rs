@@ -18,13 +18,18 @@ fn succeeds(world: &World, arguments: &[&str]) {
 
 fn sent_keys(folder: &Path) -> String {
     let inbox = Connection::open(folder.join("inbox.db")).expect("opens");
-    rows_as_text(&inbox, "SELECT dedup_key FROM inbox WHERE status = 'SENT' ORDER BY id").expect("reads")
+    rows_as_text(
+        &inbox,
+        "SELECT dedup_key FROM inbox WHERE status = 'SENT' ORDER BY id",
+    )
+    .expect("reads")
 }
 
 /// The keys in the replica of `outbox.db`.
 fn replicated_keys(world: &World) -> String {
     let _ = std::fs::remove_dir_all(world.path("keys"));
-    let outbox = Connection::open(litestream::fetch(world, "keys").join("outbox.db")).expect("opens");
+    let outbox =
+        Connection::open(litestream::fetch(world, "keys").join("outbox.db")).expect("opens");
     rows_as_text(&outbox, "SELECT dedup_key FROM outbox ORDER BY rowid").expect("reads")
 }
 
@@ -42,7 +47,11 @@ fn errors(output: &Output) -> String {
 #[track_caller]
 fn refuses(world: &World, command: &str, code: i32, reason: &str) {
     let mut script = litestream::script(world, &[command]);
-    let mut child = script.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it runs");
+    let mut child = script
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("it runs");
     let program = format!("/proc/{}/comm", child.id());
     wait("the script ends or starts Litestream", || {
         child.try_wait().expect("a child").is_some()
@@ -54,11 +63,18 @@ fn refuses(world: &World, command: &str, code: i32, reason: &str) {
     assert!(errors(&output).contains(reason), "{output:?}");
 }
 
-/// Runs the script with a `litestream` that executes these lines of bash before the real program, which they know as `$real`.
+/// Runs the script with a `litestream` that executes these lines of bash before the real program,
+/// which they know as `$real`.
 fn run_with_other_release(world: &World, lines: &str, arguments: &[&str]) -> Output {
     let real = programs::find("litestream");
-    let function = format!("() {{ local real='{}'\n{lines}\n\"$real\" \"$@\"\n}}", real.display());
-    litestream::script(world, arguments).env("BASH_FUNC_litestream%%", function).output().expect("it runs")
+    let function = format!(
+        "() {{ local real='{}'\n{lines}\n\"$real\" \"$@\"\n}}",
+        real.display()
+    );
+    litestream::script(world, arguments)
+        .env("BASH_FUNC_litestream%%", function)
+        .output()
+        .expect("it runs")
 }
 
 #[test]
@@ -73,7 +89,10 @@ fn f36_a_killed_agent_sends_again_beside_litestream() {
         agent.kill();
     }
     litestream.catch_up(&world);
-    assert_eq!(sent_keys(&litestream::fetch(&world, "fetched")), "first\nsecond\nthird");
+    assert_eq!(
+        sent_keys(&litestream::fetch(&world, "fetched")),
+        "first\nsecond\nthird"
+    );
 }
 
 #[test]
@@ -87,24 +106,35 @@ fn f36_a_commit_that_only_litestream_has_seen_is_not_overwritten() {
     agent.stop();
 
     // A kill during a sync leaves the commit in the WAL, and the wal-index without it.
-    let index = std::fs::File::options().read(true).write(true).open(world.path("state/inbox/inbox.db-shm"));
+    let index = std::fs::File::options()
+        .read(true)
+        .write(true)
+        .open(world.path("state/inbox/inbox.db-shm"));
     let (index, mut header) = (index.expect("opens"), [0; 96]);
     index.read_exact_at(&mut header, 0).expect("read");
-    world.open("inbox").execute_batch("CREATE TABLE interrupted (x)").expect("committed");
+    world
+        .open("inbox")
+        .execute_batch("CREATE TABLE interrupted (x)")
+        .expect("committed");
     index.write_all_at(&header, 0).expect("written");
     drop(index);
     let has_commit = |inbox: Connection| inbox.table_exists(None, "interrupted").expect("reads");
     assert!(!has_commit(world.open("inbox")));
     wait("Litestream has replicated the commit", || {
         let _ = std::fs::remove_dir_all(world.path("early"));
-        has_commit(Connection::open(litestream::fetch(&world, "early").join("inbox.db")).expect("opens"))
+        has_commit(
+            Connection::open(litestream::fetch(&world, "early").join("inbox.db")).expect("opens"),
+        )
     });
 
     let _agent = world.start();
     assert!(has_commit(world.open("inbox")));
     world.ends(&world.insert("after"), "SENT", 1);
     litestream.catch_up(&world);
-    assert_eq!(sent_keys(&litestream::fetch(&world, "fetched")), "before\nafter");
+    assert_eq!(
+        sent_keys(&litestream::fetch(&world, "fetched")),
+        "before\nafter"
+    );
 }
 
 #[test]
@@ -124,15 +154,28 @@ fn a_replica_outlives_the_state_directory_and_continues_after_the_restore() {
     }
 
     succeeds(&world, &["init"]);
-    assert_eq!(litestream::run(&world, &["replicate"]).status.code(), Some(78), "the files are empty");
-    succeeds(&world, &["restore", &litestream::fetch(&world, "fetched").to_string_lossy()]);
+    assert_eq!(
+        litestream::run(&world, &["replicate"]).status.code(),
+        Some(78),
+        "the files are empty"
+    );
+    succeeds(
+        &world,
+        &[
+            "restore",
+            &litestream::fetch(&world, "fetched").to_string_lossy(),
+        ],
+    );
     let mut litestream = Litestream::start(&world);
     let _agent = world.start();
     succeeds(&world, &["adopt"]);
     world.ends(&world.insert("after"), "SENT", 1);
     world.ends(&before, "SENT", 1);
     litestream.catch_up(&world);
-    assert_eq!(sent_keys(&litestream::fetch(&world, "fetched again")), "before\nafter");
+    assert_eq!(
+        sent_keys(&litestream::fetch(&world, "fetched again")),
+        "before\nafter"
+    );
 }
 
 #[test]
@@ -145,12 +188,20 @@ fn a_replaced_database_is_replicated_only_after_approval() {
     Litestream::start(&world).stop();
 
     succeeds(&world, &["restore", &backup.to_string_lossy()]);
-    assert_eq!(litestream::run(&world, &["replicate"]).status.code(), Some(78), "after a restore");
+    assert_eq!(
+        litestream::run(&world, &["replicate"]).status.code(),
+        Some(78),
+        "after a restore"
+    );
     Litestream::start(&world).stop();
 
     std::fs::remove_file(world.database("inbox")).expect("deleted");
     succeeds(&world, &["init"]);
-    assert_eq!(litestream::run(&world, &["replicate"]).status.code(), Some(78), "with a new inbox");
+    assert_eq!(
+        litestream::run(&world, &["replicate"]).status.code(),
+        Some(78),
+        "with a new inbox"
+    );
 }
 
 #[test]
@@ -159,8 +210,7 @@ fn a_replica_with_the_page_size_of_release_0_2_0_continues_or_is_refused() {
     let world = World::new();
     let _storage = litestream::mount(&world);
     for name in ["inbox", "outbox"] {
-        let convert =
-            "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM; PRAGMA journal_mode = WAL";
+        let convert = "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM; PRAGMA journal_mode = WAL";
         world.open(name).execute_batch(convert).expect("converted");
     }
     Litestream::start(&world).stop();
@@ -174,8 +224,14 @@ fn a_replica_with_the_page_size_of_release_0_2_0_continues_or_is_refused() {
     world.lose_disk();
     let refused = litestream::run(&world, &["approve"]);
     assert_eq!(refused.status.code(), Some(78), "{refused:?}");
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("different page size"), "{refused:?}");
-    assert_eq!(litestream::run(&world, &["replicate"]).status.code(), Some(78));
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("different page size"),
+        "{refused:?}"
+    );
+    assert_eq!(
+        litestream::run(&world, &["replicate"]).status.code(),
+        Some(78)
+    );
     empty_replica(&world);
     Litestream::start(&world).stop();
 }
@@ -186,10 +242,18 @@ fn a_conversion_to_another_page_size_ends_the_approval() {
     let world = World::new();
     let _storage = litestream::mount(&world);
     Litestream::start(&world).stop();
-    let convert = "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM; PRAGMA journal_mode = WAL";
-    world.open("inbox").execute_batch(convert).expect("converted");
+    let convert =
+        "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM; PRAGMA journal_mode = WAL";
+    world
+        .open("inbox")
+        .execute_batch(convert)
+        .expect("converted");
     for command in ["approve", "replicate"] {
-        assert_eq!(litestream::run(&world, &[command]).status.code(), Some(78), "{command}");
+        assert_eq!(
+            litestream::run(&world, &[command]).status.code(),
+            Some(78),
+            "{command}"
+        );
     }
 }
 
@@ -200,14 +264,18 @@ fn a_restart_replicates_the_commits_of_a_wal_that_restarted_meanwhile() {
     let _storage = litestream::mount(&world);
     // A connection that has read keeps the WAL in place, as the agent's does.
     let outbox = world.open("outbox");
-    outbox.execute_batch("SELECT count(*) FROM outbox").expect("reads");
+    outbox
+        .execute_batch("SELECT count(*) FROM outbox")
+        .expect("reads");
     let mut litestream = Litestream::start(&world);
     world.insert("before");
     litestream.catch_up(&world);
     litestream.stop();
 
     world.insert("meanwhile");
-    outbox.execute_batch("PRAGMA wal_checkpoint(RESTART); PRAGMA user_version = 0").expect("restarted");
+    outbox
+        .execute_batch("PRAGMA wal_checkpoint(RESTART); PRAGMA user_version = 0")
+        .expect("restarted");
     let _litestream = Litestream::start(&world);
     assert_eq!(replicated_keys(&world), "before\nmeanwhile");
 }
@@ -220,11 +288,17 @@ fn a_returned_or_new_replica_gets_every_commit() {
     // Litestream deletes its older local files a few minutes after it has uploaded them.
     let expire_local_files = || {
         let folder = std::fs::read_dir(world.path("state/outbox/.outbox.db-litestream/ltx/0"));
-        let mut files: Vec<_> = folder.expect("listed").map(|file| file.expect("listed").path()).collect();
+        let mut files: Vec<_> = folder
+            .expect("listed")
+            .map(|file| file.expect("listed").path())
+            .collect();
         files.sort();
         files.pop();
         assert!(!files.is_empty());
-        files.iter().try_for_each(std::fs::remove_file).expect("deleted");
+        files
+            .iter()
+            .try_for_each(std::fs::remove_file)
+            .expect("deleted");
     };
     let replicate = |key| {
         let mut litestream = Litestream::start(&world);
@@ -234,7 +308,14 @@ fn a_returned_or_new_replica_gets_every_commit() {
         expire_local_files();
     };
     let copy = |from: &Path, to: &Path| {
-        assert!(Command::new("cp").arg("-aT").args([from, to]).status().expect("cp runs").success());
+        assert!(
+            Command::new("cp")
+                .arg("-aT")
+                .args([from, to])
+                .status()
+                .expect("cp runs")
+                .success()
+        );
     };
     replicate("first");
     copy(storage.path(), &world.path("away"));
@@ -256,7 +337,9 @@ fn a_gap_in_the_replica_is_closed_from_the_local_files_or_refused() {
     let _storage = litestream::mount(&world);
     let leave_only_a_snapshot = || {
         let mut snapshot = Command::new(programs::find("litestream"));
-        snapshot.args(["replicate", "-once", "-force-snapshot", "-config"]).arg(world.path("litestream.yml"));
+        snapshot
+            .args(["replicate", "-once", "-force-snapshot", "-config"])
+            .arg(world.path("litestream.yml"));
         let done = snapshot.output().expect("it runs");
         assert!(done.status.success(), "{done:?}");
         std::fs::remove_dir_all(world.path("replica/outbox/ltx/0")).expect("deleted");
@@ -286,7 +369,9 @@ fn replication_does_not_start_beside_another_run_or_a_long_reader() {
     litestream.stop();
 
     let reader = world.open("outbox");
-    reader.execute_batch("BEGIN; SELECT count(*) FROM outbox").expect("reads");
+    reader
+        .execute_batch("BEGIN; SELECT count(*) FROM outbox")
+        .expect("reads");
     world.insert("unseen");
     refuses(&world, "replicate", 75, "cannot truncate");
 }
@@ -302,14 +387,22 @@ fn nothing_is_written_to_a_replica_that_is_not_mounted() {
     std::fs::create_dir(world.path("replica")).expect("created");
     let shipped = litestream::settings(&world);
     let replica = world.path("replica").display().to_string();
-    let as_url = shipped.replace(&format!("path: {replica}"), &format!("url: file://{replica}"));
+    let as_url = shipped.replace(
+        &format!("path: {replica}"),
+        &format!("url: file://{replica}"),
+    );
     for settings in [shipped, as_url] {
         world.write("litestream.yml", &settings);
         for command in ["replicate", "approve"] {
             refuses(&world, command, 75, "own disk");
         }
     }
-    assert_eq!(std::fs::read_dir(world.path("replica")).expect("listed").count(), 0);
+    assert_eq!(
+        std::fs::read_dir(world.path("replica"))
+            .expect("listed")
+            .count(),
+        0
+    );
 }
 
 #[test]
@@ -317,10 +410,19 @@ fn nothing_is_written_to_a_replica_that_is_not_mounted() {
 fn an_unplugged_disk_gets_no_replica_in_memory() {
     let world = World::new();
     let replica = world.path("replica").display().to_string();
-    world.write("litestream.yml", &litestream::settings(&world).replace(&replica, "/run/media/usb"));
-    let done = crate::support::programs::run_with_empty_run_folder(&litestream::script(&world, &["approve"]));
+    world.write(
+        "litestream.yml",
+        &litestream::settings(&world).replace(&replica, "/run/media/usb"),
+    );
+    let done = crate::support::programs::run_with_empty_run_folder(&litestream::script(
+        &world,
+        &["approve"],
+    ));
     assert_eq!(done.status.code(), Some(75), "{done:?}");
-    assert!(String::from_utf8_lossy(&done.stderr).contains("Mount the replica's storage"), "{done:?}");
+    assert!(
+        String::from_utf8_lossy(&done.stderr).contains("Mount the replica's storage"),
+        "{done:?}"
+    );
 }
 
 #[test]
@@ -356,9 +458,19 @@ fn an_empty_database_is_not_approved_over_a_replica_with_messages() {
     Litestream::start(&world).stop();
 
     world.lose_disk();
-    refuses(&world, "approve", 78, "outbox.db has no messages, but its replica has 1");
+    refuses(
+        &world,
+        "approve",
+        78,
+        "outbox.db has no messages, but its replica has 1",
+    );
     world.insert("new");
-    refuses(&world, "approve", 78, "inbox.db has no messages, but its replica has 1");
+    refuses(
+        &world,
+        "approve",
+        78,
+        "inbox.db has no messages, but its replica has 1",
+    );
     refuses(&world, "replicate", 78, "would supersede its replica");
 }
 
@@ -380,7 +492,11 @@ fn approve_and_each_start_warn_of_a_release_that_can_corrupt_the_databases() {
         for (command, code) in [("replicate", 78), ("approve", 0)] {
             let output = run_with_other_release(&world, &release, &[command]);
             assert_eq!(output.status.code(), Some(code), "{output:?}");
-            assert_eq!(errors(&output).contains("can corrupt"), is_unsafe, "{version}: {output:?}");
+            assert_eq!(
+                errors(&output).contains("can corrupt"),
+                is_unsafe,
+                "{version}: {output:?}"
+            );
         }
         std::fs::remove_file(world.path("state/outbox/outbox.db.replicated")).expect("deleted");
     }
@@ -399,11 +515,19 @@ fn credentials_that_other_users_can_read_cause_a_warning_but_no_failure() {
         ("secret-access-key: abc", 0o640, true),
     ];
     for (line, mode, is_exposed) in cases {
-        world.write("litestream.yml", &format!("{line}\n{}", litestream::settings(&world)));
-        std::fs::set_permissions(world.path("litestream.yml"), Permissions::from_mode(mode)).expect("set");
+        world.write(
+            "litestream.yml",
+            &format!("{line}\n{}", litestream::settings(&world)),
+        );
+        std::fs::set_permissions(world.path("litestream.yml"), Permissions::from_mode(mode))
+            .expect("set");
         let output = litestream::run(&world, &["approve"]);
         assert!(output.status.success(), "{output:?}");
-        assert_eq!(errors(&output).contains(warning), is_exposed, "{line}: {output:?}");
+        assert_eq!(
+            errors(&output).contains(warning),
+            is_exposed,
+            "{line}: {output:?}"
+        );
     }
     Litestream::start(&world).stop();
     assert!(litestream::log(&world).contains(warning));
@@ -420,7 +544,10 @@ fn fetch_checks_integrity_with_release_0_5_9_and_keeps_the_file_that_is_intact()
     let fetch = |release: &str, name: &str| {
         let folder = world.path(name);
         let output = run_with_other_release(&world, release, &["fetch", &folder.to_string_lossy()]);
-        (output.status.code(), ["outbox.db", "inbox.db"].map(|file| folder.join(file).exists()))
+        (
+            output.status.code(),
+            ["outbox.db", "inbox.db"].map(|file| folder.join(file).exists()),
+        )
     };
     assert_eq!(fetch(release, "intact"), (Some(0), [true, true]));
 
@@ -428,5 +555,8 @@ fn fetch_checks_integrity_with_release_0_5_9_and_keeps_the_file_that_is_intact()
         r#"[[ $* != restore*/outbox.db ]] || {{ "$real" "$@" && truncate --size=-2048 '{}'; return; }}"#,
         world.path("damaged/outbox.db").display()
     );
-    assert_eq!(fetch(&format!("{release}\n{damage}"), "damaged"), (Some(1), [false, true]));
+    assert_eq!(
+        fetch(&format!("{release}\n{damage}"), "damaged"),
+        (Some(1), [false, true])
+    );
 }

@@ -7,7 +7,9 @@ use crate::support::{World, wait};
 
 pub fn reader(world: &World, database: &str) -> Connection {
     let reader = world.open(database);
-    reader.execute_batch(&format!("BEGIN; SELECT count(*) FROM {database}")).unwrap();
+    reader
+        .execute_batch(&format!("BEGIN; SELECT count(*) FROM {database}"))
+        .unwrap();
     reader
 }
 
@@ -29,8 +31,15 @@ fn the_outbox_wal_shrinks_after_a_long_reader_without_further_writes() {
     let _agent = world.start();
     world.ends(&world.insert("order"), "SENT", 1);
     let reader = reader(&world, "outbox");
-    world.open("outbox").execute_batch("CREATE TABLE ballast AS SELECT zeroblob(40000000)").unwrap();
-    let size = || std::fs::metadata(world.path("state/outbox/outbox.db-wal")).unwrap().len();
+    world
+        .open("outbox")
+        .execute_batch("CREATE TABLE ballast AS SELECT zeroblob(40000000)")
+        .unwrap();
+    let size = || {
+        std::fs::metadata(world.path("state/outbox/outbox.db-wal"))
+            .unwrap()
+            .len()
+    };
     assert!(size() > 40_000_000);
     drop(reader);
     wait("it shrinks", || size() < 1 << 20);

@@ -14,13 +14,16 @@ fn create(path: &Path, value: i64) {
 }
 
 fn value(reader: &Connection) -> i64 {
-    reader.query_row("SELECT value FROM t", [], |row| row.get(0)).unwrap()
+    reader
+        .query_row("SELECT value FROM t", [], |row| row.get(0))
+        .unwrap()
 }
 
 fn descriptors(path: &Path) -> usize {
     let path = path.canonicalize().unwrap();
-    let open =
-        std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|entry| entry.ok()?.path().read_link().ok());
+    let open = std::fs::read_dir("/proc/self/fd")
+        .unwrap()
+        .filter_map(|entry| entry.ok()?.path().read_link().ok());
     open.filter(|target| *target == path).count()
 }
 
@@ -54,10 +57,23 @@ fn it_notices_a_replaced_or_deleted_file() {
     let aside = folder.path().join("aside.db");
     std::fs::rename(&path, &aside).unwrap();
     std::fs::rename(&other, &path).unwrap();
-    assert!(pool.get().err().unwrap().to_string().contains("was replaced"));
-    assert_eq!(descriptors(&path), 0, "the new file must not meet the old file's WAL");
+    assert!(
+        pool.get()
+            .err()
+            .unwrap()
+            .to_string()
+            .contains("was replaced")
+    );
+    assert_eq!(
+        descriptors(&path),
+        0,
+        "the new file must not meet the old file's WAL"
+    );
     std::fs::rename(&aside, &path).unwrap();
-    assert_eq!(std::panic::catch_unwind(|| value(&pool.get().unwrap())).unwrap(), 1);
+    assert_eq!(
+        std::panic::catch_unwind(|| value(&pool.get().unwrap())).unwrap(),
+        1
+    );
     std::fs::remove_file(&path).unwrap();
     assert!(matches!(pool.get().err(), Some(DbError::Missing(_))));
 }
@@ -68,7 +84,10 @@ fn it_never_keeps_an_open_transaction() {
     let path = folder.path().join("a.db");
     create(&path, 1);
     let pool = Pool::new(&path);
-    pool.get().unwrap().execute_batch("BEGIN; SELECT * FROM t").unwrap();
+    pool.get()
+        .unwrap()
+        .execute_batch("BEGIN; SELECT * FROM t")
+        .unwrap();
     assert_eq!(descriptors(&path), 0);
     assert!(pool.get().unwrap().is_autocommit());
 }

@@ -1,4 +1,5 @@
-//! F36: another program keeps a read transaction open while the agent recovers. `tests/sim` adds failed syncs and power cuts.
+//! F36: another program keeps a read transaction open while the agent recovers. `tests/sim` adds
+//! failed syncs and power cuts.
 
 use std::os::unix::fs::FileExt;
 
@@ -8,7 +9,9 @@ use crate::support::World;
 
 fn reader(world: &World, database: &str) -> Connection {
     let reader = world.open(database);
-    reader.execute_batch(&format!("BEGIN; SELECT count(*) FROM {database}")).expect("reads");
+    reader
+        .execute_batch(&format!("BEGIN; SELECT count(*) FROM {database}"))
+        .expect("reads");
     reader
 }
 
@@ -27,7 +30,8 @@ fn f36_a_reader_does_not_stop_sending_after_a_failed_commit_or_a_kill() {
 
 #[test]
 fn f36_nothing_is_sent_from_a_wal_that_has_lost_committed_data() {
-    // In the WAL's header, in the salt and the checksum of the first frame, and in the middle of its page.
+    // In the WAL's header, in the salt and the checksum of the first frame, and in the middle of
+    // its page.
     for offset in [12, 32 + 8, 32 + 16, 32 + 24 + 1_000] {
         let world = World::new();
         let _reader = reader(&world, "inbox");
@@ -36,13 +40,20 @@ fn f36_nothing_is_sent_from_a_wal_that_has_lost_committed_data() {
         agent.kill();
         // SQLite has no locks on this file that closing it could release.
         let path = world.path("state/inbox/inbox.db-wal");
-        let wal = std::fs::File::options().write(true).open(path).expect("opens");
+        let wal = std::fs::File::options()
+            .write(true)
+            .open(path)
+            .expect("opens");
         wal.write_all_at(b"lost", offset).expect("written");
 
         let id = world.insert("after");
         let mut agent = world.launch(&[]);
         assert!(!agent.wait_for_end().success());
-        assert!(agent.log().contains("lost committed data"), "{}", agent.log());
+        assert!(
+            agent.log().contains("lost committed data"),
+            "{}",
+            agent.log()
+        );
         assert_eq!(world.requests(&id), 0);
     }
 }

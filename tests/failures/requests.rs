@@ -40,9 +40,22 @@ fn f08_a_bug_that_breaks_off_a_request_is_an_unknown_outcome() {
 #[test]
 fn f09_an_answer_that_says_nothing_is_an_error_and_never_sent_again() {
     let world = World::with("timeout = '1s'\nclose_after_unknown = 0");
-    let faults = ["hang", "status=500", "status=503", "reset", "close", "cut=head", "cut=body", "garbage"];
+    let faults = [
+        "hang",
+        "status=500",
+        "status=503",
+        "reset",
+        "close",
+        "cut=head",
+        "cut=body",
+        "garbage",
+    ];
     let ids = faults.map(|fault| world.insert(fault));
-    let faults: Vec<String> = ids.iter().zip(faults).map(|(id, fault)| format!("id={id},{fault}")).collect();
+    let faults: Vec<String> = ids
+        .iter()
+        .zip(faults)
+        .map(|(id, fault)| format!("id={id},{fault}"))
+        .collect();
     world.faults(&faults.iter().map(String::as_str).collect::<Vec<_>>());
     let agent = world.start();
     ids.iter().for_each(|id| world.ends(id, "ERROR", 1));
@@ -82,7 +95,12 @@ fn f12_what_was_certainly_not_sent_goes_later() {
     };
     let world = World::with(&settings("no-such-name.invalid", "https"));
     let sms = r#"'{"type":"sms","content":{"sms":{"message":"hello"}}}'"#;
-    let to = |name: &str| world.insert_with(name, &[("destination", &format!("'{name}'")), ("payload", sms)]);
+    let to = |name: &str| {
+        world.insert_with(
+            name,
+            &[("destination", &format!("'{name}'")), ("payload", sms)],
+        )
+    };
     let closed = ["no-name", "no-tls", "no-login"].map(to);
     let refused = ["401", "403", "429"].map(|status| world.insert(status));
     world.faults(&[
@@ -94,9 +112,14 @@ fn f12_what_was_certainly_not_sent_goes_later() {
     let agent = world.start();
     refused.iter().for_each(|id| world.ends(id, "SENT", 1));
     wait("the others are closed", || {
-        world.ask("inbox", "SELECT count(*) FROM destination WHERE state = 'CLOSED'") == Some(3)
+        world.ask(
+            "inbox",
+            "SELECT count(*) FROM destination WHERE state = 'CLOSED'",
+        ) == Some(3)
     });
-    closed.iter().for_each(|id| assert_eq!(world.status(id), "PENDING"));
+    closed
+        .iter()
+        .for_each(|id| assert_eq!(world.status(id), "PENDING"));
     agent.stop();
 
     world.configure(&settings("VENDOR", "http"));
@@ -110,11 +133,16 @@ fn f14_connections_that_the_vendor_closes_make_no_request_go_twice() {
     // Each connection ends 50 ms after its answer, just as the next request begins.
     let world = World::with("threads = 1\nrate = '20/s'\nclose_after_unknown = 0");
     world.faults(&["every=2,reset=idle", "close=idle"]);
-    let ids: Vec<String> = (0..30).map(|number| world.insert(&number.to_string())).collect();
+    let ids: Vec<String> = (0..30)
+        .map(|number| world.insert(&number.to_string()))
+        .collect();
     let agent = world.start();
-    wait("all have ended", || world.count("SENT") + world.count("ERROR") == 30);
+    wait("all have ended", || {
+        world.count("SENT") + world.count("ERROR") == 30
+    });
     assert!(world.count("SENT") > 0);
-    ids.iter().for_each(|id| assert!(world.requests(id) <= 1, "{id}"));
+    ids.iter()
+        .for_each(|id| assert!(world.requests(id) <= 1, "{id}"));
     agent.stop();
 }
 
@@ -122,10 +150,14 @@ fn f14_connections_that_the_vendor_closes_make_no_request_go_twice() {
 fn f15_a_redirect_is_not_followed() {
     let world = World::new();
     let [unknown, refused] = ["302", "307"].map(|status| world.insert(status));
-    world.faults(&[&format!("id={unknown},status=302"), &format!("id={refused},once,status=307")]);
+    world.faults(&[
+        &format!("id={unknown},status=302"),
+        &format!("id={refused},once,status=307"),
+    ]);
     let agent = world.start();
     world.ends(&unknown, "ERROR", 1);
-    // It proves that nothing was done, so the message goes once more to the address in the settings.
+    // It proves that nothing was done, so the message goes once more to the address in the
+    // settings.
     world.ends(&refused, "SENT", 1);
     agent.stop();
 }
@@ -144,7 +176,9 @@ fn f16_sigterm_lets_requests_end_and_begins_no_more() {
     assert!(requests < 20);
     world.faults(&[]);
     let agent = world.start();
-    wait("the others go after the next start", || world.count("SENT") == 20);
+    wait("the others go after the next start", || {
+        world.count("SENT") == 20
+    });
     assert_eq!(world.vendor.ledger().totals().arrived, 20);
     agent.stop();
 }
@@ -152,8 +186,13 @@ fn f16_sigterm_lets_requests_end_and_begins_no_more() {
 /// `ONCEWARD_KILLS` makes it as long as you like.
 #[test]
 fn kills_at_any_moment_lose_nothing_and_send_nothing_twice() {
-    let kills: u64 = std::env::var("ONCEWARD_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(10);
-    let world = World::with("not_sent = { status = [403] }\n[retry]\nquick = { times = 20, every = '20ms' }");
+    let kills: u64 = std::env::var("ONCEWARD_KILLS")
+        .ok()
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(10);
+    let world = World::with(
+        "not_sent = { status = [403] }\n[retry]\nquick = { times = 20, every = '20ms' }",
+    );
     world.faults(&[
         "chance=0.02,reset",
         "chance=0.02,cut=body",
@@ -173,9 +212,13 @@ fn kills_at_any_moment_lose_nothing_and_send_nothing_twice() {
     world.faults(&[]);
     let agent = world.start();
     let all = 20 * kills as i64;
-    wait("all have ended", || world.count("SENT") + world.count("ERROR") == all);
+    wait("all have ended", || {
+        world.count("SENT") + world.count("ERROR") == all
+    });
     let told = "SELECT count(*) FROM outbox WHERE status = 'SENT' OR status = 'ERROR'";
-    wait("the outbox knows it", || world.ask("outbox", told) == Some(all));
+    wait("the outbox knows it", || {
+        world.ask("outbox", told) == Some(all)
+    });
     let totals = world.vendor.ledger().totals();
     println!("{kills} kills, {} ERROR, {totals:?}", world.count("ERROR"));
     assert_eq!(totals.duplicates, 0);

@@ -15,7 +15,9 @@ fn sent(count: i64) -> (World, Agent) {
 
 fn sent_in(world: World, count: i64) -> (World, Agent) {
     let agent = world.start();
-    wait("the first day begins", || world.ask("inbox", "SELECT count(*) > 0 FROM day") == Some(true));
+    wait("the first day begins", || {
+        world.ask("inbox", "SELECT count(*) > 0 FROM day") == Some(true)
+    });
     let insert = "WITH RECURSIVE number (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM number WHERE n < ?1 * 11 / 10)
         INSERT INTO outbox (dedup_key, kind, recipient, payload, not_before_ms)
         SELECT n, 'K', iif(n % 11, '01077770001', '1'), json_quote(iif(n % 11, 'PRIVATE', '') || hex(zeroblob(n % 90))),
@@ -28,14 +30,21 @@ fn sent_in(world: World, count: i64) -> (World, Agent) {
     (world, agent)
 }
 
-/// How often a text or a number occurs in the bytes of our files. Reading them drops this process's SQLite locks.
+/// How often a text or a number occurs in the bytes of our files. Reading them drops this process's
+/// SQLite locks.
 fn traces(world: &World) -> usize {
     let files = ["inbox", "outbox"]
         .into_iter()
         .flat_map(|name| std::fs::read_dir(world.path("state").join(name)).unwrap());
-    let count =
-        |bytes: Vec<u8>| bytes.windows(7).filter(|part| matches!(*part, b"PRIVATE" | b"0107777")).count();
-    files.map(|file| count(std::fs::read(file.unwrap().path()).unwrap_or_default())).sum()
+    let count = |bytes: Vec<u8>| {
+        bytes
+            .windows(7)
+            .filter(|part| matches!(*part, b"PRIVATE" | b"0107777"))
+            .count()
+    };
+    files
+        .map(|file| count(std::fs::read(file.unwrap().path()).unwrap_or_default()))
+        .sum()
 }
 
 #[test]
@@ -43,7 +52,9 @@ fn purge_leaves_no_trace_while_the_agent_is_stopped() {
     let (world, agent) = sent(1_000);
     agent.stop();
     world.skip(31 * DAY);
-    wait("the clock is trusted", || world.command(&["purge"]).code == 0);
+    wait("the clock is trusted", || {
+        world.command(&["purge"]).code == 0
+    });
     assert_eq!(traces(&world), 0);
 }
 
@@ -72,7 +83,8 @@ fn is_erased(world: &World) -> bool {
 #[test]
 fn automatic_retention_finishes_in_a_large_file() {
     let world = World::new();
-    let ballast = "PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF; PRAGMA page_size = 65536; VACUUM;
+    let ballast =
+        "PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF; PRAGMA page_size = 65536; VACUUM;
                    CREATE TABLE ballast AS SELECT zeroblob(65 << 20); PRAGMA journal_mode = WAL";
     world.open("outbox").execute_batch(ballast).unwrap();
     let (world, _agent) = sent_in(world, 60);
@@ -93,7 +105,10 @@ fn erasure_waits_for_space_says_why_and_lets_sending_continue() {
         }
     }
     let mount = |options: &str, path: &std::path::Path| {
-        let status = Command::new("mount").args(["-t", "tmpfs", "-o", options, "tmpfs"]).arg(path).status();
+        let status = Command::new("mount")
+            .args(["-t", "tmpfs", "-o", options, "tmpfs"])
+            .arg(path)
+            .status();
         assert!(status.unwrap().success());
     };
     programs::require_root();
@@ -106,13 +121,18 @@ fn erasure_waits_for_space_says_why_and_lets_sending_continue() {
     let _disk = disk; // unmounted before the folder is removed
     world.skip(31 * DAY);
     world.hurry("status says why", || {
-        world.command(&["status"]).text().contains("needs 80 MiB of free disk space")
+        world
+            .command(&["status"])
+            .text()
+            .contains("needs 80 MiB of free disk space")
     });
     world.ends(&world.insert("next"), "SENT", 1);
     assert!(!is_erased(&world));
     mount("remount,size=128m", &world.path("state"));
     world.skip(Duration::from_secs(60));
-    world.hurry("the text is erased", || is_erased(&world) && traces(&world) == 0);
+    world.hurry("the text is erased", || {
+        is_erased(&world) && traces(&world) == 0
+    });
 }
 
 #[test]
@@ -127,7 +147,9 @@ fn a_row_that_was_sent_under_a_1970_clock_stays_in_the_outbox() {
                      UPDATE outbox SET status = 'SENT', updated_at_ms = 1 WHERE message_id = 'old'; COMMIT";
     world.open("outbox").execute_batch(forgotten).unwrap();
     world.set_clock_off(0);
-    wait("the first day begins", || world.ask("inbox", "SELECT count(*) > 0 FROM day") == Some(true));
+    wait("the first day begins", || {
+        world.ask("inbox", "SELECT count(*) > 0 FROM day") == Some(true)
+    });
     world.skip(DAY);
     wait("the outbox is cleaned", || world.told("old").is_empty());
     assert_eq!(world.told(&id), "SENT");

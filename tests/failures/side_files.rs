@@ -1,4 +1,5 @@
-//! Files that the agent writes together with other programs: a deleted `-wal` or `-shm`, and a status that an application sets.
+//! Files that the agent writes together with other programs: a deleted `-wal` or `-shm`, and a
+//! status that an application sets.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
@@ -19,15 +20,24 @@ struct Shell(Child);
 impl Shell {
     fn open(world: &World) -> Self {
         let mut command = Command::new(programs::find("sqlite3"));
-        let command =
-            command.arg("-bail").arg(world.database("outbox")).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let command = command
+            .arg("-bail")
+            .arg(world.database("outbox"))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
         Self(command.spawn().unwrap())
     }
 
     /// Whether the statements succeeded.
     fn run(&mut self, sql: &str) -> bool {
-        writeln!(self.0.stdin.as_ref().unwrap(), ".timeout 60000\n{sql}\nSELECT 'done';").unwrap();
-        BufReader::new(self.0.stdout.as_mut().unwrap()).lines().any(|line| line.unwrap() == "done")
+        writeln!(
+            self.0.stdin.as_ref().unwrap(),
+            ".timeout 60000\n{sql}\nSELECT 'done';"
+        )
+        .unwrap();
+        BufReader::new(self.0.stdout.as_mut().unwrap())
+            .lines()
+            .any(|line| line.unwrap() == "done")
     }
 }
 
@@ -46,9 +56,15 @@ fn delete(world: &World, database: &str, ends: &[&str]) {
 
 #[track_caller]
 fn assert_reported(world: &World, file: &str) {
-    wait("status names the file", || world.command(&["status"]).text().contains(file));
+    wait("status names the file", || {
+        world.command(&["status"]).text().contains(file)
+    });
     let check = world.command(&["check"]);
-    assert!(check.code != 0 && check.text().contains(file), "{}", check.text());
+    assert!(
+        check.code != 0 && check.text().contains(file),
+        "{}",
+        check.text()
+    );
 }
 
 #[test]
@@ -64,8 +80,10 @@ fn f38_commits_survive_the_deletion_of_the_side_files_of_the_outbox() {
             wait("it waits", || world.told(&opted_out) == "PUBLISHED");
             delete(&world, "outbox", ends);
             // With only the WAL deleted, SQLite may notice that the index describes another file.
-            let is_committed = Shell::open(&world)
-                .run(&format!("BEGIN; {OPT_OUT} {} COMMIT;", message("late", "01000000003")));
+            let is_committed = Shell::open(&world).run(&format!(
+                "BEGIN; {OPT_OUT} {} COMMIT;",
+                message("late", "01000000003")
+            ));
             assert!(is_committed || ends == ["-wal"]);
             world.exits(0, &["resume"]);
             assert_reported(&world, &format!("outbox.db{}", ends[0]));
@@ -121,9 +139,13 @@ fn the_commits_of_a_program_that_keeps_the_deleted_files_open_survive_too() {
 fn an_outbox_that_was_locked_at_the_start_is_guarded_too() {
     let world = World::new();
     let producer = world.open("outbox");
-    producer.execute_batch("PRAGMA journal_mode = DELETE; BEGIN IMMEDIATE").unwrap();
+    producer
+        .execute_batch("PRAGMA journal_mode = DELETE; BEGIN IMMEDIATE")
+        .unwrap();
     let _agent = world.launch(&[]);
-    wait("it runs", || world.ask("inbox", "SELECT 1 FROM meta WHERE key = 'running'") == Some(1));
+    wait("it runs", || {
+        world.ask("inbox", "SELECT 1 FROM meta WHERE key = 'running'") == Some(1)
+    });
     drop(producer);
     world.ends(&world.insert("first"), "SENT", 1);
     delete(&world, "outbox", &["-shm"]);
@@ -139,7 +161,11 @@ fn the_inbox_keeps_its_history_when_its_side_files_are_deleted() {
         world.ends(&first, "SENT", 1);
         delete(&world, "inbox", ends);
         let second = world.insert("second");
-        wait("it is noticed", || agent.log().contains(&format!("inbox.db{} was deleted", ends[0])));
+        wait("it is noticed", || {
+            agent
+                .log()
+                .contains(&format!("inbox.db{} was deleted", ends[0]))
+        });
         assert_eq!(world.requests(&second), 0);
         agent.kill();
         let _agent = world.start();
@@ -151,10 +177,15 @@ fn the_inbox_keeps_its_history_when_its_side_files_are_deleted() {
 #[test]
 fn the_status_of_a_claimed_row_cannot_be_set() {
     let world = World::new();
-    let id = world.insert_with("claimed", &[("not_before_ms", &(world.now_ms() + 3_600_000).to_string())]);
+    let id = world.insert_with(
+        "claimed",
+        &[("not_before_ms", &(world.now_ms() + 3_600_000).to_string())],
+    );
     world.insert("unclaimed");
     let outbox = world.open("outbox");
-    outbox.execute_batch("UPDATE outbox SET status = 'CANCELLED' WHERE dedup_key = 'unclaimed'").unwrap();
+    outbox
+        .execute_batch("UPDATE outbox SET status = 'CANCELLED' WHERE dedup_key = 'unclaimed'")
+        .unwrap();
     let _agent = world.start();
     wait("it is claimed", || world.told(&id) == "PUBLISHED");
     for change in [
@@ -163,7 +194,9 @@ fn the_status_of_a_claimed_row_cannot_be_set() {
         "message_id = 'other'",
     ] {
         let error = outbox
-            .execute_batch(&format!("UPDATE outbox SET {change} WHERE dedup_key = 'claimed'"))
+            .execute_batch(&format!(
+                "UPDATE outbox SET {change} WHERE dedup_key = 'claimed'"
+            ))
             .expect_err(change);
         assert!(error.to_string().contains("outbox_request"), "{error}");
     }

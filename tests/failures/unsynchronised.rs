@@ -18,12 +18,17 @@ pub fn unsynchronised(settings: &str) -> World {
 /// A message with a deadline in three minutes, which was inserted `age_ms` ago.
 pub fn code(world: &World, key: &str, age_ms: i64) -> String {
     let [created, deadline] = [-age_ms, 180_000].map(|ms| (world.now_ms() + ms).to_string());
-    world.insert_with(key, &[("created_at_ms", &created), ("expires_at_ms", &deadline)])
+    world.insert_with(
+        key,
+        &[("created_at_ms", &created), ("expires_at_ms", &deadline)],
+    )
 }
 
 #[track_caller]
 pub fn waits_for_the_clock(world: &World, id: &str) {
-    wait("it waits for the clock", || reason(world, id).starts_with("CLOCK"));
+    wait("it waits for the clock", || {
+        reason(world, id).starts_with("CLOCK")
+    });
     assert_eq!(world.requests(id), 0);
 }
 
@@ -73,7 +78,8 @@ fn trust_survives_a_restart_but_no_jump_or_reboot() {
         agent.kill();
         world.set_clock_off(off_ms);
         world.write("rebooted", rebooted);
-        let _agent = world.start_with(&[("REBOOTED_FILE", world.path("rebooted").to_str().unwrap())]);
+        let _agent =
+            world.start_with(&[("REBOOTED_FILE", world.path("rebooted").to_str().unwrap())]);
         assert_eq!(is_trusted(&world), expected, "{off_ms} {rebooted}");
     }
 }
@@ -95,7 +101,11 @@ fn a_vendor_with_a_clock_of_its_own_confirms_ours() {
         let (mut stream, _) = listener.accept().unwrap();
         stream.read_exact(&mut [0]).unwrap();
         let date = jiff::Timestamp::now().strftime("%a, %d %b %Y %H:%M:%S GMT");
-        write!(stream, "HTTP/1.1 200 OK\r\nDate: {date}\r\nContent-Length: 0\r\n\r\n").unwrap();
+        write!(
+            stream,
+            "HTTP/1.1 200 OK\r\nDate: {date}\r\nContent-Length: 0\r\n\r\n"
+        )
+        .unwrap();
         wait("it is accepted", || world.status(&id) == "SENT");
         assert_eq!(is_trusted(&world), expected, "{off_ms}");
         if expected {

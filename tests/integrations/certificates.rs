@@ -9,10 +9,16 @@ fn https_vendor() -> (World, Server) {
     let world = World::new();
     std::fs::create_dir(world.path("certs")).unwrap();
     let authority = Authority::new("private", &world.path("certs/ca.pem"));
-    let server = Server::start(Security::Tls(authority.server(Flaw::None)), vec![vec![Step::Request]]);
+    let server = Server::start(
+        Security::Tls(authority.server(Flaw::None)),
+        vec![vec![Step::Request]],
+    );
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
     let plain = format!("http://{}", world.vendor.address());
-    world.write("onceward.toml", &settings.replace(&plain, &format!("https://{}", server.address)));
+    world.write(
+        "onceward.toml",
+        &settings.replace(&plain, &format!("https://{}", server.address)),
+    );
     (world, server)
 }
 
@@ -29,7 +35,10 @@ fn the_environment_selects_the_store() {
         ("SSL_CERT_FILE", "missing.pem", "missing.pem"),
     ] {
         let mut check = world.program(&["check", "gateway"]);
-        check.env_remove("SSL_CERT_FILE").env_remove("SSL_CERT_DIR").env(variable, world.path(path));
+        check
+            .env_remove("SSL_CERT_FILE")
+            .env_remove("SSL_CERT_DIR")
+            .env(variable, world.path(path));
         let output = String::from_utf8(check.output().unwrap().stdout).unwrap();
         assert!(output.contains(expected), "{variable}={path}: {output}");
     }
@@ -56,8 +65,16 @@ fn the_bundle_of_each_distribution_is_found() {
 fn what_openssl_makes_is_used_or_refused_with_its_cause() {
     let (world, port) = (World::new(), crate::support::ports::reserve());
     let mut script = std::process::Command::new("bash");
-    script.args(["-c", include_str!("certificates.sh")]).current_dir(world.folder.path());
-    script.env("PROGRAM", world.program(&[]).get_program()).env("PORT", port.port().to_string());
+    script
+        .args(["-c", include_str!("certificates.sh")])
+        .current_dir(world.folder.path());
+    script
+        .env("PROGRAM", world.program(&[]).get_program())
+        .env("PORT", port.port().to_string());
     let output = script.output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+    );
 }

@@ -1,4 +1,5 @@
-//! Onceward beside other software: application frameworks, other languages, RabbitMQ, systemd and the host system.
+//! Onceward beside other software: application frameworks, other languages, RabbitMQ, systemd and
+//! the host system.
 
 #[path = "../support/postgres.rs"]
 mod postgres;

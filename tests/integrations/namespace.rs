@@ -1,4 +1,5 @@
-//! Runs shell scripts as root in a private mount namespace, so that they can change `/etc` without touching the host's.
+//! Runs shell scripts as root in a private mount namespace, so that they can change `/etc` without
+//! touching the host's.
 
 use std::process::Command;
 
@@ -33,7 +34,14 @@ pub fn run(script: &str) {
     let folder = tempfile::tempdir().unwrap();
     let vendor = onceward_sandbox::Sandbox::start(Default::default()).unwrap();
     let output = Command::new("unshare")
-        .args(["--mount", "--propagation", "private", "sh", "-euxc", &format!("{SETUP}{script}")])
+        .args([
+            "--mount",
+            "--propagation",
+            "private",
+            "sh",
+            "-euxc",
+            &format!("{SETUP}{script}"),
+        ])
         .current_dir(&folder)
         .env_clear()
         .env("PATH", std::env::var_os("PATH").unwrap())
@@ -42,5 +50,9 @@ pub fn run(script: &str) {
         .output()
         .expect("unshare is installed");
     let stdout = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "{stdout}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{stdout}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
 }

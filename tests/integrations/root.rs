@@ -95,8 +95,13 @@ fn the_audit_log_names_the_caller() {
         backup.path().display()
     ));
     let inbox = rusqlite::Connection::open(backup.path().join("inbox.db")).unwrap();
-    let names: String =
-        inbox.query_row("SELECT group_concat(who ORDER BY id) FROM audit", [], |row| row.get(0)).unwrap();
+    let names: String = inbox
+        .query_row(
+            "SELECT group_concat(who ORDER BY id) FROM audit",
+            [],
+            |row| row.get(0),
+        )
+        .unwrap();
     assert_eq!(names, "root,admin,root,root,root,admin,root,root");
 }
 

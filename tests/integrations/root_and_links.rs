@@ -2,7 +2,8 @@
 
 use crate::namespace;
 
-/// A branch with a message, a followed source and an off-site repository. Only root can enter `private`.
+/// A branch with a message, a followed source and an off-site repository. Only root can enter
+/// `private`.
 const BRANCH: &str = r#"
     onceward init
     install -d -o onceward /run/onceward

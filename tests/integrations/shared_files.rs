@@ -1,4 +1,5 @@
-//! An application's file that the agent writes, with the application as another user and the agent under the unit's umask.
+//! An application's file that the agent writes, with the application as another user and the agent
+//! under the unit's umask.
 
 use crate::namespace;
 
@@ -20,7 +21,8 @@ umask 077
 #[test]
 #[ignore = "needs root, mount namespaces, sqlite3 and strace"]
 fn side_files_never_appear_with_the_mode_of_the_umask() {
-    // Each fchmod is delayed, so a file that SQLite has created stays private for long enough to be seen.
+    // Each fchmod is delayed, so a file that SQLite has created stays private for long enough to be
+    // seen.
     namespace::run(&format!(
         r#"{SETUP}
         onceward source add shop $db

@@ -1,5 +1,6 @@
-//! The unit's system call filter allows the calls that the agent really makes. A denied call only returns EPERM, so a gap in the
-//! filter can go unnoticed in production. `packaging/test` runs the unit itself, under systemd.
+//! The unit's system call filter allows the calls that the agent really makes. A denied call only
+//! returns EPERM, so a gap in the filter can go unnoticed in production. `packaging/test` runs the
+//! unit itself, under systemd.
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
@@ -13,18 +14,35 @@ fn expand(name: &str) -> BTreeSet<String> {
         return BTreeSet::from([name.to_owned()]);
     }
     let mut analyze = Command::new(programs::find("systemd-analyze"));
-    let output = analyze.args(["syscall-filter", name]).output().expect("systemd-analyze runs");
+    let output = analyze
+        .args(["syscall-filter", name])
+        .output()
+        .expect("systemd-analyze runs");
     assert!(output.status.success(), "{output:?}");
     let listing = String::from_utf8_lossy(&output.stdout);
     let members = listing.lines().skip(1).map(str::trim);
-    members.filter(|member| !member.is_empty() && !member.starts_with('#')).flat_map(expand).collect()
+    members
+        .filter(|member| !member.is_empty() && !member.starts_with('#'))
+        .flat_map(expand)
+        .collect()
 }
 
 fn allowed_by(unit: &str) -> BTreeSet<String> {
     let mut allowed = BTreeSet::new();
-    for filter in unit.lines().filter_map(|line| line.strip_prefix("SystemCallFilter=")) {
-        let calls = filter.trim_start_matches('~').split_whitespace().flat_map(expand).collect();
-        allowed = if filter.starts_with('~') { &allowed - &calls } else { &allowed | &calls };
+    for filter in unit
+        .lines()
+        .filter_map(|line| line.strip_prefix("SystemCallFilter="))
+    {
+        let calls = filter
+            .trim_start_matches('~')
+            .split_whitespace()
+            .flat_map(expand)
+            .collect();
+        allowed = if filter.starts_with('~') {
+            &allowed - &calls
+        } else {
+            &allowed | &calls
+        };
     }
     allowed
 }
@@ -33,7 +51,8 @@ fn allowed_by(unit: &str) -> BTreeSet<String> {
 fn calls_of_an_agent() -> BTreeSet<String> {
     let world = World::new();
     world.insert("order");
-    // Without the test clock of `World::program`, so that the agent queries the kernel. With -D the agent is our own child.
+    // Without the test clock of `World::program`, so that the agent queries the kernel. With -D the
+    // agent is our own child.
     let agent = Command::new(programs::find("strace"))
         .args(["-D", "-f", "-o"])
         .arg(world.path("trace"))
@@ -48,10 +67,16 @@ fn calls_of_an_agent() -> BTreeSet<String> {
     let output = agent.wait_with_output().expect("the agent ends");
     assert!(is_sent && output.status.success(), "{output:?}");
 
-    // A line reads `1234  fdatasync(5) = 0`. A call that was cut off by the exit can appear as `???`.
+    // A line reads `1234  fdatasync(5) = 0`. A call that was cut off by the exit can appear as
+    // `???`.
     let trace = std::fs::read_to_string(world.path("trace")).expect("a trace");
-    let calls = trace.lines().filter_map(|line| line.split_whitespace().nth(1)?.split_once('('));
-    calls.map(|(name, _)| name.to_owned()).filter(|name| name != "???").collect()
+    let calls = trace
+        .lines()
+        .filter_map(|line| line.split_whitespace().nth(1)?.split_once('('));
+    calls
+        .map(|(name, _)| name.to_owned())
+        .filter(|name| name != "???")
+        .collect()
 }
 
 #[test]
@@ -61,7 +86,13 @@ fn the_unit_allows_the_system_calls_of_the_agent() {
     if rustix::process::geteuid().is_root() {
         calls.remove("fchown"); // SQLite calls it only as root, and the service is never root
     }
-    assert!(calls.iter().any(|call| call.contains("adjtime")), "the clock was never queried: {calls:?}");
+    assert!(
+        calls.iter().any(|call| call.contains("adjtime")),
+        "the clock was never queried: {calls:?}"
+    );
     let denied = &calls - &allowed_by(include_str!("../../systemd/onceward.service"));
-    assert!(denied.is_empty(), "systemd/onceward.service denies {denied:?}");
+    assert!(
+        denied.is_empty(),
+        "systemd/onceward.service denies {denied:?}"
+    );
 }

@@ -1,12 +1,15 @@
-//! The judge: the real program with everything against it at once. In the end the vendor's own count must agree with the
-//! databases.
+//! The judge: the real program with everything against it at once. In the end the vendor's own
+//! count must agree with the databases.
 //!
-//! Programs insert events into three databases, each event twice, and delete what is finished. People hold, release and
-//! cancel. The vendor breaks in all its ways, and the agent is killed again and again. Then the faults cease, and all must end.
-//! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and erases.
+//! Programs insert events into three databases, each event twice, and delete what is finished.
+//! People hold, release and cancel. The vendor breaks in all its ways, and the agent is killed
+//! again and again. Then the faults cease, and all must end.
+//! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and
+//! erases.
 //!
-//! `JUDGE_MINUTES=60 cargo test --test judge -- --nocapture` goes on for an hour, with new numbers in each round.
-//! `JUDGE_SEED=N` makes the choices of one round again; its timing is never the same.
+//! `JUDGE_MINUTES=60 cargo test --test judge -- --nocapture` goes on for an hour, with new numbers
+//! in each round. `JUDGE_SEED=N` makes the choices of one round again; its timing is never the
+//! same.
 
 mod careless;
 #[path = "../support/mod.rs"]
@@ -79,7 +82,11 @@ fn nor_does_one_who_restores_off_site_copies() {
 }
 
 fn play_rounds(round: fn(Rng)) {
-    let number = |name| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
+    let number = |name| {
+        std::env::var(name)
+            .ok()
+            .and_then(|text| text.parse::<u64>().ok())
+    };
     let time = Duration::from_secs(60 * number("JUDGE_MINUTES").unwrap_or(0));
     let mut seed = load::seed("JUDGE_SEED", 3);
     let begun = Instant::now();
@@ -106,7 +113,9 @@ fn round(mut dice: Rng) {
                 jobs.push(scope.spawn(move || job(path, run, dice)));
             }
         }
-        kill_again_and_again(&world, &mut dice, || jobs.iter().all(|job| job.is_finished()))
+        kill_again_and_again(&world, &mut dice, || {
+            jobs.iter().all(|job| job.is_finished())
+        })
     });
 
     world.faults(REFUSED);
@@ -134,7 +143,8 @@ fn databases(world: &World) -> Vec<Database> {
     for (name, journal) in [("shop", "WAL"), ("till", "DELETE")] {
         let path = world.path(&format!("{name}.db"));
         let application = Connection::open(&path).expect("opened");
-        let tables = format!("PRAGMA journal_mode = {journal}; CREATE TABLE sale (id INTEGER PRIMARY KEY)");
+        let tables =
+            format!("PRAGMA journal_mode = {journal}; CREATE TABLE sale (id INTEGER PRIMARY KEY)");
         application.execute_batch(&tables).expect("made");
         let added = world.command(&["source", "add", name, path.to_str().expect("UTF-8")]);
         assert_eq!(added.code, 0, "{}", added.text());
@@ -143,15 +153,17 @@ fn databases(world: &World) -> Vec<Database> {
     databases
 }
 
-/// A program's job, which somebody has started twice: a message for each event. Now and then it dies before its commit, and
-/// does the same again.
+/// A program's job, which somebody has started twice: a message for each event. Now and then it
+/// dies before its commit, and does the same again.
 fn job(path: &Path, run: u32, mut dice: Rng) {
     let mut database = Connection::open(path).expect("opened");
     database.busy_timeout(SOON).expect("set");
     let mut next = 0;
     while next < events() {
         let end = events().min(next + dice.u32(1..20));
-        let tx = database.transaction_with_behavior(TransactionBehavior::Immediate).expect("begun");
+        let tx = database
+            .transaction_with_behavior(TransactionBehavior::Immediate)
+            .expect("begun");
         for event in next..end {
             let customer = format!("0100000{:04}", event % CUSTOMERS);
             let price = if has_two_prices(event) { run } else { 0 };
@@ -168,7 +180,8 @@ fn job(path: &Path, run: u32, mut dice: Rng) {
             tx.execute(insert, row).expect("inserted");
         }
         if dice.u8(..10) == 0 {
-            let finished = "DELETE FROM outbox WHERE status IN ('SENT', 'FAILED', 'SKIPPED', 'CANCELLED')";
+            let finished =
+                "DELETE FROM outbox WHERE status IN ('SENT', 'FAILED', 'SKIPPED', 'CANCELLED')";
             tx.execute(finished, []).expect("deleted");
         }
         if dice.u8(..20) > 0 {
@@ -184,7 +197,8 @@ fn has_two_prices(event: u32) -> bool {
     event % 50 == 7
 }
 
-/// The agent lives for a moment, again and again, while people want something of it. Returns how often it was killed.
+/// The agent lives for a moment, again and again, while people want something of it. Returns how
+/// often it was killed.
 fn kill_again_and_again(world: &World, dice: &mut Rng, is_over: impl Fn() -> bool) -> u32 {
     let (mut kills, mut people) = (0, Vec::new());
     while kills < load::size(8, 20) || !is_over() {
@@ -193,10 +207,17 @@ fn kill_again_and_again(world: &World, dice: &mut Rng, is_over: impl Fn() -> boo
         let mut agent = world.launch(&[]);
         let wish = WISHES[dice.usize(..WISHES.len())];
         let mut person = world.program(wish);
-        let person = person.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
+        let person = person
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .expect("it runs");
         people.push((wish, person));
         let requests = world.vendor.ledger().totals().arrived as usize + dice.usize(1..300);
-        world.vendor.ledger().wait_for(requests, Duration::from_millis(dice.u64(..2_000)));
+        world
+            .vendor
+            .ledger()
+            .wait_for(requests, Duration::from_millis(dice.u64(..2_000)));
         // If the command was first, it has the folder, and the agent has ended by itself.
         kills += u32::from(agent.ended().is_none());
         if dice.u8(..5) == 0 && agent.ended().is_none() {
@@ -219,10 +240,14 @@ fn kill_again_and_again(world: &World, dice: &mut Rng, is_over: impl Fn() -> boo
     kills
 }
 
-/// Writers can keep a reader out of a file with a rollback journal. `check --ledger` then says that it could not compare it.
+/// Writers can keep a reader out of a file with a rollback journal. `check --ledger` then says that
+/// it could not compare it.
 fn has_only_found_locks(said: &str) -> bool {
     let findings = Vec::from_iter(said.lines().filter(|line| line.contains("Example: ")));
-    !findings.is_empty() && findings.iter().all(|line| line.contains("till.db: locked by another process"))
+    !findings.is_empty()
+        && findings
+            .iter()
+            .all(|line| line.contains("till.db: locked by another process"))
 }
 
 /// Whether an outbox has handed everything over, and has heard of every change.
@@ -234,5 +259,7 @@ fn knows_all(world: &World, (name, path): &Database) -> bool {
                         AND NOT EXISTS (SELECT 1 FROM outbox_conflict)
                         AND value >= ?1 FROM outbox_meta WHERE key = 'told'";
     let outbox = Connection::open(path).expect("opened");
-    outbox.query_row(knows_all, [last], |row| row.get(0)).expect("an answer")
+    outbox
+        .query_row(knows_all, [last], |row| row.get(0))
+        .expect("an answer")
 }

@@ -18,10 +18,14 @@ pub fn judge(world: &World, databases: &[Database]) -> BTreeMap<String, u32> {
         each_event_has_its_message(&inbox, name);
         let outbox = Connection::open(path).expect("opened");
         is_whole(&outbox);
-        outbox.execute("ATTACH ?1 AS agent", [world.database("inbox").to_str()]).expect("attached");
+        outbox
+            .execute("ATTACH ?1 AS agent", [world.database("inbox").to_str()])
+            .expect("attached");
         let other = "SELECT count(*) FROM outbox LEFT JOIN agent.inbox AS message USING (message_id)
                       WHERE outbox.status IS NOT iif(message.status = 'PARKED', 'PUBLISHED', message.status)";
-        let other: u32 = outbox.query_row(other, [], |row| row.get(0)).expect("a number");
+        let other: u32 = outbox
+            .query_row(other, [], |row| row.get(0))
+            .expect("a number");
         assert_eq!(other, 0, "rows of {name} say something else than the inbox");
     }
     let ledger = world.command(&["check", "--ledger"]);
@@ -29,7 +33,8 @@ pub fn judge(world: &World, databases: &[Database]) -> BTreeMap<String, u32> {
     ends
 }
 
-/// What the vendor has accepted is SENT or ERROR, and nothing came again unless it was turned away at the door.
+/// What the vendor has accepted is SENT or ERROR, and nothing came again unless it was turned away
+/// at the door.
 fn the_vendor_agrees(world: &World, inbox: &Connection) -> BTreeMap<String, u32> {
     let (mut ends, mut wrong, mut arrived) = (BTreeMap::new(), Vec::new(), 0);
     for (id, status) in pairs::<String, String>(inbox, "SELECT message_id, status FROM inbox") {
@@ -47,10 +52,22 @@ fn the_vendor_agrees(world: &World, inbox: &Connection) -> BTreeMap<String, u32>
         *ends.entry(status).or_insert(0) += 1;
     }
     for id in wrong.iter().take(3) {
-        println!("{:?}\n{}", world.vendor.ledger().counts(id), world.command(&["show", id]).text());
+        println!(
+            "{:?}\n{}",
+            world.vendor.ledger().counts(id),
+            world.command(&["show", id]).text()
+        );
     }
-    assert!(wrong.is_empty(), "{} messages are not as the vendor says", wrong.len());
-    assert_eq!(arrived, world.vendor.ledger().totals().arrived, "requests for messages that the inbox knows");
+    assert!(
+        wrong.is_empty(),
+        "{} messages are not as the vendor says",
+        wrong.len()
+    );
+    assert_eq!(
+        arrived,
+        world.vendor.ledger().totals().arrived,
+        "requests for messages that the inbox knows"
+    );
     ends
 }
 
@@ -58,12 +75,22 @@ fn the_vendor_agrees(world: &World, inbox: &Connection) -> BTreeMap<String, u32>
 fn one_after_another(world: &World, inbox: &Connection) {
     let ordered = "SELECT message_id, id FROM inbox WHERE ordering_key IS NOT NULL";
     let places: HashMap<String, i64> = pairs(inbox, ordered).into_iter().collect();
-    let ordered = "SELECT message_id, source || ordering_key FROM inbox WHERE ordering_key IS NOT NULL";
+    let ordered =
+        "SELECT message_id, source || ordering_key FROM inbox WHERE ordering_key IS NOT NULL";
     let lines: HashMap<String, String> = pairs(inbox, ordered).into_iter().collect();
     let mut last = HashMap::new();
-    for id in world.vendor.ledger().order().iter().filter(|id| lines.contains_key(*id)) {
+    for id in world
+        .vendor
+        .ledger()
+        .order()
+        .iter()
+        .filter(|id| lines.contains_key(*id))
+    {
         let before = last.insert(&lines[id], places[id]);
-        assert!(before <= Some(places[id]), "a later message of its ordering_key went before {id}");
+        assert!(
+            before <= Some(places[id]),
+            "a later message of its ordering_key went before {id}"
+        );
     }
 }
 
@@ -75,18 +102,25 @@ fn each_event_has_its_message(inbox: &Connection, source: &str) {
     let found: Vec<(u32, u32)> = pairs(inbox, &events);
     assert_eq!(found.len(), crate::events() as usize, "events of {source}");
     for (event, messages) in found {
-        assert_eq!(messages, 1 + u32::from(has_two_prices(event)), "messages for event {event} of {source}");
+        assert_eq!(
+            messages,
+            1 + u32::from(has_two_prices(event)),
+            "messages for event {event} of {source}"
+        );
     }
 }
 
 fn is_whole(database: &Connection) {
-    let found: String =
-        database.query_row("PRAGMA integrity_check", [], |row| row.get(0)).expect("an answer");
+    let found: String = database
+        .query_row("PRAGMA integrity_check", [], |row| row.get(0))
+        .expect("an answer");
     assert_eq!(found, "ok", "{:?}", database.path());
 }
 
 fn pairs<A: FromSql, B: FromSql>(database: &Connection, sql: &str) -> Vec<(A, B)> {
     let mut rows = database.prepare(sql).expect("SQL");
-    let rows = rows.query_map([], |row| Ok((row.get(0)?, row.get(1)?))).expect("rows");
+    let rows = rows
+        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))
+        .expect("rows");
     rows.map(|row| row.expect("a row")).collect()
 }

@@ -1,4 +1,5 @@
-//! A key with several versions: `release --replace`, the warning of a plain release, and bulk releases under `keep_first`.
+//! A key with several versions: `release --replace`, the warning of a plain release, and bulk
+//! releases under `keep_first`.
 
 use std::io::Write;
 use std::os::unix::net::UnixStream;
@@ -10,7 +11,8 @@ use crate::support::{World, wait};
 const PHONE: &str = "01020000001";
 const OTHER_PHONE: &str = "01020000002";
 
-/// The vendor rejects the ids `rejected*`, reports the ids `invalid*` as wrong numbers, and loses its response to `lost*`.
+/// The vendor rejects the ids `rejected*`, reports the ids `invalid*` as wrong numbers, and loses
+/// its response to `lost*`.
 fn shop() -> World {
     let world = World::with(
         "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'shop'\npassword = 'file:password'
@@ -20,11 +22,16 @@ fn shop() -> World {
     let routes = "[[route]]\nkind = 'GRADE'\ndestination = 'biz'\non_conflict = 'keep_first'
                   [[route]]\nkind = 'ORDER'\ndestination = 'biz'\n[[route]]";
     world.write("onceward.toml", &settings.replace("[[route]]", routes));
-    world.faults(&["id=rejected*,code=2000", "id=invalid*,report=4410", "id=lost*,reset"]);
+    world.faults(&[
+        "id=rejected*,code=2000",
+        "id=invalid*,report=4410",
+        "id=lost*,reset",
+    ]);
     world
 }
 
-/// The key's first word is its kind, and the second is the id of its original. Returns the id of this version.
+/// The key's first word is its kind, and the second is the id of its original. Returns the id of
+/// this version.
 fn insert(world: &World, key: &str, to: &str, text: &str) -> String {
     let (kind, id) = key.split_once(' ').unwrap();
     let values = [
@@ -34,7 +41,12 @@ fn insert(world: &World, key: &str, to: &str, text: &str) -> String {
         ("payload", &format!(r#"{{"text": "{text}"}}"#)),
     ]
     .map(|(column, value)| (column, format!("'{value}'")));
-    world.insert_with(key, &values.each_ref().map(|(column, value)| (*column, value.as_str())));
+    world.insert_with(
+        key,
+        &values
+            .each_ref()
+            .map(|(column, value)| (*column, value.as_str())),
+    );
 
     let sql = format!(
         "SELECT message_id FROM inbox WHERE dedup_key GLOB '{key}*' AND payload ->> 'text' = '{text}'"
@@ -46,13 +58,17 @@ fn insert(world: &World, key: &str, to: &str, text: &str) -> String {
 #[track_caller]
 fn has(world: &World, versions: &str) {
     let sql = "SELECT (payload ->> 'text') || '=' || ifnull(nullif(delivery, 'DELIVERED'), status) FROM inbox ORDER BY id";
-    world.hurry(versions, || world.rows("inbox", sql).replace('\n', " ") == versions);
+    world.hurry(versions, || {
+        world.rows("inbox", sql).replace('\n', " ") == versions
+    });
 }
 
 fn advice(world: &World, id: &str) -> Vec<String> {
     let story: Value = serde_json::from_str(&world.exits(0, &["show", id, "--json"])).unwrap();
     let choices = story["you_can"].as_array().unwrap().iter();
-    choices.map(|choice| choice["command"].as_str().unwrap().replace(id, "ID")).collect()
+    choices
+        .map(|choice| choice["command"].as_str().unwrap().replace(id, "ID"))
+        .collect()
 }
 
 #[test]
@@ -66,12 +82,27 @@ fn a_correction_replaces_the_waiting_versions() {
 
     assert_eq!(advice(&world, &robert)[0], "onceward release ID --replace");
     for command in [&["status"][..], &["queue", "--trouble"], &["show", &bob]] {
-        assert!(world.command(command).text().contains("release --replace"), "{command:?}");
+        assert!(
+            world.command(command).text().contains("release --replace"),
+            "{command:?}"
+        );
     }
 
-    assert!(world.exits(1, &["release", "--replace", &rob, &robert]).contains("one for each key"));
-    assert!(world.exits(1, &["release", "--replace", "ORDER a"]).contains("2 corrections"));
-    assert!(world.exits(0, &["release", "--replace", &robert, "--dry-run"]).contains("would cancel 2"));
+    assert!(
+        world
+            .exits(1, &["release", "--replace", &rob, &robert])
+            .contains("one for each key")
+    );
+    assert!(
+        world
+            .exits(1, &["release", "--replace", "ORDER a"])
+            .contains("2 corrections")
+    );
+    assert!(
+        world
+            .exits(0, &["release", "--replace", &robert, "--dry-run"])
+            .contains("would cancel 2")
+    );
     has(&world, "Bob=PENDING Rob=HELD Robert=HELD");
 
     world.exits(0, &["release", "--replace", &robert]);
@@ -97,10 +128,17 @@ fn a_corrected_number_takes_one_step_and_nothing_advises_a_resend() {
     insert(&world, "ORDER rejected", OTHER_PHONE, "B");
     assert_eq!(advice(&world, &rejected), [""; 0]);
 
-    world.exits(0, &["release", "--replace", "ORDER invalid", "ORDER rejected"]);
+    world.exits(
+        0,
+        &["release", "--replace", "ORDER invalid", "ORDER rejected"],
+    );
     has(&world, "a=UNDELIVERED b=FAILED A=SENT B=SENT");
     assert_eq!(world.rows("inbox", "SELECT problem FROM v_attention"), "");
-    assert!(world.exits(0, &["resend", "--all", "--yes"]).contains("skipped"));
+    assert!(
+        world
+            .exits(0, &["resend", "--all", "--yes"])
+            .contains("skipped")
+    );
     assert!(world.exits(1, &["resend", &rejected]).contains("cancelled"));
 }
 
@@ -114,14 +152,26 @@ fn a_replacement_can_follow_a_plain_release_and_can_be_repeated() {
     let robert = insert(&world, "ORDER a", PHONE, "Robert");
     world.exits(0, &["release", &robert]);
 
-    assert!(world.exits(0, &["release", "--replace", "ORDER a"]).contains("at its own time"));
+    assert!(
+        world
+            .exits(0, &["release", "--replace", "ORDER a"])
+            .contains("at its own time")
+    );
     world.exits(0, &["release", "--replace", "ORDER a"]);
     has(&world, "Bob=CANCELLED Robert=PENDING");
 
     world.exits(0, &["resume"]);
     has(&world, "Bob=CANCELLED Robert=SENT");
-    assert!(world.exits(1, &["release", "--replace", "ORDER a"]).contains("already accepted"));
-    assert!(world.exits(1, &["release", &bob]).contains("a correction has replaced it"));
+    assert!(
+        world
+            .exits(1, &["release", "--replace", "ORDER a"])
+            .contains("already accepted")
+    );
+    assert!(
+        world
+            .exits(1, &["release", &bob])
+            .contains("a correction has replaced it")
+    );
 }
 
 #[test]
@@ -129,7 +179,11 @@ fn a_version_that_may_have_arrived_is_not_replaced_and_a_plain_release_names_it(
     let world = shop();
     world.faults(&["id=lost*,reset,report=no", "id=rejected*,code=2000"]);
     let _agent = world.start();
-    for (key, text) in [("ORDER sent", "a"), ("ORDER lost", "b"), ("ORDER rejected", "c")] {
+    for (key, text) in [
+        ("ORDER sent", "a"),
+        ("ORDER lost", "b"),
+        ("ORDER rejected", "c"),
+    ] {
         insert(&world, key, PHONE, text);
     }
     has(&world, "a=SENT b=ERROR c=FAILED");
@@ -137,15 +191,25 @@ fn a_version_that_may_have_arrived_is_not_replaced_and_a_plain_release_names_it(
     world.exits(0, &["resend", "rejected"]);
     has(&world, "a=SENT b=FAILED c=FAILED c=SENT");
 
-    for (key, why) in [("ORDER sent", "was sent"), ("ORDER lost", "may have"), ("ORDER rejected", "was sent")]
-    {
+    for (key, why) in [
+        ("ORDER sent", "was sent"),
+        ("ORDER lost", "may have"),
+        ("ORDER rejected", "was sent"),
+    ] {
         let correction = insert(&world, key, PHONE, "new");
         assert!(!advice(&world, &correction).concat().contains("--replace"));
-        assert!(world.exits(1, &["release", "--replace", &correction]).contains(why), "{key}");
+        assert!(
+            world
+                .exits(1, &["release", "--replace", &correction])
+                .contains(why),
+            "{key}"
+        );
 
         let plain = world.command(&["release", &correction]);
         assert!(
-            plain.code == 0 && plain.error.contains("would be released") && plain.error.contains(why),
+            plain.code == 0
+                && plain.error.contains("would be released")
+                && plain.error.contains(why),
             "{}",
             plain.text()
         );
@@ -176,14 +240,28 @@ fn a_filter_takes_the_newest_correction_of_each_key() {
     let world = shop();
     world.exits(0, &["pause"]);
     let _agent = world.start();
-    for (key, text) in [("a", "a1"), ("a", "a2"), ("a", "a3"), ("b", "b1"), ("b", "b2"), ("c", "c1")] {
+    for (key, text) in [
+        ("a", "a1"),
+        ("a", "a2"),
+        ("a", "a3"),
+        ("b", "b1"),
+        ("b", "b2"),
+        ("c", "c1"),
+    ] {
         insert(&world, &format!("ORDER {key}"), PHONE, text);
     }
     world.exits(0, &["hold", "c"]);
 
-    assert!(world.exits(64, &["release", "--replace", "--all"]).contains("would cancel 3"));
+    assert!(
+        world
+            .exits(64, &["release", "--replace", "--all"])
+            .contains("would cancel 3")
+    );
     world.exits(0, &["release", "--replace", "--all", "--yes"]);
-    has(&world, "a1=CANCELLED a2=CANCELLED a3=PENDING b1=CANCELLED b2=PENDING c1=HELD");
+    has(
+        &world,
+        "a1=CANCELLED a2=CANCELLED a3=PENDING b1=CANCELLED b2=PENDING c1=HELD",
+    );
 }
 
 #[test]
@@ -205,7 +283,10 @@ fn after_a_restore_a_replaced_version_is_cancelled_or_held() {
         }
         world.exits(0, &["restore", &backup]);
         world.exits(0, &["adopt"]);
-        assert_eq!(world.status(&bob), if loses_outbox { "HELD" } else { "CANCELLED" });
+        assert_eq!(
+            world.status(&bob),
+            if loses_outbox { "HELD" } else { "CANCELLED" }
+        );
     }
 }
 
@@ -221,7 +302,11 @@ fn under_keep_first_a_bulk_release_sends_one_version_to_each_recipient() {
     }
 
     for _ in 0..2 {
-        assert!(world.exits(0, &["release", "--all", "--yes"]).contains("2 versions stay on hold"));
+        assert!(
+            world
+                .exits(0, &["release", "--all", "--yes"])
+                .contains("2 versions stay on hold")
+        );
         has(&world, "1=FAILED 2=HELD 3=HELD other=SENT 4=SENT");
     }
 
@@ -236,16 +321,32 @@ fn the_api_replaces_too() {
     let _agent = world.start();
     insert(&world, "ORDER a", PHONE, "Bob");
 
-    for (name, action, body) in [("Rob", "release", r#"{"replace": true}"#), ("Robert", "replace", "{}")] {
+    for (name, action, body) in [
+        ("Rob", "release", r#"{"replace": true}"#),
+        ("Robert", "replace", "{}"),
+    ] {
         let id = insert(&world, "ORDER a", PHONE, name);
-        assert!(world.exits(0, &["show", &id, "--json"]).contains("\"replace\""));
+        assert!(
+            world
+                .exits(0, &["show", &id, "--json"])
+                .contains("\"replace\"")
+        );
 
         let mut socket = UnixStream::connect(world.path("socket")).unwrap();
-        let head =
-            format!("POST /v1/messages/{id}/{action} HTTP/1.1\r\nHost: localhost\r\nConnection: close");
-        write!(socket, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
+        let head = format!(
+            "POST /v1/messages/{id}/{action} HTTP/1.1\r\nHost: localhost\r\nConnection: close"
+        );
+        write!(
+            socket,
+            "{head}\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        )
+        .unwrap();
         let response = std::io::read_to_string(socket).unwrap();
-        assert!(response.starts_with("HTTP/1.1 200") && response.contains(r#""replaced":1"#), "{response}");
+        assert!(
+            response.starts_with("HTTP/1.1 200") && response.contains(r#""replaced":1"#),
+            "{response}"
+        );
     }
     has(&world, "Bob=CANCELLED Rob=CANCELLED Robert=PENDING");
 }

@@ -43,7 +43,12 @@ impl Job {
             Outbox::install(&mut file).unwrap();
             world.exits(0, &["source", "add", "shop", &path]);
         }
-        Self { world, file, is_followed, runs: Cell::new(0) }
+        Self {
+            world,
+            file,
+            is_followed,
+            runs: Cell::new(0),
+        }
     }
 
     fn begin(&self) -> Transaction<'_> {
@@ -53,7 +58,12 @@ impl Job {
     /// Returns the statuses of all messages, once the agent has dealt with these.
     fn run(&self, messages: &[Message]) -> String {
         self.runs.update(|runs| runs + 1);
-        let end = Message::new(format!("end {}", self.runs.get()), "END", "01000000009", json!({"won": 0}));
+        let end = Message::new(
+            format!("end {}", self.runs.get()),
+            "END",
+            "01000000009",
+            json!({"won": 0}),
+        );
         let tx = self.begin();
         for message in messages.iter().chain([&end]) {
             match self.is_followed {
@@ -63,14 +73,27 @@ impl Job {
         }
         tx.commit().unwrap();
 
-        let file = if self.is_followed { "state/mirrors/shop.mirror.db" } else { "shop.db" };
+        let file = if self.is_followed {
+            "state/mirrors/shop.mirror.db"
+        } else {
+            "shop.db"
+        };
         let outbox = Connection::open(self.world.path(file)).unwrap();
         outbox.busy_timeout(SOON).unwrap();
         let is_done = "SELECT 1 FROM outbox WHERE dedup_key = ?1 AND status = 'SENT' AND NOT EXISTS (SELECT 1 FROM outbox_conflict)";
-        wait("the run is ingested", || outbox.prepare(is_done).unwrap().exists([&end.dedup_key]).unwrap());
+        wait("the run is ingested", || {
+            outbox
+                .prepare(is_done)
+                .unwrap()
+                .exists([&end.dedup_key])
+                .unwrap()
+        });
         wait("nothing is in flight", || self.world.count("SENDING") == 0);
         self.world
-            .rows("inbox", "SELECT status FROM inbox WHERE kind <> 'END' ORDER BY status")
+            .rows(
+                "inbox",
+                "SELECT status FROM inbox WHERE kind <> 'END' ORDER BY status",
+            )
             .replace('\n', " ")
     }
 }
@@ -81,15 +104,28 @@ fn a_recomputed_text_is_a_repeat_also_after_a_wipe() {
         let job = Job::new(is_followed);
         let _agent = job.world.start();
         assert_eq!(job.run(&[grade("a", 1), grade("a", 2)]), "SENT");
-        assert_eq!(job.run(&[Message { recipient: "010-0000-0001".into(), ..grade("a", 3) }]), "SENT");
         assert_eq!(
-            job.world.rows("inbox", "SELECT payload FROM inbox WHERE dedup_key = 'a'"),
+            job.run(&[Message {
+                recipient: "010-0000-0001".into(),
+                ..grade("a", 3)
+            }]),
+            "SENT"
+        );
+        assert_eq!(
+            job.world
+                .rows("inbox", "SELECT payload FROM inbox WHERE dedup_key = 'a'"),
             r#"{"won":1}"#
         );
 
         job.world.exits(0, &["erase", "--to", PHONE, "--yes"]);
         assert_eq!(job.run(&[grade("a", 4)]), "SENT");
-        assert_eq!(job.run(&[Message { kind: "GRADE_2".into(), ..grade("a", 5) }]), "HELD SENT");
+        assert_eq!(
+            job.run(&[Message {
+                kind: "GRADE_2".into(),
+                ..grade("a", 5)
+            }]),
+            "HELD SENT"
+        );
     });
 }
 
@@ -98,15 +134,33 @@ fn another_recipient_a_correction_and_other_routes_are_held() {
     side_by_side([false, true], |is_followed| {
         let job = Job::new(is_followed);
         let _agent = job.world.start();
-        let order = |won| Message { kind: "ORDER".into(), ..grade("order", won) };
+        let order = |won| Message {
+            kind: "ORDER".into(),
+            ..grade("order", won)
+        };
         job.world.faults(&["recipient=0400,status=400"]);
-        let failed = |won| Message { recipient: "01000000400".into(), ..grade("failed", won) };
-        let parked = Message { payload: json!({}), ..grade("parked", 0) };
-        assert_eq!(job.run(&[grade("sent", 1), parked, failed(1), order(1)]), "FAILED PARKED SENT SENT");
+        let failed = |won| Message {
+            recipient: "01000000400".into(),
+            ..grade("failed", won)
+        };
+        let parked = Message {
+            payload: json!({}),
+            ..grade("parked", 0)
+        };
+        assert_eq!(
+            job.run(&[grade("sent", 1), parked, failed(1), order(1)]),
+            "FAILED PARKED SENT SENT"
+        );
 
-        let moved = Message { recipient: "01000000002".into(), ..grade("sent", 1) };
+        let moved = Message {
+            recipient: "01000000002".into(),
+            ..grade("sent", 1)
+        };
         let again = [moved, grade("parked", 2), failed(2), order(2)];
-        assert_eq!(job.run(&again), "FAILED HELD HELD HELD HELD PARKED SENT SENT");
+        assert_eq!(
+            job.run(&again),
+            "FAILED HELD HELD HELD HELD PARKED SENT SENT"
+        );
     });
 }
 
@@ -117,14 +171,33 @@ fn enqueue_reports_a_repeat() {
         let payload = json!({"won": won}).to_string();
         let said = world.exits(
             0,
-            &["enqueue", "--key", "a", "--kind", "GRADE", "--to", PHONE, "--payload", &payload, "--json"],
+            &[
+                "enqueue",
+                "--key",
+                "a",
+                "--kind",
+                "GRADE",
+                "--to",
+                PHONE,
+                "--payload",
+                &payload,
+                "--json",
+            ],
         );
         assert!(said.contains(&format!("\"{result}\"")), "{said}");
     }
     let _agent = world.start();
-    wait("it is ingested", || world.ask("outbox", "SELECT count(*) FROM outbox_conflict") == Some(0));
+    wait("it is ingested", || {
+        world.ask("outbox", "SELECT count(*) FROM outbox_conflict") == Some(0)
+    });
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox"), Some(1));
-    assert_eq!(world.rows("outbox", "SELECT key FROM outbox_meta WHERE key GLOB 'correction:*'"), "");
+    assert_eq!(
+        world.rows(
+            "outbox",
+            "SELECT key FROM outbox_meta WHERE key GLOB 'correction:*'"
+        ),
+        ""
+    );
 }
 
 #[test]
@@ -134,7 +207,10 @@ fn a_correction_survives_a_restore() {
         let (world, backup) = (&job.world, job.world.path("backup").display().to_string());
         world.exits(0, &["backup", &backup]);
         let agent = world.start();
-        job.run(&[Message { payload: json!({}), ..grade("a", 0) }]);
+        job.run(&[Message {
+            payload: json!({}),
+            ..grade("a", 0)
+        }]);
         assert_eq!(job.run(&[grade("a", 1)]), "HELD PARKED");
         agent.stop();
 
@@ -143,7 +219,10 @@ fn a_correction_survives_a_restore() {
         world.exits(0, &["adopt"]);
         let _agent = world.start();
         wait("it is held", || {
-            world.rows("inbox", "SELECT status FROM inbox WHERE dedup_key GLOB 'a#*'") == "HELD"
+            world.rows(
+                "inbox",
+                "SELECT status FROM inbox WHERE dedup_key GLOB 'a#*'",
+            ) == "HELD"
         });
     });
 }
@@ -158,7 +237,13 @@ fn a_released_correction_takes_the_place_of_the_first() {
 
     job.world.exits(
         0,
-        &["release", &job.world.rows("inbox", "SELECT message_id FROM inbox WHERE status = 'HELD'")],
+        &[
+            "release",
+            &job.world.rows(
+                "inbox",
+                "SELECT message_id FROM inbox WHERE status = 'HELD'",
+            ),
+        ],
     );
     assert_eq!(job.run(&[grade("a", 3), grade("a", 2)]), "FAILED SENT");
 }
@@ -167,11 +252,16 @@ fn a_released_correction_takes_the_place_of_the_first() {
 fn the_client_cancels_and_reschedules_in_a_table_without_the_unused_columns() {
     let job = Job::new(true);
     job.file
-        .execute_batch("ALTER TABLE onceward_log DROP priority; ALTER TABLE onceward_log DROP class")
+        .execute_batch(
+            "ALTER TABLE onceward_log DROP priority; ALTER TABLE onceward_log DROP class",
+        )
         .unwrap();
     let _agent = job.world.start();
     let now = SystemTime::UNIX_EPOCH + Duration::from_millis(job.world.now_ms() as u64);
-    let later = |key| Message { not_before: Some(now + Duration::from_secs(3_600)), ..grade(key, 1) };
+    let later = |key| Message {
+        not_before: Some(now + Duration::from_secs(3_600)),
+        ..grade(key, 1)
+    };
     assert_eq!(job.run(&[later("a"), later("b")]), "PENDING PENDING");
 
     let tx = job.begin();
@@ -179,5 +269,7 @@ fn the_client_cancels_and_reschedules_in_a_table_without_the_unused_columns() {
     Log::reschedule(&tx, "b", now).unwrap();
     tx.commit().unwrap();
     let statuses = "SELECT status FROM inbox WHERE kind <> 'END' ORDER BY dedup_key";
-    wait("both are applied", || job.world.rows("inbox", statuses) == "CANCELLED\nSENT");
+    wait("both are applied", || {
+        job.world.rows("inbox", statuses) == "CANCELLED\nSENT"
+    });
 }

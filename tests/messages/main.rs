@@ -1,4 +1,5 @@
-//! From input to result: parsing, content, keys, limits, opt-outs, cancellations and result events, on the real program.
+//! From input to result: parsing, content, keys, limits, opt-outs, cancellations and result events,
+//! on the real program.
 
 #[path = "../support/postgres.rs"]
 mod postgres;

@@ -16,7 +16,13 @@ fn messages_and_attempts_have_the_same_code_as_in_data_of_0_1_0() {
     let id = world.insert("A");
     world.ends(&id, "ERROR", 1);
     agent.stop();
-    assert_eq!(world.ask("outbox", "SELECT reason GLOB 'UNCLEAR_RESPONSE: *' FROM outbox"), Some(true));
+    assert_eq!(
+        world.ask(
+            "outbox",
+            "SELECT reason GLOB 'UNCLEAR_RESPONSE: *' FROM outbox"
+        ),
+        Some(true)
+    );
     let check = || {
         let shown = json(&world, &["show", &id]);
         assert_eq!(shown["message"]["reason_code"], "UNCLEAR_RESPONSE");
@@ -24,8 +30,9 @@ fn messages_and_attempts_have_the_same_code_as_in_data_of_0_1_0() {
     };
     check();
     for table in ["inbox", "attempt"] {
-        let sql =
-            format!("UPDATE {table} SET reason = 'status 500: no rule in the settings matches this answer'");
+        let sql = format!(
+            "UPDATE {table} SET reason = 'status 500: no rule in the settings matches this answer'"
+        );
         world.open("inbox").execute(&sql, []).expect("updated");
     }
     check();
@@ -39,12 +46,25 @@ fn sources_and_destinations_have_codes() {
     rusqlite::Connection::open(&shop)
         .and_then(|file| file.execute_batch("CREATE TABLE orders (id)"))
         .expect("created");
-    assert_eq!(world.command(&["source", "add", "shop", shop.to_str().expect("UTF-8")]).code, 0);
+    assert_eq!(
+        world
+            .command(&["source", "add", "shop", shop.to_str().expect("UTF-8")])
+            .code,
+        0
+    );
     std::fs::remove_file(&shop).expect("removed");
     wait("the relay stores the code", || {
-        world.ask("inbox", "SELECT count(*) FROM source WHERE reason GLOB 'SOURCE_MISSING: *'") == Some(1)
+        world.ask(
+            "inbox",
+            "SELECT count(*) FROM source WHERE reason GLOB 'SOURCE_MISSING: *'",
+        ) == Some(1)
     });
-    assert_eq!(world.command(&["pause", "--note", "TIMEOUT: only a note"]).code, 0);
+    assert_eq!(
+        world
+            .command(&["pause", "--note", "TIMEOUT: only a note"])
+            .code,
+        0
+    );
     let status = json(&world, &["status"]);
     assert_eq!(status["destinations"][0]["reason_code"], "PAUSED");
     assert_eq!(status["sources"][0].get("reason_code"), Some(&Value::Null));

@@ -15,9 +15,12 @@ fn world() -> World {
 fn insert_refused(world: &World, key: &str, columns: &[(&str, &str)]) -> String {
     world.faults(&["status=503"]);
     let id = world.insert_with(key, columns);
-    let attempts =
-        format!("SELECT count(*) FROM attempt JOIN inbox ON id = message WHERE dedup_key = '{key}'");
-    wait("it is tried or held", || world.ask("inbox", &attempts) != Some(0) || world.status(&id) == "HELD");
+    let attempts = format!(
+        "SELECT count(*) FROM attempt JOIN inbox ON id = message WHERE dedup_key = '{key}'"
+    );
+    wait("it is tried or held", || {
+        world.ask("inbox", &attempts) != Some(0) || world.status(&id) == "HELD"
+    });
     assert_eq!(world.status(&id), "PENDING", "{key}");
     world.faults(&[]);
     id
@@ -61,7 +64,10 @@ fn a_cancelled_message_that_may_have_been_sent_still_counts() {
     world.ends(&world.insert("unknown"), "ERROR", 1);
     world.faults(&[]);
     run(&world, &["pause"]);
-    run(&world, &["settle", "unknown", "--not-sent", "--note", "a guess"]);
+    run(
+        &world,
+        &["settle", "unknown", "--not-sent", "--note", "a guess"],
+    );
     run(&world, &["cancel", "unknown"]);
     run(&world, &["resume"]);
     assert_is_repeat(&world, "replacement");
@@ -74,6 +80,9 @@ fn a_cancellation_that_arrives_with_the_claim_of_its_replacement_comes_first() {
     insert_refused(&world, "first", &[]);
     let cancel_at_claim = "CREATE TRIGGER mine AFTER UPDATE OF status ON outbox WHEN NEW.status = 'PUBLISHING'
                            BEGIN INSERT INTO outbox_request (dedup_key, action) VALUES ('first', 'cancel'); END";
-    world.open("outbox").execute_batch(cancel_at_claim).expect("created");
+    world
+        .open("outbox")
+        .execute_batch(cancel_at_claim)
+        .expect("created");
     world.ends(&world.insert("replacement"), "SENT", 1);
 }

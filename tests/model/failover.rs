@@ -1,7 +1,8 @@
 //! One message on a route with a fallback destination.
 //!
-//! Only a PENDING message moves, in one commit, and only if no request for it ever had an unknown outcome. Both vendors deduplicate
-//! and answer lookups, which is the hardest case: each is right about itself and knows nothing about the other.
+//! Only a PENDING message moves, in one commit, and only if no request for it ever had an unknown
+//! outcome. Both vendors deduplicate and answer lookups, which is the hardest case: each is right
+//! about itself and knows nothing about the other.
 
 use onceward::lifecycle::Status::{self, *};
 
@@ -34,8 +35,14 @@ struct Row {
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Worker {
     Idle,
-    Claimed { vendor: usize },
-    Finished { vendor: usize, next: Status, is_unknown: bool },
+    Claimed {
+        vendor: usize,
+    },
+    Finished {
+        vendor: usize,
+        next: Status,
+        is_unknown: bool,
+    },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -89,15 +96,44 @@ impl World {
     fn environment(self) -> Vec<Step> {
         let mut steps = vec![
             ("the agent is killed", self.restarted()),
-            ("a backup is made", Self { backup: Some(self.row), ..self }),
-            ("a person pauses or resumes", Self { is_paused: !self.is_paused, ..self }),
-            ("opt-out of the primary", self.with(|world| world.opted_out[PRIMARY] = true)),
-            ("opt-out of the fallback", self.with(|world| world.opted_out[FALLBACK] = true)),
+            (
+                "a backup is made",
+                Self {
+                    backup: Some(self.row),
+                    ..self
+                },
+            ),
+            (
+                "a person pauses or resumes",
+                Self {
+                    is_paused: !self.is_paused,
+                    ..self
+                },
+            ),
+            (
+                "opt-out of the primary",
+                self.with(|world| world.opted_out[PRIMARY] = true),
+            ),
+            (
+                "opt-out of the fallback",
+                self.with(|world| world.opted_out[FALLBACK] = true),
+            ),
         ];
         if let Some(row) = self.backup {
-            let status = if row.status == Pending { Held } else { row.status };
-            let row = Row { status, is_restored: true, ..row };
-            steps.push(("the backup is restored and adopted", Self { row, ..self }.restarted()));
+            let status = if row.status == Pending {
+                Held
+            } else {
+                row.status
+            };
+            let row = Row {
+                status,
+                is_restored: true,
+                ..row
+            };
+            steps.push((
+                "the backup is restored and adopted",
+                Self { row, ..self }.restarted(),
+            ));
         }
         steps
     }
@@ -114,12 +150,27 @@ impl World {
             _ => false,
         };
         if may_move && (!self.is_paused || has(MovesWhilePaused)) {
-            let row = Row { status: Pending, destination: other, has_moved: true, ..row };
-            steps.push(("the message moves", Self { row, broke_a_rule: self.is_paused, ..self }));
+            let row = Row {
+                status: Pending,
+                destination: other,
+                has_moved: true,
+                ..row
+            };
+            steps.push((
+                "the message moves",
+                Self {
+                    row,
+                    broke_a_rule: self.is_paused,
+                    ..self
+                },
+            ));
         }
         if row.status == Pending && self.worker == Worker::Idle {
             let claim = |vendor| Self {
-                row: Row { status: Sending, ..row },
+                row: Row {
+                    status: Sending,
+                    ..row
+                },
                 worker: Worker::Claimed { vendor },
                 ..self
             };
@@ -133,27 +184,59 @@ impl World {
         }
         let trusts_lookups = !row.is_restored || has(TrustsLookupsAfterARestore);
         if row.status == Error && !self.accepted[row.destination] && trusts_lookups {
-            steps.push(("a lookup says never received", self.with(|world| world.row.status = Pending)));
+            steps.push((
+                "a lookup says never received",
+                self.with(|world| world.row.status = Pending),
+            ));
         }
-        if let Worker::Finished { vendor, next, is_unknown } = self.worker {
-            let recorded =
-                Row { status: next, destination: vendor, was_unknown: row.was_unknown || is_unknown, ..row };
+        if let Worker::Finished {
+            vendor,
+            next,
+            is_unknown,
+        } = self.worker
+        {
+            let recorded = Row {
+                status: next,
+                destination: vendor,
+                was_unknown: row.was_unknown || is_unknown,
+                ..row
+            };
             let row = if row.status == Sending { recorded } else { row };
-            steps.push(("the outcome is recorded", Self { row, worker: Worker::Idle, ..self }));
+            steps.push((
+                "the outcome is recorded",
+                Self {
+                    row,
+                    worker: Worker::Idle,
+                    ..self
+                },
+            ));
         }
         steps
     }
 
     fn worker(self, mistake: Option<Mistake>) -> Vec<Step> {
-        let Worker::Claimed { vendor } = self.worker else { return Vec::new() };
+        let Worker::Claimed { vendor } = self.worker else {
+            return Vec::new();
+        };
         let finish = |world: Self, next, is_unknown| Self {
-            worker: Worker::Finished { vendor, next, is_unknown },
+            worker: Worker::Finished {
+                vendor,
+                next,
+                is_unknown,
+            },
             ..world
         };
         let checks_both = self.row.has_moved && mistake != Some(ChecksOnlyCurrentOptOuts);
         if self.opted_out[vendor] || checks_both && self.opted_out[PRIMARY] {
-            let next = if self.opted_out[PRIMARY] { Skipped } else { Pending };
-            return vec![("the final check finds an opt-out", finish(self, next, false))];
+            let next = if self.opted_out[PRIMARY] {
+                Skipped
+            } else {
+                Pending
+            };
+            return vec![(
+                "the final check finds an opt-out",
+                finish(self, next, false),
+            )];
         }
         let accepted = self.with(|world| {
             world.accepted[vendor] = true;
@@ -161,23 +244,38 @@ impl World {
         });
         vec![
             ("the vendor accepts", finish(accepted, Sent, false)),
-            ("the response is lost, and a retry is planned", finish(accepted, Pending, true)),
+            (
+                "the response is lost, and a retry is planned",
+                finish(accepted, Pending, true),
+            ),
             ("the response is lost", finish(accepted, Error, true)),
             ("the request is lost", finish(self, Error, true)),
-            ("the vendor is unreachable or out of credit", finish(self, Pending, false)),
+            (
+                "the vendor is unreachable or out of credit",
+                finish(self, Pending, false),
+            ),
         ]
     }
 }
 
 fn check(mistake: Option<Mistake>, invariant: impl Fn(World) -> bool) -> Result<usize, String> {
-    let steps =
-        |world: World| [world.dispatcher(mistake), world.worker(mistake), world.environment()].concat();
+    let steps = |world: World| {
+        [
+            world.dispatcher(mistake),
+            world.worker(mistake),
+            world.environment(),
+        ]
+        .concat()
+    };
     explore([("a message is due", World::START)], steps, invariant)
 }
 
 #[test]
 fn no_message_reaches_both_vendors_or_evades_an_opt_out_or_a_pause() {
-    println!("{} worlds", check(None, World::is_safe).unwrap_or_else(|trace| panic!("{trace}")));
+    println!(
+        "{} worlds",
+        check(None, World::is_safe).unwrap_or_else(|trace| panic!("{trace}"))
+    );
 }
 
 /// A protocol that never fails over would be safe too.

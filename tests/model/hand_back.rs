@@ -1,5 +1,6 @@
-//! Hand-back as a model: one message and two agents that stop cleanly or are killed at any step. An operator holds, releases and
-//! cancels. At most once, the database fails over to an earlier state or an inbox is restored, and an agent can be lost for good.
+//! Hand-back as a model: one message and two agents that stop cleanly or are killed at any step. An
+//! operator holds, releases and cancels. At most once, the database fails over to an earlier state
+//! or an inbox is restored, and an agent can be lost for good.
 
 use std::collections::HashSet;
 use std::hash::BuildHasherDefault;
@@ -83,7 +84,8 @@ struct Database {
 enum Fault {
     None,
     Standby(Database),
-    /// Of agent 0. It is dropped once that agent sends or obeys an operator, because the witness detects such a restore.
+    /// Of agent 0. It is dropped once that agent sends or obeys an operator, because the witness
+    /// detects such a restore.
     Backup(Inbox),
     Happened,
 }
@@ -113,7 +115,10 @@ const STEPS: [(&str, Step); 11] = [
     ("leaves", World::leave),
     ("is killed", World::kill),
     ("is reassigned", World::reassign),
-    ("takes a copy (0: of its inbox, 1: of the database)", World::copy),
+    (
+        "takes a copy (0: of its inbox, 1: of the database)",
+        World::copy,
+    ),
     ("goes back to the copy", World::restore),
 ];
 
@@ -129,9 +134,12 @@ impl World {
             (Row::Free(hold), _) => self.db.row = Row::Publishing(me, hold),
             (Row::Publishing(owner, _) | Row::Published(owner), _) if owner != me => return None,
             (Row::Publishing(_, hold), Message::None) => {
-                (inbox.message, inbox.is_confirmed, self.was_ingested) = (Message::Waiting(hold), false, true)
+                (inbox.message, inbox.is_confirmed, self.was_ingested) =
+                    (Message::Waiting(hold), false, true)
             }
-            (Row::Publishing(..), _) => (self.db.row, inbox.is_confirmed) = (Row::Published(me), true),
+            (Row::Publishing(..), _) => {
+                (self.db.row, inbox.is_confirmed) = (Row::Published(me), true)
+            }
             (Row::Published(_), Message::Sent | Message::Error | Message::Cancelled) => {
                 self.db.row = Row::Ended
             }
@@ -163,14 +171,20 @@ impl World {
     /// An operator acts on the agent that owns the message, whether it runs or not.
     fn operate(&mut self, me: usize, message: Message) -> Option<()> {
         only_if(self.db.row == Row::Published(me) && self.db.known == [true; 2])?;
-        only_if(matches!(self.inboxes[me].message, Message::Waiting(Hold::No | Hold::ByOperator)))?;
+        only_if(matches!(
+            self.inboxes[me].message,
+            Message::Waiting(Hold::No | Hold::ByOperator)
+        ))?;
         self.is_forbidden = self.requests == 0 && message != Message::Waiting(Hold::No);
         self.record(me, message)
     }
 
     fn toggle_hold(&mut self, me: usize, _: Option<Mistake>) -> Option<()> {
         let is_held = self.inboxes[me].message == Message::Waiting(Hold::ByOperator);
-        self.operate(me, Message::Waiting(if is_held { Hold::No } else { Hold::ByOperator }))
+        self.operate(
+            me,
+            Message::Waiting(if is_held { Hold::No } else { Hold::ByOperator }),
+        )
     }
 
     fn cancel(&mut self, me: usize, _: Option<Mistake>) -> Option<()> {
@@ -181,12 +195,15 @@ impl World {
         let inbox = &mut self.inboxes[me];
         let is_reconciling = self.phases[me] == Phase::Down;
         only_if(
-            (self.phases[me] == Phase::Running || is_reconciling && mistake == Some(GivesUpWhileReconciling))
+            (self.phases[me] == Phase::Running
+                || is_reconciling && mistake == Some(GivesUpWhileReconciling))
                 && inbox.message != Message::Sending
                 && inbox.tombstone.is_none(),
         )?;
         inbox.tombstone = match (inbox.message, mistake) {
-            (Message::Waiting(hold), Some(FreesTheRowFirst)) if self.db.row == Row::Published(me) => {
+            (Message::Waiting(hold), Some(FreesTheRowFirst))
+                if self.db.row == Row::Published(me) =>
+            {
                 self.db.row = Row::Free(hold);
                 return Some(());
             }
@@ -209,14 +226,17 @@ impl World {
 
     fn apply_tombstone(&mut self, me: usize, hold: Hold, mistake: Option<Mistake>) {
         let is_own = self.owns_without_doubt(me);
-        let is_same_server = self.db.known[me] || mistake == Some(FreesTheRowAfterAFailover) && is_own;
+        let is_same_server =
+            self.db.known[me] || mistake == Some(FreesTheRowAfterAFailover) && is_own;
         self.db.row = match self.db.row {
             row if is_same_server && !is_own => row,
             _ if is_same_server && hold == Hold::No => Row::Free(hold),
             _ if is_same_server => Row::Publishing(me, hold),
             row if is_own || row == Row::Missing => Row::Publishing(me, Hold::Doubt),
             Row::Free(Hold::No) if hold != Hold::No => Row::Publishing(me, Hold::Doubt),
-            Row::Publishing(owner, Hold::No) if hold != Hold::No => Row::Publishing(owner, Hold::Doubt),
+            Row::Publishing(owner, Hold::No) if hold != Hold::No => {
+                Row::Publishing(owner, Hold::Doubt)
+            }
             row => row,
         };
         self.db.applied[me] = true;
@@ -226,7 +246,8 @@ impl World {
         let (phase, tombstone) = (self.phases[me], self.inboxes[me].tombstone);
         // A cursor that is ahead of the inbox reveals a restore.
         only_if(
-            matches!(phase, Phase::Down | Phase::Stopping) && (tombstone.is_some() || !self.db.applied[me]),
+            matches!(phase, Phase::Down | Phase::Stopping)
+                && (tombstone.is_some() || !self.db.applied[me]),
         )?;
         let is_due = match mistake {
             Some(AppliesATombstoneTwice) => true,
@@ -243,14 +264,19 @@ impl World {
             self.put_back(me, mistake);
             if self.db.known == [true; 2] {
                 self.inboxes[me].is_confirmed = true;
-                self.phases[me] = if phase == Phase::Down { Phase::Running } else { Phase::Leaving };
+                self.phases[me] = if phase == Phase::Down {
+                    Phase::Running
+                } else {
+                    Phase::Leaving
+                };
             }
         }
         Some(())
     }
 
     fn put_back(&mut self, me: usize, mistake: Option<Mistake>) {
-        let is_held = matches!(self.db.row, Row::Free(hold) | Row::Publishing(_, hold) if hold != Hold::No);
+        let is_held =
+            matches!(self.db.row, Row::Free(hold) | Row::Publishing(_, hold) if hold != Hold::No);
         match self.inboxes[me].message {
             Message::None if self.db.row == Row::Published(me) => {
                 self.db.row = Row::Publishing(me, Hold::Doubt)
@@ -261,7 +287,8 @@ impl World {
             }
             Message::Waiting(_) if self.owns_without_doubt(me) => self.db.row = Row::Published(me),
             Message::Waiting(hold) => {
-                if let Row::Free(reason @ Hold::No) | Row::Publishing(_, reason @ Hold::No) = &mut self.db.row
+                if let Row::Free(reason @ Hold::No) | Row::Publishing(_, reason @ Hold::No) =
+                    &mut self.db.row
                     && mistake != Some(DoesNotRestoreHolds)
                 {
                     *reason = hold;
@@ -301,14 +328,17 @@ impl World {
     }
 
     fn reassign(&mut self, me: usize, mistake: Option<Mistake>) -> Option<()> {
-        let is_open = self.phases[me] == Phase::Down || self.phases[me] == Phase::Lost && !self.db.known[me];
+        let is_open =
+            self.phases[me] == Phase::Down || self.phases[me] == Phase::Lost && !self.db.known[me];
         only_if(is_open && self.phases[1 - me] != Phase::Lost)?;
         let (is_known, doubtful) = (self.db.known[me], Row::Publishing(1 - me, Hold::Doubt));
         self.db.row = match self.db.row {
             Row::Publishing(_, hold) if is_known && self.owns_without_doubt(me) => Row::Free(hold),
             Row::Publishing(owner, _) | Row::Published(owner) if owner == me => doubtful,
             Row::Free(_) if !is_known => doubtful,
-            Row::Publishing(..) if !is_known && mistake != Some(ReassignSkipsClaimedRows) => doubtful,
+            Row::Publishing(..) if !is_known && mistake != Some(ReassignSkipsClaimedRows) => {
+                doubtful
+            }
             row => row,
         };
         (self.phases[me], self.db.known[me]) = (Phase::Lost, true);
@@ -317,7 +347,11 @@ impl World {
 
     fn copy(&mut self, me: usize, _: Option<Mistake>) -> Option<()> {
         only_if(self.fault == Fault::None)?;
-        self.fault = if me == 0 { Fault::Backup(self.inboxes[0]) } else { Fault::Standby(self.db) };
+        self.fault = if me == 0 {
+            Fault::Backup(self.inboxes[0])
+        } else {
+            Fault::Standby(self.db)
+        };
         Some(())
     }
 
@@ -325,7 +359,10 @@ impl World {
         match std::mem::replace(&mut self.fault, Fault::Happened) {
             Fault::Backup(inbox) => self.inboxes[0] = inbox,
             Fault::Standby(db) => {
-                self.db = Database { known: [false; 2], ..db };
+                self.db = Database {
+                    known: [false; 2],
+                    ..db
+                };
                 self.kill(1, mistake); // the fence outlasts every lease
             }
             Fault::None | Fault::Happened => return None,
@@ -336,25 +373,47 @@ impl World {
 
     fn broken_promise(&self) -> Option<&'static str> {
         let had_fault = self.fault == Fault::Happened || self.phases.contains(&Phase::Lost);
-        let is_stranded = |me: usize| self.phases[me] == Phase::Leaving && self.db.row == Row::Published(me);
+        let is_stranded =
+            |me: usize| self.phases[me] == Phase::Leaving && self.db.row == Row::Published(me);
         let promises = [
             (self.requests > 1, "sent twice"),
-            (self.requests > 0 && self.is_forbidden, "sent although it was held or cancelled"),
+            (
+                self.requests > 0 && self.is_forbidden,
+                "sent although it was held or cancelled",
+            ),
             (
                 !had_fault && matches!(self.db.row, Row::Publishing(_, Hold::Doubt)),
                 "in doubt without a cause",
             ),
-            (!had_fault && (is_stranded(0) || is_stranded(1)), "stranded by a clean stop"),
-            (self.was_ingested && self.phases == [Phase::Running; 2] && self.db.row == Row::Missing, "lost"),
+            (
+                !had_fault && (is_stranded(0) || is_stranded(1)),
+                "stranded by a clean stop",
+            ),
+            (
+                self.was_ingested
+                    && self.phases == [Phase::Running; 2]
+                    && self.db.row == Row::Missing,
+                "lost",
+            ),
         ];
-        promises.into_iter().find_map(|(is_broken, what)| is_broken.then_some(what))
+        promises
+            .into_iter()
+            .find_map(|(is_broken, what)| is_broken.then_some(what))
     }
 }
 
 /// Returns the number of worlds, or the shortest way to a broken promise.
 fn search(mistake: Option<Mistake>) -> Result<usize, String> {
-    let db = Database { row: Row::Free(Hold::No), applied: [false; 2], known: [true; 2] };
-    let inboxes = [Inbox { message: Message::None, is_confirmed: false, tombstone: None }; 2];
+    let db = Database {
+        row: Row::Free(Hold::No),
+        applied: [false; 2],
+        known: [true; 2],
+    };
+    let inboxes = [Inbox {
+        message: Message::None,
+        is_confirmed: false,
+        tombstone: None,
+    }; 2];
     let start = |fault| World {
         db,
         inboxes,
@@ -364,13 +423,19 @@ fn search(mistake: Option<Mistake>) -> Result<usize, String> {
         is_forbidden: false,
         was_ingested: false,
     };
-    let before_the_insert = Fault::Standby(Database { row: Row::Missing, ..db });
+    let before_the_insert = Fault::Standby(Database {
+        row: Row::Missing,
+        ..db
+    });
     let mut worlds = vec![(start(Fault::None), None), (start(before_the_insert), None)];
     let (mut seen, mut at) = (HashSet::<_, BuildHasherDefault<Quick>>::default(), 0);
     while let Some(&(world, came_by)) = worlds.get(at) {
         if let Some(what) = world.broken_promise() {
-            let way = std::iter::successors(came_by, |&(from, ..): &(usize, usize, &str)| worlds[from].1);
-            return Err(way.fold(what.to_owned(), |rest, (_, me, name)| format!("{me} {name}; {rest}")));
+            let way =
+                std::iter::successors(came_by, |&(from, ..): &(usize, usize, &str)| worlds[from].1);
+            return Err(way.fold(what.to_owned(), |rest, (_, me, name)| {
+                format!("{me} {name}; {rest}")
+            }));
         }
         for ((name, step), me) in STEPS.into_iter().flat_map(|step| [(step, 0), (step, 1)]) {
             let mut next = world;
@@ -385,7 +450,10 @@ fn search(mistake: Option<Mistake>) -> Result<usize, String> {
 
 #[test]
 fn a_hand_back_keeps_every_promise() {
-    println!("{} worlds", search(None).unwrap_or_else(|way| panic!("{way}")));
+    println!(
+        "{} worlds",
+        search(None).unwrap_or_else(|way| panic!("{way}"))
+    );
 }
 
 #[test]

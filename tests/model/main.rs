@@ -1,9 +1,12 @@
-//! The protocol as a model. To learn the protocol, read `protocol.rs`; `world.rs` has the things that it speaks of. Then
-//! `search.rs` looks at every world that these steps can lead to, with kills, power cuts, failed commits, lost answers, old
-//! copies and hasty people, and `mistakes.rs` shows that it would find what is wrong. `shared.rs` does the same for two agents that share
-//! an outbox, `doubt.rs` for retries at a receiver that deduplicates, and `requests.rs` for cancelling and rescheduling.
+//! The protocol as a model. To learn the protocol, read `protocol.rs`; `world.rs` has the things
+//! that it speaks of. Then `search.rs` looks at every world that these steps can lead to, with
+//! kills, power cuts, failed commits, lost answers, old copies and hasty people, and `mistakes.rs`
+//! shows that it would find what is wrong. `shared.rs` does the same for two agents that share an
+//! outbox, `doubt.rs` for retries at a receiver that deduplicates, and `requests.rs` for cancelling
+//! and rescheduling.
 //!
-//! With `--nocapture`, the tests print how many worlds there are, and the shortest way to the harm that each mistake does.
+//! With `--nocapture`, the tests print how many worlds there are, and the shortest way to the harm
+//! that each mistake does.
 
 mod doubt;
 mod failover;

@@ -1,8 +1,9 @@
 //! One scheduled message, and two requests of its application to cancel or reschedule it.
 //!
-//! The relay notes the time, reads the unanswered requests, and has them applied in a commit that also stores their answers. It then
-//! writes the answers back, together with the message's state. The dispatcher claims the message only if a complete read began after
-//! it was due. A row is ingested in the same commit as its requests.
+//! The relay notes the time, reads the unanswered requests, and has them applied in a commit that
+//! also stores their answers. It then writes the answers back, together with the message's state.
+//! The dispatcher claims the message only if a complete read began after it was due. A row is
+//! ingested in the same commit as its requests.
 
 use Mistake::*;
 use Promise::*;
@@ -12,7 +13,8 @@ const LAST_TICK: u8 = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Promise {
-    /// The message is sent only as the requests allow that were committed before it was due, taken in commit order.
+    /// The message is sent only as the requests allow that were committed before it was due, taken
+    /// in commit order.
     TimelyRequestsWin,
     /// No answer contradicts what happens to the message.
     TruthfulAnswers,
@@ -91,8 +93,14 @@ struct Inbox {
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Relay {
     Idle,
-    Read { at: u8, requests: Each<Plan>, ingests: bool },
-    Applied { answers: Each<Answer> },
+    Read {
+        at: u8,
+        requests: Each<Plan>,
+        ingests: bool,
+    },
+    Applied {
+        answers: Each<Answer>,
+    },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -105,7 +113,8 @@ struct World {
     read_at: Option<u8>,
     was_restored: bool,
     // The rest is known only to the observer.
-    /// The result of the timely requests. `None` once a late one has made either outcome acceptable.
+    /// The result of the timely requests. `None` once a late one has made either outcome
+    /// acceptable.
     wanted: Option<Plan>,
     sent_at: Option<u8>,
     was_replayed: bool,
@@ -113,8 +122,17 @@ struct World {
 
 const START: World = World {
     now: 0,
-    outbox: Outbox { plan: Plan::At(FIRST_DUE), requests: [None; 2], answers: [None; 2] },
-    inbox: Inbox { plan: None, is_sent: false, is_adopted: false, answers: [None; 2] },
+    outbox: Outbox {
+        plan: Plan::At(FIRST_DUE),
+        requests: [None; 2],
+        answers: [None; 2],
+    },
+    inbox: Inbox {
+        plan: None,
+        is_sent: false,
+        is_adopted: false,
+        answers: [None; 2],
+    },
     relay: Relay::Idle,
     read_at: None,
     was_restored: false,
@@ -127,12 +145,19 @@ type Step = (&'static str, World);
 
 impl World {
     fn keeps(self, promise: Promise) -> bool {
-        let obeys = |plan| self.sent_at.is_none_or(|sent| matches!(plan, Plan::At(due) if due <= sent));
-        let Outbox { requests, answers, .. } = self.outbox;
+        let obeys = |plan| {
+            self.sent_at
+                .is_none_or(|sent| matches!(plan, Plan::At(due) if due <= sent))
+        };
+        let Outbox {
+            requests, answers, ..
+        } = self.outbox;
         match promise {
             TimelyRequestsWin => self.wanted.is_none_or(obeys),
             TruthfulAnswers => (0..2).all(|nth| match (requests[nth], answers[nth]) {
-                (Some(Plan::At(_)), Some(Answer::Applied)) if nth == 0 && requests[1].is_some() => true,
+                (Some(Plan::At(_)), Some(Answer::Applied)) if nth == 0 && requests[1].is_some() => {
+                    true
+                }
                 (Some(plan), Some(Answer::Applied)) => obeys(plan),
                 (_, Some(Answer::TooLate)) => self.sent_at.is_some() || self.was_restored,
                 (_, answer) => answer != Some(Answer::UnknownKey),
@@ -153,7 +178,11 @@ impl World {
     }
 
     fn killed(self) -> Self {
-        Self { relay: Relay::Idle, read_at: None, ..self }
+        Self {
+            relay: Relay::Idle,
+            read_at: None,
+            ..self
+        }
     }
 }
 
@@ -166,84 +195,201 @@ impl Protocol {
 
     fn steps(&self, world: World) -> Vec<Step> {
         let mut steps = vec![
-            ("time passes", World { now: LAST_TICK.min(world.now + 1), ..world }),
+            (
+                "time passes",
+                World {
+                    now: LAST_TICK.min(world.now + 1),
+                    ..world
+                },
+            ),
             ("the application cancels", world.commit(Plan::Cancelled)),
-            ("the application postpones", world.commit(Plan::At(LAST_TICK))),
-            ("the application moves it back", world.commit(Plan::At(FIRST_DUE))),
-            ("the application moves it earlier", world.commit(Plan::At(0))),
+            (
+                "the application postpones",
+                world.commit(Plan::At(LAST_TICK)),
+            ),
+            (
+                "the application moves it back",
+                world.commit(Plan::At(FIRST_DUE)),
+            ),
+            (
+                "the application moves it earlier",
+                world.commit(Plan::At(0)),
+            ),
             ("the agent is killed", world.killed()),
         ];
         if self.may_claim(world) {
-            let inbox = Inbox { is_sent: true, ..world.inbox };
-            steps.push(("the message is sent", World { inbox, sent_at: Some(world.now), ..world }));
+            let inbox = Inbox {
+                is_sent: true,
+                ..world.inbox
+            };
+            steps.push((
+                "the message is sent",
+                World {
+                    inbox,
+                    sent_at: Some(world.now),
+                    ..world
+                },
+            ));
         }
         if world.inbox.is_adopted && world.sent_at.is_none() {
-            let inbox = Inbox { is_adopted: false, ..world.inbox };
-            steps.push(("an operator finds it unsent and releases it", World { inbox, ..world }));
+            let inbox = Inbox {
+                is_adopted: false,
+                ..world.inbox
+            };
+            steps.push((
+                "an operator finds it unsent and releases it",
+                World { inbox, ..world },
+            ));
         }
         if !world.was_restored {
-            steps.extend(self.restores(World { was_restored: true, ..world }));
+            steps.extend(self.restores(World {
+                was_restored: true,
+                ..world
+            }));
         }
         steps.extend(self.relay_steps(world));
         steps
     }
 
-    fn may_claim(&self, World { inbox, now, read_at, .. }: World) -> bool {
-        let Some(Plan::At(due)) = inbox.plan else { return false };
+    fn may_claim(
+        &self,
+        World {
+            inbox,
+            now,
+            read_at,
+            ..
+        }: World,
+    ) -> bool {
+        let Some(Plan::At(due)) = inbox.plan else {
+            return false;
+        };
         let is_read = read_at.is_some_and(|at| due <= at || self.has(AnyEarlierReadCounts));
-        due <= now && !inbox.is_sent && !inbox.is_adopted && (is_read || self.has(ClaimsWithoutARead))
+        due <= now
+            && !inbox.is_sent
+            && !inbox.is_adopted
+            && (is_read || self.has(ClaimsWithoutARead))
     }
 
     fn restores(&self, world: World) -> [Step; 2] {
-        let outbox = Outbox { requests: world.outbox.requests, ..START.outbox };
+        let outbox = Outbox {
+            requests: world.outbox.requests,
+            ..START.outbox
+        };
         let plan = match world.outbox.plan {
             Plan::At(_) if self.has(AdoptKeepsItsOwnTime) => START.outbox.plan,
             plan => plan,
         };
-        let inbox = Inbox { plan: Some(plan), is_adopted: true, ..Inbox::default() };
+        let inbox = Inbox {
+            plan: Some(plan),
+            is_adopted: true,
+            ..Inbox::default()
+        };
         [
-            ("the application's file is restored", World { outbox, ..world }),
+            (
+                "the application's file is restored",
+                World { outbox, ..world },
+            ),
             // An adopted message cannot be rescheduled, so only the answers bind from here on.
-            ("the inbox is restored and adopted", World { inbox, wanted: None, ..world.killed() }),
+            (
+                "the inbox is restored and adopted",
+                World {
+                    inbox,
+                    wanted: None,
+                    ..world.killed()
+                },
+            ),
         ]
     }
 
     fn relay_steps(&self, mut world: World) -> Vec<Step> {
         match world.relay {
             Relay::Idle => self.reads(world),
-            Relay::Read { at, requests, ingests } => {
+            Relay::Read {
+                at,
+                requests,
+                ingests,
+            } => {
                 if ingests {
                     world.inbox.plan.get_or_insert(world.outbox.plan);
                 } else {
-                    world.read_at = Some(if self.has(TimeIsNotedAfterTheRead) { world.now } else { at });
+                    world.read_at = Some(if self.has(TimeIsNotedAfterTheRead) {
+                        world.now
+                    } else {
+                        at
+                    });
                 }
                 let mut answers = [None; 2];
-                for nth in if self.has(AppliesNewestFirst) { [1, 0] } else { [0, 1] } {
-                    answers[nth] = requests[nth].and_then(|request| self.apply(&mut world, nth, request));
+                for nth in if self.has(AppliesNewestFirst) {
+                    [1, 0]
+                } else {
+                    [0, 1]
+                } {
+                    answers[nth] =
+                        requests[nth].and_then(|request| self.apply(&mut world, nth, request));
                 }
-                vec![("the dispatcher commits", World { relay: Relay::Applied { answers }, ..world })]
+                vec![(
+                    "the dispatcher commits",
+                    World {
+                        relay: Relay::Applied { answers },
+                        ..world
+                    },
+                )]
             }
             Relay::Applied { answers } => {
                 world.outbox.answers = [0, 1].map(|nth| answers[nth].or(world.outbox.answers[nth]));
                 if !self.has(StateIsNotWrittenBack) {
                     world.outbox.plan = world.inbox.plan.unwrap_or(world.outbox.plan);
                 }
-                vec![("the relay writes back", World { relay: Relay::Idle, ..world })]
+                vec![(
+                    "the relay writes back",
+                    World {
+                        relay: Relay::Idle,
+                        ..world
+                    },
+                )]
             }
         }
     }
 
     fn reads(&self, world: World) -> Vec<Step> {
         let World { outbox, now, .. } = world;
-        let pending = [0, 1].map(|nth| outbox.requests[nth].filter(|_| outbox.answers[nth].is_none()));
-        let read = |requests, ingests| World { relay: Relay::Read { at: now, requests, ingests }, ..world };
-        let with_row = if self.has(IngestsWithoutItsRequests) { [None; 2] } else { pending };
-        let after_a_batch = if self.has(PartialReadCounts) { Some(now) } else { world.read_at };
+        let pending =
+            [0, 1].map(|nth| outbox.requests[nth].filter(|_| outbox.answers[nth].is_none()));
+        let read = |requests, ingests| World {
+            relay: Relay::Read {
+                at: now,
+                requests,
+                ingests,
+            },
+            ..world
+        };
+        let with_row = if self.has(IngestsWithoutItsRequests) {
+            [None; 2]
+        } else {
+            pending
+        };
+        let after_a_batch = if self.has(PartialReadCounts) {
+            Some(now)
+        } else {
+            world.read_at
+        };
         vec![
             ("the relay reads the requests", read(pending, false)),
             ("the relay claims the row", read(with_row, true)),
-            ("the relay reads a full batch for other keys", World { read_at: after_a_batch, ..world }),
-            ("the file is locked", World { read_at: self.has(FailedReadCounts).then_some(now), ..world }),
+            (
+                "the relay reads a full batch for other keys",
+                World {
+                    read_at: after_a_batch,
+                    ..world
+                },
+            ),
+            (
+                "the file is locked",
+                World {
+                    read_at: self.has(FailedReadCounts).then_some(now),
+                    ..world
+                },
+            ),
         ]
     }
 
@@ -256,7 +402,9 @@ impl Protocol {
             None => {}
         }
         let Some(plan) = inbox.plan else {
-            return self.has(RowInTheOutboxIsUnknown).then_some(Answer::UnknownKey);
+            return self
+                .has(RowInTheOutboxIsUnknown)
+                .then_some(Answer::UnknownKey);
         };
         let may_be_sent = inbox.is_sent && !self.has(CancelsASentMessage)
             || inbox.is_adopted && !self.has(AdoptedCountsAsUnsent);
@@ -293,7 +441,11 @@ fn every_promise_holds_in_every_world() {
 /// A protocol that never sends would keep the promises too.
 #[test]
 fn a_message_that_was_moved_earlier_can_be_sent_earlier() {
-    assert!(Protocol(None).check(|world| world.sent_at != Some(0)).is_err());
+    assert!(
+        Protocol(None)
+            .check(|world| world.sent_at != Some(0))
+            .is_err()
+    );
 }
 
 #[test]

@@ -11,19 +11,22 @@ use crate::world::{Event, Relay, Row, RowStatus, Worker, World};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Promise {
-    /// Never more than one request that was not proven "not sent". A person may be wrong about that; even then, a delivery
-    /// report stops the next one.
+    /// Never more than one request that was not proven "not sent". A person may be wrong about
+    /// that; even then, a delivery report stops the next one.
     AtMostOnce,
-    /// What an outbox calls PUBLISHED or finished is in the inbox, and no power cut takes back the event behind it.
+    /// What an outbox calls PUBLISHED or finished is in the inbox, and no power cut takes back the
+    /// event behind it.
     AlwaysARecord,
-    /// When nothing fails any more, the message ends or waits for a person, and its outbox says the same.
+    /// When nothing fails any more, the message ends or waits for a person, and its outbox says the
+    /// same.
     ComesToRest,
 }
 
 /// A promise that does not hold, and the shortest way there.
 pub struct Broken(Promise, Vec<String>);
 
-/// Looks until one of these promises is broken, or until everything was seen. Returns how many worlds there are.
+/// Looks until one of these promises is broken, or until everything was seen. Returns how many
+/// worlds there are.
 pub fn run(mistake: Option<Mistake>, promises: &[Promise]) -> Result<usize, Broken> {
     Mistake::make(mistake);
     let mut search = Search::default();
@@ -38,7 +41,10 @@ pub fn run(mistake: Option<Mistake>, promises: &[Promise]) -> Result<usize, Brok
                 works.push(next);
             }
         }
-        if let Some(promise) = promises.iter().find(|promise| !promise.holds(&world, works.is_empty())) {
+        if let Some(promise) = promises
+            .iter()
+            .find(|promise| !promise.holds(&world, works.is_empty()))
+        {
             return Err(search.broken(*promise, at));
         }
         search.works.push(works);
@@ -73,7 +79,8 @@ impl Search {
         number
     }
 
-    /// Whether the parts come to an end by themselves, in whatever order they work, and do not go round in circles.
+    /// Whether the parts come to an end by themselves, in whatever order they work, and do not go
+    /// round in circles.
     fn ends(&self, at: usize, known: &mut [Option<bool>]) -> bool {
         if let Some(ends) = known[at] {
             return ends;
@@ -99,16 +106,25 @@ impl Search {
 impl Promise {
     /// `is_over`: the parts have nothing left to do.
     fn holds(self, world: &World, is_over: bool) -> bool {
-        let World { outbox, outbox_on_disk, inbox, .. } = world;
+        let World {
+            outbox,
+            outbox_on_disk,
+            inbox,
+            ..
+        } = world;
         match self {
             Self::AtMostOnce => {
                 let goes_again_after_a_report = inbox.delivered && inbox.is(Status::Pending);
                 (world.requests <= 1 || world.person_was_wrong) && !goes_again_after_a_report
             }
             Self::AlwaysARecord => outbox.row.is_none_or(|row| {
-                let is_taken_over = !matches!(row.status, RowStatus::Pending | RowStatus::Publishing);
-                let is_on_disk = outbox_on_disk.row.is_some_and(|on_disk| on_disk.event == row.event);
-                !is_taken_over || is_on_disk && (has_message_of(row, world) || world.waits_for_adopt())
+                let is_taken_over =
+                    !matches!(row.status, RowStatus::Pending | RowStatus::Publishing);
+                let is_on_disk = outbox_on_disk
+                    .row
+                    .is_some_and(|on_disk| on_disk.event == row.event);
+                !is_taken_over
+                    || is_on_disk && (has_message_of(row, world) || world.waits_for_adopt())
             }),
             Self::ComesToRest => !is_over || is_at_rest(world) || world.waits_for_adopt(),
         }
@@ -138,7 +154,8 @@ fn has_message_of(row: Row, World { inbox, .. }: &World) -> bool {
     }
 }
 
-/// Breadth-first search. Returns the number of worlds, or the shortest trace to one that violates the invariant.
+/// Breadth-first search. Returns the number of worlds, or the shortest trace to one that violates
+/// the invariant.
 pub fn explore<W: Copy + Eq + Hash>(
     initial: impl IntoIterator<Item = (&'static str, W)>,
     steps: impl Fn(W) -> Vec<(&'static str, W)>,

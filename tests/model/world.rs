@@ -1,5 +1,5 @@
-//! What there is: two files, the parts of the agent, and the truth at the vendor. The methods of the files are what SQL does
-//! in `src/store/`; `protocol.rs` says who uses it when.
+//! What there is: two files, the parts of the agent, and the truth at the vendor. The methods of
+//! the files are what SQL does in `src/store/`; `protocol.rs` says who uses it when.
 
 use std::cmp::Ordering;
 
@@ -19,7 +19,8 @@ pub struct World {
     pub copy: OldCopy,
 
     pub relay: Relay,
-    /// The dispatcher's last commit reported an error, and is in the file all the same, with a claim.
+    /// The dispatcher's last commit reported an error, and is in the file all the same, with a
+    /// claim.
     pub claim_in_doubt: bool,
     pub worker: Worker,
 
@@ -50,7 +51,8 @@ pub struct Row {
 pub enum Event {
     /// The one whose message we follow.
     Ours,
-    /// Another one under the same key: an application got an old copy of its file back, and counts its orders from there.
+    /// Another one under the same key: an application got an old copy of its file back, and counts
+    /// its orders from there.
     Another,
 }
 
@@ -126,25 +128,37 @@ pub enum Outcome {
 impl RowStatus {
     /// What the program reads: PUBLISHED until the message has ended.
     pub fn of(status: Status) -> Self {
-        if status.is_finished() { Self::Ended(status) } else { Self::Published }
+        if status.is_finished() {
+            Self::Ended(status)
+        } else {
+            Self::Published
+        }
     }
 }
 
 impl Outbox {
     /// The agent has the row on its disk.
     pub fn mark(&mut self) {
-        if let Some(Row { status: status @ RowStatus::Publishing, .. }) = &mut self.row {
+        if let Some(Row {
+            status: status @ RowStatus::Publishing,
+            ..
+        }) = &mut self.row
+        {
             *status = RowStatus::Published;
         }
     }
 
-    /// Writes how the message stands, with the number of that change, if it is newer than the last one here.
+    /// Writes how the message stands, with the number of that change, if it is newer than the last
+    /// one here.
     pub fn tell(&mut self, message: Option<Message>) {
-        let Some(message) = message.filter(|message| message.change > self.told) else { return };
+        let Some(message) = message.filter(|message| message.change > self.told) else {
+            return;
+        };
         self.told = message.change;
         if let Some(row) = &mut self.row {
             let is_taken_over = !matches!(row.status, RowStatus::Pending | RowStatus::Publishing);
-            if is_taken_over && row.event == Event::Ours || TellsRowsThatWereNotTakenOver.is_made() {
+            if is_taken_over && row.event == Event::Ours || TellsRowsThatWereNotTakenOver.is_made()
+            {
                 row.status = RowStatus::of(message.status);
             }
         }
@@ -153,7 +167,13 @@ impl Outbox {
 
 impl Inbox {
     pub const fn new(agent: u8) -> Self {
-        Self { message: None, has_another: false, delivered: false, agent, is_a_copy: false }
+        Self {
+            message: None,
+            has_another: false,
+            delivered: false,
+            agent,
+            is_a_copy: false,
+        }
     }
 
     pub fn is(&self, status: Status) -> bool {
@@ -163,7 +183,11 @@ impl Inbox {
     /// Changes the status, by the table of legal moves.
     pub fn set(&mut self, status: Status) {
         let message = self.message.as_mut().expect("there is a message");
-        assert!(message.status.may_become(status), "{} -> {status} is not in the table", message.status);
+        assert!(
+            message.status.may_become(status),
+            "{} -> {status} is not in the table",
+            message.status
+        );
         message.status = status;
         message.warns = false;
     }
@@ -178,14 +202,18 @@ impl Inbox {
         self.message.as_mut().expect("there is a message").change += 1;
     }
 
-    /// The same event again changes nothing, but its outbox hears anew how it stands. Another event under the same key is
-    /// HELD, under a key of its own.
+    /// The same event again changes nothing, but its outbox hears anew how it stands. Another event
+    /// under the same key is HELD, under a key of its own.
     pub fn take_over(&mut self, event: Event, first: Status) {
         match (event, self.message) {
             (Event::Another, _) => self.has_another = true,
             (Event::Ours, Some(_)) if !NoUniqueKey.is_made() => self.tell_again(),
             (Event::Ours, _) => {
-                self.message = Some(Message { status: first, change: 0, warns: false });
+                self.message = Some(Message {
+                    status: first,
+                    change: 0,
+                    warns: false,
+                });
                 if first != Pending {
                     self.tell_again();
                 }
@@ -193,7 +221,8 @@ impl Inbox {
         }
     }
 
-    /// Records what came of a request, if the message is still SENDING. An early report knows better.
+    /// Records what came of a request, if the message is still SENDING. An early report knows
+    /// better.
     pub fn finish(&mut self, ending: Status) {
         if self.is(Sending) {
             match ending {
@@ -204,7 +233,8 @@ impl Inbox {
         }
     }
 
-    /// Whatever we thought of it, the customer has it. While a request is under way, its outcome comes first.
+    /// Whatever we thought of it, the customer has it. While a request is under way, its outcome
+    /// comes first.
     pub fn learn_delivered(&mut self) {
         self.delivered = true;
         let believed: &[Status] = if IgnoresReportsAfterNotSent.is_made() {
@@ -217,7 +247,8 @@ impl Inbox {
         }
     }
 
-    /// Believes what the outbox knows to be finished. All else that waits is HELD, and says that it may have been sent.
+    /// Believes what the outbox knows to be finished. All else that waits is HELD, and says that it
+    /// may have been sent.
     pub fn adopt(&mut self, row: Option<Row>) {
         let held = if AdoptSends.is_made() { Pending } else { Held };
         if let Some(message) = &mut self.message
@@ -228,17 +259,30 @@ impl Inbox {
             self.tell_again();
         }
         match row {
-            Some(Row { event: Event::Another, .. }) => self.has_another = true,
+            Some(Row {
+                event: Event::Another,
+                ..
+            }) => self.has_another = true,
             Some(Row { status, .. }) => {
-                let known = if let RowStatus::Ended(status) = status { status } else { held };
+                let known = if let RowStatus::Ended(status) = status {
+                    status
+                } else {
+                    held
+                };
                 match self.message {
                     None => {
-                        self.message = Some(Message { status: known, change: 1, warns: known == held });
+                        self.message = Some(Message {
+                            status: known,
+                            change: 1,
+                            warns: known == held,
+                        });
                         if self.delivered && !AdoptForgetsReports.is_made() {
                             self.learn_delivered();
                         }
                     }
-                    Some(message) if message.status != Sending && message.status.may_become(known) => {
+                    Some(message)
+                        if message.status != Sending && message.status.may_become(known) =>
+                    {
                         self.move_on(known);
                     }
                     Some(_) => {}
@@ -251,7 +295,11 @@ impl Inbox {
 
 impl World {
     pub const START: Self = {
-        let outbox = Outbox { row: None, told: 0, agent: 0 };
+        let outbox = Outbox {
+            row: None,
+            told: 0,
+            agent: 0,
+        };
         Self {
             outbox,
             outbox_on_disk: outbox,
@@ -297,12 +345,18 @@ impl World {
             OldCopy::Outbox(outbox) => count(outbox),
             OldCopy::Inbox(inbox) => {
                 inbox.agent = u8::from(inbox.agent != agent);
-                inbox.message =
-                    inbox.message.map(|message| Message { change: message.change.min(1), ..message });
+                inbox.message = inbox.message.map(|message| Message {
+                    change: message.change.min(1),
+                    ..message
+                });
             }
         }
         // If the other event is in no outbox any more, its message is none of our business.
-        let copied = if let OldCopy::Outbox(outbox) = self.copy { outbox.row } else { None };
+        let copied = if let OldCopy::Outbox(outbox) = self.copy {
+            outbox.row
+        } else {
+            None
+        };
         let rows = [self.outbox.row, self.outbox_on_disk.row, copied];
         let is_gone = rows.iter().flatten().all(|row| row.event == Event::Ours);
         if is_gone && self.relay != Relay::HandsOver(Event::Another) {

@@ -7,12 +7,17 @@ use crate::support::{Agent, World, wait};
 
 /// A script for one connection. `head` is the status, and any further header lines.
 fn respond(head: &str, body: &str) -> Vec<Step> {
-    let response = format!("HTTP/1.1 {head}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    let response = format!(
+        "HTTP/1.1 {head}\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
     vec![Step::Request, Step::Say(response.into())]
 }
 
 fn world(settings: &str) -> World {
-    World::with(&format!("[alert]\nwebhook = 'env:ONCEWARD_HOOK'\ndisk_free = '0'\n{settings}"))
+    World::with(&format!(
+        "[alert]\nwebhook = 'env:ONCEWARD_HOOK'\ndisk_free = '0'\n{settings}"
+    ))
 }
 
 fn start(world: &World, scheme: &str, server: &Server) -> Agent {
@@ -24,12 +29,18 @@ fn cause_alert(world: &World) {
 }
 
 fn is_failing(world: &World) -> bool {
-    world.command(&["metrics"]).out.contains("onceward_alert_hook_ok{hook=\"webhook\"} 0")
+    world
+        .command(&["metrics"])
+        .out
+        .contains("onceward_alert_hook_ok{hook=\"webhook\"} 0")
 }
 
 #[test]
 fn retry_after_delays_the_retry() {
-    let limited = respond("429 Too Many Requests\r\nRetry-After: 12", "/hunter2 is limited");
+    let limited = respond(
+        "429 Too Many Requests\r\nRetry-After: 12",
+        "/hunter2 is limited",
+    );
     let server = Server::start(Security::Plain, vec![limited, respond("200 OK", "ok")]);
     let world = world("");
     let agent = start(&world, "http", &server);
@@ -38,7 +49,11 @@ fn retry_after_delays_the_retry() {
     wait("the first post", || server.counts().1 == 1);
     let first = Instant::now();
     wait("the retry", || server.counts().1 == 2);
-    assert!(first.elapsed() >= Duration::from_secs(12), "{:?}", first.elapsed());
+    assert!(
+        first.elapsed() >= Duration::from_secs(12),
+        "{:?}",
+        first.elapsed()
+    );
     world.hurry("the failure is cleared", || !is_failing(&world));
     assert!(!agent.log().contains("hunter2"));
 }
@@ -46,7 +61,10 @@ fn retry_after_delays_the_retry() {
 #[test]
 fn a_permanent_error_is_reported_and_not_retried() {
     let gone = respond("410 Gone", "channel_is_archived");
-    let server = Server::start(Security::Plain, vec![gone.clone(), gone, respond("200 OK", "ok")]);
+    let server = Server::start(
+        Security::Plain,
+        vec![gone.clone(), gone, respond("200 OK", "ok")],
+    );
     let world = world("");
     let agent = start(&world, "http", &server);
     cause_alert(&world);
@@ -58,24 +76,37 @@ fn a_permanent_error_is_reported_and_not_retried() {
     assert!(agent.log().contains("not retried: PARKED"));
     assert!(is_failing(&world));
     for command in ["status", "check"] {
-        assert!(world.command(&[command]).out.contains("channel_is_archived"), "{command}");
+        assert!(
+            world
+                .command(&[command])
+                .out
+                .contains("channel_is_archived"),
+            "{command}"
+        );
     }
 
     world.faults(&["reset"]);
     world.insert("unknown");
-    world.hurry("a new alert is posted", || agent.log().contains("not retried: ERROR"));
+    world.hurry("a new alert is posted", || {
+        agent.log().contains("not retried: ERROR")
+    });
     agent.stop();
     assert!(is_failing(&world));
 
     let _agent = start(&world, "http", &server);
-    wait("the repaired webhook learns of the rejected alerts", || !is_failing(&world));
+    wait("the repaired webhook learns of the rejected alerts", || {
+        !is_failing(&world)
+    });
     assert_eq!(server.counts().1, 3);
 }
 
 #[test]
 fn the_webhook_uses_its_proxy() {
     let tunnel = vec![Step::Head, Step::Say("HTTP/1.1 200 OK\r\n\r\n".into())];
-    let proxy = Server::start(Security::Plain, vec![[tunnel, respond("200 OK", "ok")].concat()]);
+    let proxy = Server::start(
+        Security::Plain,
+        vec![[tunnel, respond("200 OK", "ok")].concat()],
+    );
     let direct = Server::start(Security::Plain, vec![respond("200 OK", "ok")]);
     let world = world(&format!("proxy = 'http://{}'", proxy.address));
     let _agent = start(&world, "http", &direct);

@@ -14,8 +14,11 @@ fn command(world: &World, parent: &Path, keep: &str) -> Command {
 }
 
 fn entries(parent: &Path) -> Vec<PathBuf> {
-    let mut paths: Vec<PathBuf> =
-        fs::read_dir(parent).into_iter().flatten().map(|entry| entry.expect("an entry").path()).collect();
+    let mut paths: Vec<PathBuf> = fs::read_dir(parent)
+        .into_iter()
+        .flatten()
+        .map(|entry| entry.expect("an entry").path())
+        .collect();
     paths.sort();
     paths
 }
@@ -26,7 +29,10 @@ fn backup(world: &World, parent: &Path, keep: &str) -> PathBuf {
     let before = entries(parent);
     let output = command(world, parent, keep).output().expect("it runs");
     assert!(output.status.success(), "{output:?}");
-    entries(parent).into_iter().find(|path| !before.contains(path)).expect("a new backup")
+    entries(parent)
+        .into_iter()
+        .find(|path| !before.contains(path))
+        .expect("a new backup")
 }
 
 #[test]
@@ -40,7 +46,12 @@ fn the_newest_backups_are_kept_whatever_the_clock_says_and_can_be_restored() {
     let newest = [backup(&world, &parent, "2"), backup(&world, &parent, "2")];
     assert_eq!(entries(&parent), newest);
     fs::remove_file(world.database("outbox")).expect("removed");
-    assert_eq!(world.command(&["restore", &newest[1].to_string_lossy()]).code, 0);
+    assert_eq!(
+        world
+            .command(&["restore", &newest[1].to_string_lossy()])
+            .code,
+        0
+    );
     assert_eq!(world.told(&id), "PENDING");
 }
 
@@ -50,7 +61,15 @@ fn only_its_own_unchanged_backups_are_deleted() -> std::io::Result<()> {
     let parent = world.path("backups");
     let new = || backup(&world, &parent, "9");
     backup(&World::new(), &parent, "1");
-    assert_eq!(world.command(&["backup", &parent.join("2020-01-01_000000").to_string_lossy()]).code, 0);
+    assert_eq!(
+        world
+            .command(&[
+                "backup",
+                &parent.join("2020-01-01_000000").to_string_lossy()
+            ])
+            .code,
+        0
+    );
     fs::rename(new(), parent.join("before-upgrade"))?;
     fs::write(new().join("notes.txt"), "mine")?;
     fs::write(new().join("inbox.db"), "truncated")?;
@@ -58,7 +77,12 @@ fn only_its_own_unchanged_backups_are_deleted() -> std::io::Result<()> {
     let linked = new();
     fs::rename(&linked, world.path("moved"))?;
     std::os::unix::fs::symlink(world.path("moved"), linked)?;
-    let files = |folders: &[PathBuf]| folders.iter().map(|folder| entries(folder)).collect::<Vec<_>>();
+    let files = |folders: &[PathBuf]| {
+        folders
+            .iter()
+            .map(|folder| entries(folder))
+            .collect::<Vec<_>>()
+    };
     let others = entries(&parent);
     let before = files(&others);
 
@@ -77,22 +101,36 @@ fn a_backup_that_fails_deletes_nothing_and_does_not_count_as_recent() -> std::io
         let check: serde_json::Value =
             serde_json::from_str(&world.command(&["check", "--json"]).out).expect("JSON");
         let mut verdicts = check["verdicts"].as_array().into_iter().flatten();
-        verdicts.find(|one| one["what"] == "backup").expect("a verdict")["verdict"].clone()
+        verdicts
+            .find(|one| one["what"] == "backup")
+            .expect("a verdict")["verdict"]
+            .clone()
     };
     let age_days = || {
         let metrics = world.command(&["metrics"]).out;
-        let seconds = metrics.lines().find_map(|line| line.strip_prefix("onceward_last_backup_age_seconds "));
+        let seconds = metrics
+            .lines()
+            .find_map(|line| line.strip_prefix("onceward_last_backup_age_seconds "));
         seconds.map(|seconds| seconds.parse::<f64>().expect("a number") as u32 / 86_400)
     };
     assert_eq!((verdict(), age_days()), ("warning".into(), None));
     let first = backup(&world, &parent, "1");
     world.skip(Duration::from_secs(3 * 86_400));
-    assert_eq!(command(&world, &parent, "0").output()?.status.code(), Some(64));
     assert_eq!(
-        command(&world, &parent, "1").env("ONCEWARD_KILL_AT", "backup-before-publish").status()?.code(),
+        command(&world, &parent, "0").output()?.status.code(),
+        Some(64)
+    );
+    assert_eq!(
+        command(&world, &parent, "1")
+            .env("ONCEWARD_KILL_AT", "backup-before-publish")
+            .status()?
+            .code(),
         None
     );
-    assert_eq!((entries(&first).len(), verdict(), age_days()), (3, "warning".into(), Some(3)));
+    assert_eq!(
+        (entries(&first).len(), verdict(), age_days()),
+        (3, "warning".into(), Some(3))
+    );
 
     let second = backup(&world, &parent, "1");
     assert_eq!((verdict(), age_days()), ("ok".into(), Some(0)));

@@ -5,7 +5,11 @@ use crate::support::World;
 #[test]
 fn the_health_check_fails_unless_the_agent_runs_and_may_send() {
     let world = World::new();
-    assert!(world.exits(1, &["status", "--check"]).contains("not running"));
+    assert!(
+        world
+            .exits(1, &["status", "--check"])
+            .contains("not running")
+    );
 
     let agent = world.start();
     world.faults(&["status=503"]);
@@ -29,13 +33,20 @@ fn the_health_check_fails_unless_the_agent_runs_and_may_send() {
 #[test]
 fn folders_in_memory_are_named_but_fail_nothing() {
     let world = World::new();
-    let trial = [world.exits(0, &["init"]), world.command(&["check"]).text(), world.start().log()];
+    let trial = [
+        world.exits(0, &["init"]),
+        world.command(&["check"]).text(),
+        world.start().log(),
+    ];
     assert!(!trial.concat().contains("Mount a volume"));
 
     let memory = tempfile::tempdir_in("/dev/shm").unwrap();
     let state = memory.path().join("state").display().to_string();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("'state'", &format!("'{state}'")));
+    world.write(
+        "onceward.toml",
+        &settings.replace("'state'", &format!("'{state}'")),
+    );
 
     let initialised = world.exits(0, &["init"]);
     let agent = world.spawn(world.program(&["run"]));
@@ -51,7 +62,11 @@ fn folders_in_memory_are_named_but_fail_nothing() {
     std::fs::remove_dir_all(format!("{state}-witness")).unwrap();
     let agent = world.spawn(world.program(&["run"]));
     crate::support::wait("it is ready", || agent.log().contains("is ready"));
-    assert!(world.exits(1, &["status", "--check"]).contains(&format!("a disk at {state}-witness")));
+    assert!(
+        world
+            .exits(1, &["status", "--check"])
+            .contains(&format!("a disk at {state}-witness"))
+    );
 }
 
 #[test]
@@ -60,5 +75,9 @@ fn init_warns_if_the_witness_has_outlasted_the_databases() {
     assert!(!world.exits(0, &["init"]).contains("sent again"));
 
     std::fs::remove_dir_all(world.path("state")).unwrap();
-    assert!(world.exits(0, &["init"]).contains("Its keys would be sent again"));
+    assert!(
+        world
+            .exits(0, &["init"])
+            .contains("Its keys would be sent again")
+    );
 }

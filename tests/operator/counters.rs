@@ -1,4 +1,5 @@
-//! No counter decreases: Prometheus would take that for a reset, and count the remaining value again.
+//! No counter decreases: Prometheus would take that for a reset, and count the remaining value
+//! again.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +10,9 @@ const ENQUEUED: &str = "onceward_messages_enqueued_total";
 
 fn counters(world: &World) -> BTreeMap<String, f64> {
     let metrics = world.command(&["metrics"]).out;
-    let samples = metrics.lines().filter(|line| !line.starts_with('#') && line.contains("_total"));
+    let samples = metrics
+        .lines()
+        .filter(|line| !line.starts_with('#') && line.contains("_total"));
     samples
         .filter_map(|line| line.rsplit_once(' '))
         .map(|(series, value)| (series.to_owned(), value.parse().unwrap()))
@@ -33,7 +36,10 @@ fn counters_survive_retention() {
         world.ends(&world.insert("two"), "SENT", 1);
         agent.stop();
         if as_in_first_release {
-            world.open("inbox").execute("DELETE FROM meta WHERE key GLOB 'counter *'", []).unwrap();
+            world
+                .open("inbox")
+                .execute("DELETE FROM meta WHERE key GLOB 'counter *'", [])
+                .unwrap();
         }
         let before = counters(&world);
         let _agent = world.start();
@@ -50,15 +56,22 @@ fn counters_survive_retention() {
 
 #[test]
 fn counters_survive_adding_and_removing_a_destination() {
-    const SECOND: &str = "[[destination]]\nname = 'second'\ntype = 'http'\nurl = 'http://VENDOR/send'";
+    const SECOND: &str =
+        "[[destination]]\nname = 'second'\ntype = 'http'\nurl = 'http://VENDOR/send'";
     let world = World::new();
     let agent = world.start();
-    world.ends(&world.insert_with("early", &[("destination", "'second'")]), "PARKED", 0);
+    world.ends(
+        &world.insert_with("early", &[("destination", "'second'")]),
+        "PARKED",
+        0,
+    );
     assert_eq!(world.command(&["cancel", "early"]).code, 0);
     agent.stop();
-    for (key, settings, status) in
-        [("added", SECOND, "SENT"), ("removed", "", "PARKED"), ("back", SECOND, "SENT")]
-    {
+    for (key, settings, status) in [
+        ("added", SECOND, "SENT"),
+        ("removed", "", "PARKED"),
+        ("back", SECOND, "SENT"),
+    ] {
         let before = counters(&world);
         world.configure(settings);
         assert_unchanged(&world, &before);

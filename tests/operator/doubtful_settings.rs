@@ -6,7 +6,10 @@ use crate::support::{World, ports};
 fn a_missing_accepted_and_a_template_in_a_url_are_warnings() {
     let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://VENDOR/{{recipient}}'\naccepted = { status = [200] }";
     let said = World::with(other).exits(0, &["check"]);
-    for (warning, name) in [("`accepted` is not set", "gateway"), ("posted as it stands", "other")] {
+    for (warning, name) in [
+        ("`accepted` is not set", "gateway"),
+        ("posted as it stands", "other"),
+    ] {
         let lines: Vec<&str> = said.lines().filter(|line| line.contains(warning)).collect();
         assert!(lines.len() == 1 && lines[0].contains(name), "{said}");
     }
@@ -20,9 +23,15 @@ fn a_shared_outbox_is_said_to_keep_holding() {
         closed.port()
     ));
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("[[route]]", "[[route]]\non_conflict = 'keep_first'"));
+    world.write(
+        "onceward.toml",
+        &settings.replace("[[route]]", "[[route]]\non_conflict = 'keep_first'"),
+    );
     let said = world.command(&["check"]).text();
-    assert!(said.contains("does not apply to the shared outbox pg"), "{said}");
+    assert!(
+        said.contains("does not apply to the shared outbox pg"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -35,21 +44,66 @@ fn ignored_settings_placeholders_and_invisible_characters_are_named() {
     };
     let plain = check(0, "", "");
 
-    std::fs::write(world.path("password"), format!("http://{}/hook \n", world.vendor.address())).unwrap();
+    std::fs::write(
+        world.path("password"),
+        format!("http://{}/hook \n", world.vendor.address()),
+    )
+    .unwrap();
     for (code, from, to, expected) in [
-        (0, "[agent]", "[agent]\nallowed_recipients = ['010-0000-2001']", "allowed_recipients is ignored"),
-        (0, "[agent]", "[alert]\nheartbeat_interval = '5m'\n[agent]", "ignored without heartbeat"),
-        (0, "/send", "/SERVICE_ID/send", "gateway.url still has a placeholder"),
-        (0, "kind = '*'", "kind = 'ORDER\u{200b}'", "kind has the invisible character U+200B"),
-        (0, "[listen]", "[listen]\ntoken = 'file:password'", "a space at its end, which counts"),
-        (1, "[agent]", "[alert]\nwebhook = 'file:password'\n[agent]", "has a space at its end"),
+        (
+            0,
+            "[agent]",
+            "[agent]\nallowed_recipients = ['010-0000-2001']",
+            "allowed_recipients is ignored",
+        ),
+        (
+            0,
+            "[agent]",
+            "[alert]\nheartbeat_interval = '5m'\n[agent]",
+            "ignored without heartbeat",
+        ),
+        (
+            0,
+            "/send",
+            "/SERVICE_ID/send",
+            "gateway.url still has a placeholder",
+        ),
+        (
+            0,
+            "kind = '*'",
+            "kind = 'ORDER\u{200b}'",
+            "kind has the invisible character U+200B",
+        ),
+        (
+            0,
+            "[listen]",
+            "[listen]\ntoken = 'file:password'",
+            "a space at its end, which counts",
+        ),
+        (
+            1,
+            "[agent]",
+            "[alert]\nwebhook = 'file:password'\n[agent]",
+            "has a space at its end",
+        ),
         (78, "type = 'http'", "type = 'http\u{a0}'", "U+00A0"),
         (78, "type = 'http'", "type\u{3000}= 'http'", "U+3000"),
-        (78, "[agent]", "[agent]\ntimezone = 'Seoul'", "did you mean Asia/Seoul?"),
+        (
+            78,
+            "[agent]",
+            "[agent]\ntimezone = 'Seoul'",
+            "did you mean Asia/Seoul?",
+        ),
     ] {
         let said = check(code, from, to);
-        assert!(said.contains(expected) && !plain.contains(expected), "{to}: {said}");
-        assert!(!said.contains("/hook") && !said.contains("0000-2001"), "{said}");
+        assert!(
+            said.contains(expected) && !plain.contains(expected),
+            "{to}: {said}"
+        );
+        assert!(
+            !said.contains("/hook") && !said.contains("0000-2001"),
+            "{said}"
+        );
     }
 
     for zone in ["KST", "JST", "GMT+9", "UTC+9"] {

@@ -11,7 +11,9 @@ use crate::support::{SOON, World, manual, wait};
 fn once_unlocked<T, E: ToString>(start: impl Fn() -> Result<T, E>) -> T {
     let mut started = None;
     wait("it starts", || {
-        started = start().inspect_err(|error| println!("{}", error.to_string())).ok();
+        started = start()
+            .inspect_err(|error| println!("{}", error.to_string()))
+            .ok();
         started.is_some()
     });
     started.unwrap()
@@ -22,8 +24,11 @@ fn a_dropped_agent_finishes_its_request_and_starts_no_other() {
     let world = World::new();
     world.faults(&["delay=500ms"]);
     let first = world.insert("first");
-    let agent =
-        Agent::start(&Settings::load_with_secrets(&world.path("onceward.toml")).unwrap(), true).unwrap();
+    let agent = Agent::start(
+        &Settings::load_with_secrets(&world.path("onceward.toml")).unwrap(),
+        true,
+    )
+    .unwrap();
     let dispatcher = agent.dispatcher().clone();
     assert!(world.vendor.ledger().wait_for(1, SOON));
 
@@ -40,9 +45,14 @@ fn it_queues_offline_and_answers_the_commands() {
     world.vendor.refuse(true).unwrap();
 
     let agent = Embedded::start(&settings).unwrap();
-    let Ok(Put::New { message_id, .. }) = agent.enqueue(message("a")) else { panic!("not new") };
+    let Ok(Put::New { message_id, .. }) = agent.enqueue(message("a")) else {
+        panic!("not new")
+    };
     assert_eq!(agent.enqueue(message("")).unwrap_err().kind, Kind::BadData);
-    assert_eq!(Embedded::start(&settings).err().unwrap().kind, Kind::TryAgain);
+    assert_eq!(
+        Embedded::start(&settings).err().unwrap().kind,
+        Kind::TryAgain
+    );
     world.exits(0, &["reload"]);
     assert!(agent.is_alive());
     agent.stop();
@@ -60,11 +70,20 @@ fn a_failed_start_leaves_nothing_running() {
     let settings = world.path("onceward.toml");
     let socket = Settings::load(&settings).unwrap().listen.socket;
     std::fs::create_dir(&socket).unwrap();
-    assert!(Embedded::start(&settings).err().unwrap().text.contains("[listen]"));
+    assert!(
+        Embedded::start(&settings)
+            .err()
+            .unwrap()
+            .text
+            .contains("[listen]")
+    );
 
-    let open =
-        std::fs::read_dir("/proc/self/fd").unwrap().flat_map(|entry| entry.unwrap().path().read_link());
-    let left: Vec<_> = open.filter(|file| file.starts_with(world.path("state"))).collect();
+    let open = std::fs::read_dir("/proc/self/fd")
+        .unwrap()
+        .flat_map(|entry| entry.unwrap().path().read_link());
+    let left: Vec<_> = open
+        .filter(|file| file.starts_with(world.path("state")))
+        .collect();
     assert!(left.is_empty(), "{left:?}");
 
     std::fs::remove_dir(&socket).unwrap();
@@ -76,6 +95,10 @@ fn a_failed_start_leaves_nothing_running() {
 fn the_front_page_shows_the_code_of_the_example() {
     let read = |file| std::fs::read_to_string(manual::path(file)).unwrap();
     let (page, example) = (read("src/lib.rs"), read("examples/embedded.rs"));
-    let code = page.split("```").nth(1).unwrap().trim_start_matches("no_run");
+    let code = page
+        .split("```")
+        .nth(1)
+        .unwrap()
+        .trim_start_matches("no_run");
     assert!(example.contains(&code.replace("//! ", "").replace("//!", "")));
 }

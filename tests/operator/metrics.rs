@@ -1,4 +1,5 @@
-//! `onceward metrics` says the same as `onceward status`, and `monitoring/` uses only what it prints.
+//! `onceward metrics` says the same as `onceward status`, and `monitoring/` uses only what it
+//! prints.
 
 use std::io::Write;
 use std::path::Path;
@@ -9,8 +10,12 @@ use serde_json::Value;
 
 /// The value of one series.
 fn value(metrics: &str, series: &str) -> f64 {
-    let line = metrics.lines().find_map(|line| line.strip_prefix(&format!("onceward_{series} ")));
-    line.unwrap_or_else(|| panic!("no {series} in:\n{metrics}")).parse().expect("a number")
+    let line = metrics
+        .lines()
+        .find_map(|line| line.strip_prefix(&format!("onceward_{series} ")));
+    line.unwrap_or_else(|| panic!("no {series} in:\n{metrics}"))
+        .parse()
+        .expect("a number")
 }
 
 /// Runs promtool, which comes with Prometheus.
@@ -24,10 +29,19 @@ fn promtool(arguments: &[&str], input: &str) {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     let mut child = command.spawn().expect("promtool is on PATH");
-    child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("written");
+    child
+        .stdin
+        .take()
+        .expect("a pipe")
+        .write_all(input.as_bytes())
+        .expect("written");
     let done = child.wait_with_output().expect("it ends");
     let said = [done.stdout, done.stderr].concat();
-    assert!(done.status.success(), "promtool {arguments:?}:\n{}", String::from_utf8_lossy(&said));
+    assert!(
+        done.status.success(),
+        "promtool {arguments:?}:\n{}",
+        String::from_utf8_lossy(&said)
+    );
 }
 
 #[test]
@@ -41,7 +55,8 @@ fn prometheus_accepts_the_metrics() {
     compare_metrics_with_status(|metrics| promtool(&["check", "metrics"], metrics));
 }
 
-/// With messages in many states, first while the agent runs and then after it has stopped. `inspect` gets both outputs.
+/// With messages in many states, first while the agent runs and then after it has stopped.
+/// `inspect` gets both outputs.
 fn compare_metrics_with_status(inspect: impl Fn(&str)) {
     let world = World::new();
     let agent = world.start();
@@ -49,7 +64,11 @@ fn compare_metrics_with_status(inspect: impl Fn(&str)) {
     world.faults(&["reset"]);
     let unknown = world.insert("unknown");
     world.ends(&unknown, "ERROR", 1);
-    world.ends(&world.insert_with("parked", &[("destination", "'nowhere'")]), "PARKED", 0);
+    world.ends(
+        &world.insert_with("parked", &[("destination", "'nowhere'")]),
+        "PARKED",
+        0,
+    );
     assert_eq!(world.command(&["settle", &unknown, "--sent"]).code, 0);
     assert_eq!(world.command(&["pause", "gateway"]).code, 0);
     for key in ["one", "two", "held"] {
@@ -67,26 +86,71 @@ fn compare_metrics_with_status(inspect: impl Fn(&str)) {
             agent.take().expect("it runs").stop();
             world.insert("not taken over");
         }
-        let status: Value = serde_json::from_str(&world.command(&["status", "--json"]).out).expect("JSON");
+        let status: Value =
+            serde_json::from_str(&world.command(&["status", "--json"]).out).expect("JSON");
         let metrics = world.command(&["metrics"]).out;
         for (series, number, in_status) in [
-            ("messages_due{destination=\"gateway\"}", 2.0, "/destinations/0/waiting"),
-            ("messages{destination=\"gateway\",state=\"pending\"}", 3.0, ""),
-            ("messages{destination=\"gateway\",state=\"sending\"}", 0.0, "/destinations/0/sending"),
-            ("messages{destination=\"gateway\",state=\"held\"}", 1.0, "/destinations/0/needs_you"),
-            ("messages{destination=\"OTHER\",state=\"parked\"}", 1.0, "/destinations/1/needs_you"),
-            ("outbox_messages{source=\"outbox\"}", f64::from(u8::from(!is_running)), "/sources/0/waiting"),
+            (
+                "messages_due{destination=\"gateway\"}",
+                2.0,
+                "/destinations/0/waiting",
+            ),
+            (
+                "messages{destination=\"gateway\",state=\"pending\"}",
+                3.0,
+                "",
+            ),
+            (
+                "messages{destination=\"gateway\",state=\"sending\"}",
+                0.0,
+                "/destinations/0/sending",
+            ),
+            (
+                "messages{destination=\"gateway\",state=\"held\"}",
+                1.0,
+                "/destinations/0/needs_you",
+            ),
+            (
+                "messages{destination=\"OTHER\",state=\"parked\"}",
+                1.0,
+                "/destinations/1/needs_you",
+            ),
+            (
+                "outbox_messages{source=\"outbox\"}",
+                f64::from(u8::from(!is_running)),
+                "/sources/0/waiting",
+            ),
             ("destination_paused{destination=\"gateway\"}", 1.0, ""),
             ("destination_open{destination=\"gateway\"}", 0.0, ""),
-            ("held{reason=\"not_running\"}", f64::from(u8::from(!is_running)), ""),
+            (
+                "held{reason=\"not_running\"}",
+                f64::from(u8::from(!is_running)),
+                "",
+            ),
             ("held{reason=\"adopt\"}", 0.0, ""),
             ("messages_enqueued_total", 7.0, ""),
             // What was settled is not taken back: a counter never falls.
-            ("messages_finished_total{destination=\"gateway\",outcome=\"error\"}", 1.0, ""),
-            ("messages_finished_total{destination=\"gateway\",outcome=\"sent\"}", 2.0, ""),
-            ("messages_finished_total{destination=\"gateway\",outcome=\"failed\"}", 0.0, ""),
+            (
+                "messages_finished_total{destination=\"gateway\",outcome=\"error\"}",
+                1.0,
+                "",
+            ),
+            (
+                "messages_finished_total{destination=\"gateway\",outcome=\"sent\"}",
+                2.0,
+                "",
+            ),
+            (
+                "messages_finished_total{destination=\"gateway\",outcome=\"failed\"}",
+                0.0,
+                "",
+            ),
         ] {
-            assert_eq!(value(&metrics, series), number, "{series}, running: {is_running}");
+            assert_eq!(
+                value(&metrics, series),
+                number,
+                "{series}, running: {is_running}"
+            );
             if !in_status.is_empty() {
                 assert_eq!(
                     status.pointer(in_status).and_then(Value::as_f64),
@@ -103,11 +167,16 @@ fn compare_metrics_with_status(inspect: impl Fn(&str)) {
 fn alerts_and_dashboard_use_metrics_that_there_are() {
     let metrics = World::new().command(&["metrics"]).out;
     for file in ["alerts.yml", "dashboard.json"] {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("monitoring").join(file);
+        let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("monitoring")
+            .join(file);
         let text = std::fs::read_to_string(path).expect("text");
         let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
         for name in words.filter(|word| word.starts_with("onceward_")) {
-            assert!(metrics.contains(&format!("# TYPE {name} ")), "{file} uses {name}");
+            assert!(
+                metrics.contains(&format!("# TYPE {name} ")),
+                "{file} uses {name}"
+            );
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Whatever can be asked or done in several ways brings the same each way: as a function, as a command, over the API, and on
-//! the page as a browser without JavaScript uses it.
+//! Whatever can be asked or done in several ways brings the same each way: as a function, as a
+//! command, over the API, and on the page as a browser without JavaScript uses it.
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -13,8 +13,9 @@ use onceward::operator::{Kind, Operator, REQUESTS};
 use onceward::web::Server;
 use serde_json::Value;
 
-/// The name of a request and its JSON | the command | the API's route and its body | the page, and what is filled in there.
-/// Where it is empty, there is no such way. In a command, + stands for a blank.
+/// The name of a request and its JSON | the command | the API's route and its body | the page, and
+/// what is filled in there. Where it is empty, there is no such way. In a command, + stands for a
+/// blank.
 const QUESTIONS: &str = r#"
 queue | {} | queue --json | GET /v1/messages | /list
 queue | {"limit":3} | queue --json --limit 3 | GET /v1/messages?limit=3
@@ -119,7 +120,8 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
     })
 }
 
-/// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
+/// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
+/// works once.
 const COMMANDS_ALONE: [&str; 25] = [
     "why_stopped",
     "note_unused",
@@ -177,23 +179,42 @@ impl Here {
         let settings = std::fs::read_to_string(&file).expect("read");
         world.write("shop.db", "");
         world.write("list.csv", "ow-unknown");
-        world.write("onceward.toml", &settings.replace("[listen]\n", "[listen]\nhttp = '127.0.0.1:0'\n"));
+        world.write(
+            "onceward.toml",
+            &settings.replace("[listen]\n", "[listen]\nhttp = '127.0.0.1:0'\n"),
+        );
         let settings = Arc::new(Settings::load(&file).expect("sound"));
         let agent = Agent::start(&settings, false).expect("starts");
-        let operator = Arc::new(Operator::new(settings.clone(), Some(agent.dispatcher().clone())));
+        let operator = Arc::new(Operator::new(
+            settings.clone(),
+            Some(agent.dispatcher().clone()),
+        ));
         let server = Server::start(&settings.listen, operator.clone()).expect("listens");
-        let mut here = Self { operator, cookie: String::new(), running: Some((agent, server)), world };
+        let mut here = Self {
+            operator,
+            cookie: String::new(),
+            running: Some((agent, server)),
+            world,
+        };
         here.fill();
         let link = here.world.command(&["page"]).out;
-        let (_, head, _) = here.http("GET", &format!("/login/{}", between(&link, "/login/", "\n")), "");
+        let (_, head, _) = here.http(
+            "GET",
+            &format!("/login/{}", between(&link, "/login/", "\n")),
+            "",
+        );
         here.cookie = between(&head, "Set-Cookie: ", ";").to_owned();
         here
     }
 
-    /// A message in each state that people care about. All came days ago, so that no answer changes from one second to the next.
+    /// A message in each state that people care about. All came days ago, so that no answer changes
+    /// from one second to the next.
     fn fill(&self) {
         let now_ms = self.world.now_ms();
-        let (past, future) = ((now_ms - 200_000_000).to_string(), (now_ms + 200_000_000).to_string());
+        let (past, future) = (
+            (now_ms - 200_000_000).to_string(),
+            (now_ms + 200_000_000).to_string(),
+        );
         let messages = [
             ("waits", Status::Pending, "K"),
             ("later", Status::Pending, "K"),
@@ -212,32 +233,55 @@ impl Here {
                 &[
                     ("message_id", &format!("'ow-{}'", key.replace(' ', "-"))),
                     ("kind", &format!("'{kind}'")),
-                    ("recipient", if kind == "K" { "'010-1234-5678'" } else { "'01000000001'" }),
+                    (
+                        "recipient",
+                        if kind == "K" {
+                            "'010-1234-5678'"
+                        } else {
+                            "'01000000001'"
+                        },
+                    ),
                     ("created_at_ms", &past),
-                    ("not_before_ms", if key == "later" { &future } else { &past }),
+                    (
+                        "not_before_ms",
+                        if key == "later" { &future } else { &past },
+                    ),
                 ],
             );
         }
-        wait("they are taken over", || self.world.count("PENDING") == messages.len() as i64);
+        wait("they are taken over", || {
+            self.world.count("PENDING") == messages.len() as i64
+        });
         self.operator
             .write(move |turn| {
                 for (id, (_, status, _)) in (1..).zip(messages) {
                     if status != Status::Pending {
-                        turn.move_on(id, Status::Pending, status, Some("TEST: as a test wants it"))?;
+                        turn.move_on(
+                            id,
+                            Status::Pending,
+                            status,
+                            Some("TEST: as a test wants it"),
+                        )?;
                     }
                 }
-                turn.execute("UPDATE inbox SET delivery = 'UNDELIVERED' WHERE dedup_key = 'lost'", [])
+                turn.execute(
+                    "UPDATE inbox SET delivery = 'UNDELIVERED' WHERE dedup_key = 'lost'",
+                    [],
+                )
             })
             .expect("written");
-        wait("the outbox has heard", || self.world.told("ow-failed") == "FAILED");
+        wait("the outbox has heard", || {
+            self.world.told("ow-failed") == "FAILED"
+        });
     }
 
     /// Status, head and body of an answer.
     fn http(&self, method: &str, path: &str, body: &str) -> (u16, String, String) {
         let mut stream = UnixStream::connect(self.world.path("socket")).expect("it listens");
         let (cookie, length) = (&self.cookie, body.len());
-        let head =
-            format!("Host: localhost\r\nCookie: {cookie}\r\nConnection: close\r\nContent-Length: {length}");
+        let head = format!(
+            "Host: localhost\r\nCookie: {cookie}\r\nConnection: close\r\nContent-Length: {length}"
+        );
         stream
             .write_all(format!("{method} {path} HTTP/1.1\r\n{head}\r\n\r\n{body}").as_bytes())
             .expect("sent");
@@ -245,18 +289,28 @@ impl Here {
         stream.read_to_string(&mut answer).expect("an answer");
         let answer = answer.replace("&#x2f;", "/"); // as browsers read it
         let (head, body) = answer.split_once("\r\n\r\n").expect("a body");
-        (head[9..12].parse().expect("a status"), head.to_owned(), body.to_owned())
+        (
+            head[9..12].parse().expect("a status"),
+            head.to_owned(),
+            body.to_owned(),
+        )
     }
 
-    /// Asks in one way. The status is that of HTTP, whatever the way; for an empty way the function stands in.
+    /// Asks in one way. The status is that of HTTP, whatever the way; for an empty way the function
+    /// stands in.
     fn ask(&self, way: Way, case: &Case, acts: bool) -> (u16, String) {
         let [name, function, command, api, page] = *case;
-        let here = |text: &str| text.replace("FOLDER", &self.world.folder.path().display().to_string());
+        let here =
+            |text: &str| text.replace("FOLDER", &self.world.folder.path().display().to_string());
         let done = match way {
             Command if !command.is_empty() => {
-                let arguments: Vec<String> =
-                    command.split(' ').map(|word| here(word).replace('+', " ")).collect();
-                let done = self.world.command(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+                let arguments: Vec<String> = command
+                    .split(' ')
+                    .map(|word| here(word).replace('+', " "))
+                    .collect();
+                let done = self
+                    .world
+                    .command(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
                 (http_status(done.code), done.out)
             }
             Api if !api.is_empty() => {
@@ -268,23 +322,43 @@ impl Here {
             Page if !page.is_empty() => {
                 let (path, filled_in) = page.split_once(' ').unwrap_or((page, ""));
                 let (status, _, html) = self.http("GET", path, "");
-                if acts && status == 200 { self.submit(path, &html, filled_in) } else { (status, html) }
+                if acts && status == 200 {
+                    self.submit(path, &html, filled_in)
+                } else {
+                    (status, html)
+                }
             }
-            _ => match self.operator.answer(name, here(function).as_bytes(), "somebody") {
+            _ => match self
+                .operator
+                .answer(name, here(function).as_bytes(), "somebody")
+            {
                 Ok(answer) => {
                     let answer = String::from_utf8(answer).expect("text");
-                    (status_of(&serde_json::from_str(&answer).expect("JSON")), answer)
+                    (
+                        status_of(&serde_json::from_str(&answer).expect("JSON")),
+                        answer,
+                    )
                 }
                 Err(refusal) => (refusal.kind.codes().1, String::new()),
             },
         };
-        (if matches!(done.0, 201 | 303) { 200 } else { done.0 }, done.1)
+        (
+            if matches!(done.0, 201 | 303) {
+                200
+            } else {
+                done.0
+            },
+            done.1,
+        )
     }
 
-    /// Sends the first form of a page, with what a person fills in. Without an action it goes to the page's own address.
+    /// Sends the first form of a page, with what a person fills in. Without an action it goes to
+    /// the page's own address.
     fn submit(&self, path: &str, html: &str, filled_in: &str) -> (u16, String) {
         let form = between(html, "method=\"post\"", "</form>");
-        let action = form.strip_prefix(" action=\"").and_then(|rest| rest.split('"').next());
+        let action = form
+            .strip_prefix(" action=\"")
+            .and_then(|rest| rest.split('"').next());
         let action = action.unwrap_or(path).replace("&amp;", "&");
         let mut body = filled_in.to_owned();
         for hidden in form.split("type=\"hidden\" name=\"").skip(1) {
@@ -327,10 +401,27 @@ impl Drop for Here {
 /// What an exit code is in HTTP.
 fn http_status(code: i32) -> u16 {
     use Kind::*;
-    let kinds =
-        [No, Usage, BadData, NotFound, Unavailable, CannotCreate, Io, TryAgain, NotPermitted, Settings];
-    let found = kinds.iter().map(|kind| kind.codes()).find(|(known, _)| i32::from(*known) == code);
-    if code == 0 { 200 } else { found.expect("a code of ours").1 }
+    let kinds = [
+        No,
+        Usage,
+        BadData,
+        NotFound,
+        Unavailable,
+        CannotCreate,
+        Io,
+        TryAgain,
+        NotPermitted,
+        Settings,
+    ];
+    let found = kinds
+        .iter()
+        .map(|kind| kind.codes())
+        .find(|(known, _)| i32::from(*known) == code);
+    if code == 0 {
+        200
+    } else {
+        found.expect("a code of ours").1
+    }
 }
 
 /// A function answers for many messages at once; this is what became of the first.
@@ -348,33 +439,64 @@ fn status_of(answer: &Value) -> u16 {
 
 /// The text between these two.
 fn between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
-    let rest = text.split_once(begin).unwrap_or_else(|| panic!("no {begin} in {text}")).1;
+    let rest = text
+        .split_once(begin)
+        .unwrap_or_else(|| panic!("no {begin} in {text}"))
+        .1;
     rest.split_once(end).expect("an end").0
 }
 
-/// Whether a page shows the messages of a list, offers what can be done with a message, and counts what waits.
+/// Whether a page shows the messages of a list, offers what can be done with a message, and counts
+/// what waits.
 fn page_shows(html: &str, name: &str, answer: &Value) -> bool {
     let list = |name: &str| answer[name].as_array().cloned().unwrap_or_default();
     match name {
         "queue" => {
             let links = html.split("href=\"/message?").skip(1).map(|link| {
                 let link = link.split('"').next().unwrap_or_default();
-                link.split("id=").nth(1).unwrap_or_default().split('&').next().unwrap_or_default()
+                link.split("id=")
+                    .nth(1)
+                    .unwrap_or_default()
+                    .split('&')
+                    .next()
+                    .unwrap_or_default()
             });
-            links.eq(list("messages")
-                .iter()
-                .map(|one| one["message_id"].as_str().unwrap_or_default().replace('-', "%2D")))
+            links.eq(list("messages").iter().map(|one| {
+                one["message_id"]
+                    .as_str()
+                    .unwrap_or_default()
+                    .replace('-', "%2D")
+            }))
         }
-        "show" => ["hold", "cancel", "reschedule", "release", "settle", "resend"].iter().all(|action| {
-            let is_offered = html.replace("/now?", "/release?").contains(&format!("=\"/{action}"));
-            is_offered == list("you_can").iter().any(|choice| choice["action"] == *action)
+        "show" => [
+            "hold",
+            "cancel",
+            "reschedule",
+            "release",
+            "settle",
+            "resend",
+        ]
+        .iter()
+        .all(|action| {
+            let is_offered = html
+                .replace("/now?", "/release?")
+                .contains(&format!("=\"/{action}"));
+            is_offered
+                == list("you_can")
+                    .iter()
+                    .any(|choice| choice["action"] == *action)
         }),
         _ => {
             let total = &answer["total"];
-            let troubled: u64 = list("problems").iter().filter_map(|problem| problem["count"].as_u64()).sum();
+            let troubled: u64 = list("problems")
+                .iter()
+                .filter_map(|problem| problem["count"].as_u64())
+                .sum();
             html.contains(&format!(">{} wait", total["waiting"]))
                 && html.contains(&format!(">{troubled} messages need attention."))
-                && answer.to_string().contains(&format!(" {troubled} need attention."))
+                && answer
+                    .to_string()
+                    .contains(&format!(" {troubled} need attention."))
         }
     }
 }
@@ -384,14 +506,22 @@ fn parsed(answer: &str) -> Value {
     match serde_json::from_str(answer) {
         Ok(Value::String(metrics)) => parsed(&metrics),
         Ok(mut json) => {
-            // A notice begins at the time of the question until the agent stores it, which can take a minute.
-            let problems = json.get_mut("problems").and_then(Value::as_array_mut).into_iter().flatten();
+            // A notice begins at the time of the question until the agent stores it, which can take
+            // a minute.
+            let problems = json
+                .get_mut("problems")
+                .and_then(Value::as_array_mut)
+                .into_iter()
+                .flatten();
             problems
                 .filter(|one| one["severity"] == "notice")
                 .for_each(|problem| problem["since_ms"] = Value::Null);
             json
         }
-        Err(_) => answer.lines().filter(|line| !line.contains("_bytes") && !line.contains("_age_")).collect(),
+        Err(_) => answer
+            .lines()
+            .filter(|line| !line.contains("_bytes") && !line.contains("_age_"))
+            .collect(),
     }
 }
 
@@ -411,7 +541,10 @@ fn a_question_has_one_answer_whichever_way_it_is_asked() {
         let (status, answer) = here.ask(Function, &case, false);
         let answer = parsed(&answer);
         if case[1].contains("\"to\"") {
-            assert!(answer.to_string().matches("elsewhere\"").count() >= 4, "all are there: {answer}");
+            assert!(
+                answer.to_string().matches("elsewhere\"").count() >= 4,
+                "all are there: {answer}"
+            );
         }
         for (way, text) in [(Command, case[2]), (Api, case[3]), (Page, case[4])] {
             let found = here.ask(way, &case, false);
@@ -419,7 +552,11 @@ fn a_question_has_one_answer_whichever_way_it_is_asked() {
             match way {
                 _ if status != 200 => {}
                 Page if !text.is_empty() => {
-                    assert!(page_shows(&found.1, case[0], &answer), "{text}: {}\n{answer}", found.1)
+                    assert!(
+                        page_shows(&found.1, case[0], &answer),
+                        "{text}: {}\n{answer}",
+                        found.1
+                    )
                 }
                 _ => assert_eq!(parsed(&found.1), answer, "{text}"),
             }
@@ -431,21 +568,33 @@ fn a_question_has_one_answer_whichever_way_it_is_asked() {
 fn an_action_does_the_same_whichever_way_it_is_done() {
     let run = |way| -> Vec<(u16, String)> {
         let here = Here::new();
-        cases(ACTIONS).map(|case| (here.ask(way, &case, true).0, here.state())).collect()
+        cases(ACTIONS)
+            .map(|case| (here.ask(way, &case, true).0, here.state()))
+            .collect()
     };
     let expected = run(Function);
     for way in [Command, Api, Page] {
         for ((case, (status, state)), found) in cases(ACTIONS).zip(&expected).zip(run(way)) {
             assert_eq!(found.0, *status, "{way:?}: {case:?}");
-            assert!(found.1 == *state, "{way:?}, {case:?}:\n{}\ninstead of\n{state}", found.1);
+            assert!(
+                found.1 == *state,
+                "{way:?}, {case:?}:\n{}\ninstead of\n{state}",
+                found.1
+            );
         }
     }
 }
 
 #[test]
 fn no_request_is_left_out() {
-    let known: Vec<&str> =
-        cases(QUESTIONS).chain(cases(ACTIONS)).map(|case| case[0]).chain(COMMANDS_ALONE).collect();
-    let left: Vec<_> = REQUESTS.iter().filter(|name| !known.contains(name)).collect();
+    let known: Vec<&str> = cases(QUESTIONS)
+        .chain(cases(ACTIONS))
+        .map(|case| case[0])
+        .chain(COMMANDS_ALONE)
+        .collect();
+    let left: Vec<_> = REQUESTS
+        .iter()
+        .filter(|name| !known.contains(name))
+        .collect();
     assert!(left.is_empty(), "add {left:?} to the tables");
 }

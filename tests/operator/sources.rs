@@ -1,5 +1,5 @@
-//! One suite for every kind of source: `outbox.db`, an application's SQLite file, and PostgreSQL. Operator commands reach all of them
-//! through one interface, so each must give the same answers.
+//! One suite for every kind of source: `outbox.db`, an application's SQLite file, and PostgreSQL.
+//! Operator commands reach all of them through one interface, so each must give the same answers.
 
 use std::ops::Range;
 
@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use crate::postgres::Server;
 use crate::support::{World, run, wait};
 
-const SETTINGS: &str = "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\n";
+const SETTINGS: &str =
+    "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\n";
 
 enum Database {
     Own,
@@ -31,11 +32,27 @@ impl Source {
             }
             _ => World::with(SETTINGS),
         };
-        let name = if matches!(database, Database::Own) { "outbox" } else { "shop" };
-        let source = Self { world, database, name };
+        let name = if matches!(database, Database::Own) {
+            "outbox"
+        } else {
+            "shop"
+        };
+        let source = Self {
+            world,
+            database,
+            name,
+        };
         if let Database::Application = source.database {
             source.sql("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
-            run(&source.world, &["source", "add", name, source.world.path("shop.db").to_str().unwrap()]);
+            run(
+                &source.world,
+                &[
+                    "source",
+                    "add",
+                    name,
+                    source.world.path("shop.db").to_str().unwrap(),
+                ],
+            );
         }
         source
     }
@@ -43,17 +60,23 @@ impl Source {
     fn sql(&self, sql: &str) {
         match &self.database {
             Database::Own => self.world.open("outbox").execute_batch(sql).unwrap(),
-            Database::Application => {
-                Connection::open(self.world.path("shop.db")).unwrap().execute_batch(sql).unwrap()
+            Database::Application => Connection::open(self.world.path("shop.db"))
+                .unwrap()
+                .execute_batch(sql)
+                .unwrap(),
+            Database::Postgres(server) => {
+                drop(server.sql(&format!("SET search_path = onceward; {sql}")))
             }
-            Database::Postgres(server) => drop(server.sql(&format!("SET search_path = onceward; {sql}"))),
         }
     }
 
     /// Even numbers have the kind EVEN.
     fn insert(&self, numbers: Range<usize>) {
         let row = |n: usize| {
-            format!(r#"('K:{n}', '{}', '0102000{n:04}', '{{"text": "Hi {n}"}}')"#, ["EVEN", "ODD"][n % 2])
+            format!(
+                r#"('K:{n}', '{}', '0102000{n:04}', '{{"text": "Hi {n}"}}')"#,
+                ["EVEN", "ODD"][n % 2]
+            )
         };
         let rows: Vec<String> = numbers.map(row).collect();
         self.sql(&format!(
@@ -70,7 +93,13 @@ impl Source {
 
     fn status(&self) -> Value {
         let sources = self.json(&["status"])["sources"].take();
-        sources.as_array().unwrap().iter().find(|source| source["name"] == self.name).unwrap().clone()
+        sources
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|source| source["name"] == self.name)
+            .unwrap()
+            .clone()
     }
 
     fn keys(&self, filter: &[&str]) -> Vec<String> {
@@ -85,7 +114,10 @@ impl Source {
 }
 
 fn waiting_messages_are_counted_found_and_listed(source: Source) {
-    assert_eq!((&source.status()["state"], &source.status()["waiting"]), (&json!("OK"), &json!(0)));
+    assert_eq!(
+        (&source.status()["state"], &source.status()["waiting"]),
+        (&json!("OK"), &json!(0))
+    );
     source.insert(0..5);
     assert_eq!(source.status()["waiting"], 5);
 
@@ -96,9 +128,18 @@ fn waiting_messages_are_counted_found_and_listed(source: Source) {
         source.json(&["show", message["message_id"].as_str().unwrap()])["message"]["dedup_key"],
         "K:3"
     );
-    assert!(source.world.command(&["show", "K:9"]).text().contains("no message has"));
+    assert!(
+        source
+            .world
+            .command(&["show", "K:9"])
+            .text()
+            .contains("no message has")
+    );
 
-    assert_eq!(source.keys(&["--source", source.name]), ["K:4", "K:3", "K:2", "K:1", "K:0"]);
+    assert_eq!(
+        source.keys(&["--source", source.name]),
+        ["K:4", "K:3", "K:2", "K:1", "K:0"]
+    );
     assert_eq!(source.keys(&["--kind", "ODD"]), ["K:3", "K:1"]);
     assert_eq!(source.keys(&["--to", "010-2000-0002"]), ["K:2"]);
     assert_eq!(source.keys(&["--key", "K:4"]), ["K:4"]);
@@ -109,8 +150,17 @@ fn waiting_messages_are_counted_found_and_listed(source: Source) {
 fn an_export_of_several_pages_has_each_message_once(source: Source) {
     source.insert(0..1_100);
     let csv = run(&source.world, &["queue", "--csv"]);
-    let keys: Vec<&str> = csv.split(',').filter(|cell| cell.starts_with("K:")).collect();
-    assert_eq!(keys, (0..1_100).rev().map(|n| format!("K:{n}")).collect::<Vec<_>>());
+    let keys: Vec<&str> = csv
+        .split(',')
+        .filter(|cell| cell.starts_with("K:"))
+        .collect();
+    assert_eq!(
+        keys,
+        (0..1_100)
+            .rev()
+            .map(|n| format!("K:{n}"))
+            .collect::<Vec<_>>()
+    );
 }
 
 fn sent_messages_agree_with_the_inbox_and_can_be_erased(source: Source) {
@@ -122,7 +172,10 @@ fn sent_messages_agree_with_the_inbox_and_can_be_erased(source: Source) {
     });
     assert_eq!(source.status()["waiting"], 0);
     assert_eq!(source.keys(&[]).len(), 3);
-    assert_eq!(source.json(&["erase", "--to", "010-2000-0001", "--yes"])["messages"], 1);
+    assert_eq!(
+        source.json(&["erase", "--to", "010-2000-0001", "--yes"])["messages"],
+        1
+    );
     assert_eq!(source.keys(&["--to", "010-2000-0001"]), [""; 0]);
 }
 
@@ -130,7 +183,11 @@ fn drift_is_shown_checked_and_repaired(source: Source) {
     let (world, name) = (&source.world, source.name);
     assert!(run(world, &["migrate", name]).contains("up to date"));
     assert!(run(world, &["migrate", name, "--sql"]).contains("is up to date"));
-    let on_table = if matches!(source.database, Database::Postgres(_)) { " ON outbox" } else { "" };
+    let on_table = if matches!(source.database, Database::Postgres(_)) {
+        " ON outbox"
+    } else {
+        ""
+    };
     source.sql(&format!("DROP TRIGGER outbox_delete{on_table}"));
 
     assert_eq!(
@@ -143,7 +200,10 @@ fn drift_is_shown_checked_and_repaired(source: Source) {
             && one["verdict"] == "bad"
             && one["text"].as_str().unwrap().contains("outbox_delete")
     };
-    assert!(verdicts.as_array().unwrap().iter().any(is_reported), "{verdicts}");
+    assert!(
+        verdicts.as_array().unwrap().iter().any(is_reported),
+        "{verdicts}"
+    );
     assert!(run(world, &["migrate", name, "--sql"]).contains("outbox_delete"));
     assert!(run(world, &["migrate", name]).contains("repaired"));
     assert_eq!(source.status()["state"], "OK");
@@ -155,12 +215,26 @@ fn a_batch_is_queued_once(source: Source) {
     let _agent = world.start();
     world.write("list.csv", "Name,Phone\nA,010-2000-0001\nB,010-2000-0002\n");
     let file = world.path("list.csv");
-    let send = ["send", file.to_str().unwrap(), "--batch", "flu", "--text", "Hello #{Name}"];
-    wait("the source accepts batches", || world.command(&[&send[..], &["--dry-run"]].concat()).code == 0);
+    let send = [
+        "send",
+        file.to_str().unwrap(),
+        "--batch",
+        "flu",
+        "--text",
+        "Hello #{Name}",
+    ];
+    wait("the source accepts batches", || {
+        world.command(&[&send[..], &["--dry-run"]].concat()).code == 0
+    });
     for queued in [2, 0] {
-        assert_eq!(source.json(&[&send[..], &["--yes"]].concat())["queued"], queued);
+        assert_eq!(
+            source.json(&[&send[..], &["--yes"]].concat())["queued"],
+            queued
+        );
     }
-    wait("both are sent", || source.json(&["batch", "flu"])["states"]["SENT"] == 2);
+    wait("both are sent", || {
+        source.json(&["batch", "flu"])["states"]["SENT"] == 2
+    });
     assert_eq!(world.vendor.ledger().totals().accepted, 2);
 }
 

@@ -1,7 +1,9 @@
-//! Runs what README.md, docs/ and examples/ tell people to run: every command, every SQL statement, every program.
+//! Runs what README.md, docs/ and examples/ tell people to run: every command, every SQL statement,
+//! every program.
 //!
-//! A page becomes one script, which runs in a new folder. The page's `/etc`, `/srv`, `/var` and so on lie in this folder too,
-//! and the vendor is the practice vendor. `documents.sh` begins each script.
+//! A page becomes one script, which runs in a new folder. The page's `/etc`, `/srv`, `/var` and so
+//! on lie in this folder too, and the vendor is the practice vendor. `documents.sh` begins each
+//! script.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -23,10 +25,17 @@ const PAGES_AT_ONCE: usize = 6;
 #[test]
 #[ignore = "needs sqlite3, curl, python3, PHP, Node.js 22 and Java with sqlite-jdbc"]
 fn everything_that_the_documents_tell_works() {
-    let vendor = Sandbox::start(Options { faults: magic_faults(), ..Options::default() }).expect("it starts");
+    let vendor = Sandbox::start(Options {
+        faults: magic_faults(),
+        ..Options::default()
+    })
+    .expect("it starts");
     let vendor = vendor.address().to_string();
     let others = ["README.md", "README.ko.md", "examples/gateway/README.md"];
-    let mut pages: Vec<PathBuf> = manual::pages().into_iter().chain(others.map(manual::path)).collect();
+    let mut pages: Vec<PathBuf> = manual::pages()
+        .into_iter()
+        .chain(others.map(manual::path))
+        .collect();
     // The tutorial must work without the prepared machine: see `tutorial.rs`.
     pages.retain(|page| !page.ends_with("tutorial.md") && !page.ends_with("tutorial.ko.md"));
     let (pages, failures) = (Mutex::new(pages), Mutex::new(String::new()));
@@ -52,7 +61,10 @@ fn everything_that_the_documents_tell_works() {
 fn run(page: &Path, vendor: &str) -> Output {
     let folder = tempfile::tempdir().expect("a folder");
     let root = folder.path();
-    let script = script(&fs::read_to_string(page).expect("text"), &root.display().to_string());
+    let script = script(
+        &fs::read_to_string(page).expect("text"),
+        &root.display().to_string(),
+    );
     fs::write(root.join("script"), script).expect("written");
     let free = ports::reserve();
     let mut bash = Command::new("bash");
@@ -61,7 +73,9 @@ fn run(page: &Path, vendor: &str) -> Output {
         .current_dir(root)
         .env("REPOSITORY", REPOSITORY)
         .env("VENDOR", vendor);
-    bash.env("PROGRAM", env!("CARGO_BIN_EXE_onceward")).output().expect("bash runs")
+    bash.env("PROGRAM", env!("CARGO_BIN_EXE_onceward"))
+        .output()
+        .expect("bash runs")
 }
 
 /// All that a page tells to run, in a machine whose top folder is `root`.
@@ -71,14 +85,19 @@ fn script(page: &str, root: &str) -> String {
         let (language, text) = block.split_once('\n').expect("a block has lines");
         let program = match language {
             "sh" => "source /dev/stdin",
-            "sql" if text.contains("FROM v_") => "sqlite3 -bail -readonly /var/lib/onceward/inbox/inbox.db",
+            "sql" if text.contains("FROM v_") => {
+                "sqlite3 -bail -readonly /var/lib/onceward/inbox/inbox.db"
+            }
             "sql" => "sqlite3 -bail -cmd '.timeout 30000' /var/lib/onceward/outbox/outbox.db",
             "python" => "python3",
             "php" => "php",
             "js" | "java" => language,
             "toml" => {
-                let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'https://other.example'";
-                format!("{text}\n{other}").parse::<Settings>().unwrap_or_else(|error| panic!("{error}"));
+                let other =
+                    "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'https://other.example'";
+                format!("{text}\n{other}")
+                    .parse::<Settings>()
+                    .unwrap_or_else(|error| panic!("{error}"));
                 continue;
             }
             "json" => {
@@ -102,13 +121,26 @@ fn script(page: &str, root: &str) -> String {
 #[test]
 fn each_row_of_the_failure_table_has_its_test() {
     let files = manual::files_under(&manual::path("tests/failures"));
-    let tests: String = files.iter().map(|file| fs::read_to_string(file).expect("text")).collect();
+    let tests: String = files
+        .iter()
+        .map(|file| fs::read_to_string(file).expect("text"))
+        .collect();
     let page = fs::read_to_string(manual::path("docs/reference/guarantees.md")).expect("text");
-    let rows: Vec<&str> = page.lines().filter_map(|line| line.strip_prefix("| F")).collect();
+    let rows: Vec<&str> = page
+        .lines()
+        .filter_map(|line| line.strip_prefix("| F"))
+        .collect();
     assert!(!rows.is_empty(), "the page has no failure table");
     for row in rows {
-        let number: u32 = row.split(' ').next().and_then(|number| number.parse().ok()).expect("a number");
-        assert!(tests.contains(&format!("f{number:02}_")), "F{number} has no test");
+        let number: u32 = row
+            .split(' ')
+            .next()
+            .and_then(|number| number.parse().ok())
+            .expect("a number");
+        assert!(
+            tests.contains(&format!("f{number:02}_")),
+            "F{number} has no test"
+        );
     }
 }
 
@@ -116,11 +148,24 @@ fn each_row_of_the_failure_table_has_its_test() {
 fn each_korean_page_has_the_sections_and_examples_of_the_english_one() {
     let outline = |page: String| -> Vec<String> {
         let text = fs::read_to_string(manual::path(&page)).expect("text");
-        let marks = text.lines().filter(|line| line.starts_with('#') || line.starts_with("```"));
-        marks.map(|line| line.split(' ').next().unwrap().to_owned()).collect()
+        let marks = text
+            .lines()
+            .filter(|line| line.starts_with('#') || line.starts_with("```"));
+        marks
+            .map(|line| line.split(' ').next().unwrap().to_owned())
+            .collect()
     };
-    for page in ["README", "docs/tutorial", "docs/operators/lists", "docs/operators/operating"] {
-        assert_eq!(outline(format!("{page}.ko.md")), outline(format!("{page}.md")), "{page}");
+    for page in [
+        "README",
+        "docs/tutorial",
+        "docs/operators/lists",
+        "docs/operators/operating",
+    ] {
+        assert_eq!(
+            outline(format!("{page}.ko.md")),
+            outline(format!("{page}.md")),
+            "{page}"
+        );
     }
 }
 
@@ -129,10 +174,13 @@ fn each_korean_page_has_the_sections_and_examples_of_the_english_one() {
 fn the_manual_shows_the_fields_of_the_django_recipe() {
     let read = |file| fs::read_to_string(manual::path(file)).expect("text");
     let fields = |text: String| -> Vec<String> {
-        let assignments = text
-            .lines()
-            .filter_map(|line| line.split_once(" = ").filter(|(_, value)| value.contains("Field(")));
-        assignments.map(|(left, field)| format!("{} {field}", left.split(':').next().unwrap())).collect()
+        let assignments = text.lines().filter_map(|line| {
+            line.split_once(" = ")
+                .filter(|(_, value)| value.contains("Field("))
+        });
+        assignments
+            .map(|(left, field)| format!("{} {field}", left.split(':').next().unwrap()))
+            .collect()
     };
     let recipe = fields(read("examples/follow/django_model.py"));
     assert!(!recipe.is_empty());
@@ -143,13 +191,22 @@ fn the_manual_shows_the_fields_of_the_django_recipe() {
 #[ignore = "needs python3 and curl"]
 fn the_shop_texts_its_customers() {
     let mut start = Command::new("python3");
-    start.args(["examples/shop/start.py", env!("CARGO_BIN_EXE_onceward")]).current_dir(REPOSITORY);
+    start
+        .args(["examples/shop/start.py", env!("CARGO_BIN_EXE_onceward")])
+        .current_dir(REPOSITORY);
     let mut start = start.stdout(Stdio::piped()).spawn().expect("python3 runs");
     let mut lines = BufReader::new(start.stdout.take().expect("piped")).lines();
     let first = lines.next().expect("it starts").expect("text");
-    let shop = first.split_whitespace().last().expect("the address of the shop");
+    let shop = first
+        .split_whitespace()
+        .last()
+        .expect("the address of the shop");
     let curl = |arguments: &[&str]| {
-        let output = Command::new("curl").arg("-sS").args(arguments).output().expect("curl runs");
+        let output = Command::new("curl")
+            .arg("-sS")
+            .args(arguments)
+            .output()
+            .expect("curl runs");
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
     for phone in ["010-1234-5678", "010-0000-0502"] {
@@ -158,7 +215,8 @@ fn the_shop_texts_its_customers() {
     let begun = Instant::now();
     let orders = loop {
         let orders = curl(&[&format!("{shop}/orders")]);
-        if (orders.contains("SENT") && orders.contains("ERROR")) || begun.elapsed() > Duration::from_secs(30)
+        if (orders.contains("SENT") && orders.contains("ERROR"))
+            || begun.elapsed() > Duration::from_secs(30)
         {
             break orders;
         }
@@ -166,5 +224,8 @@ fn the_shop_texts_its_customers() {
     };
     kill_process(Pid::from_child(&start), Signal::TERM).expect("it runs");
     assert!(start.wait().expect("it ends").success());
-    assert!(orders.contains("SENT") && orders.contains("ERROR"), "{orders}");
+    assert!(
+        orders.contains("SENT") && orders.contains("ERROR"),
+        "{orders}"
+    );
 }

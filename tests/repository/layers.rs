@@ -1,4 +1,5 @@
-//! Each module imports only from those before it. `src/lib.rs` declares the top-level modules in that order.
+//! Each module imports only from those before it. `src/lib.rs` declares the top-level modules in
+//! that order.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,9 +28,19 @@ const INNER_ORDERS: &[(&str, &[&str])] = &[
 ];
 
 fn source_files(folder: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let files = paths.flat_map(|path| if path.is_dir() { source_files(&path) } else { vec![path] });
-    files.filter(|file| file.extension().is_some_and(|extension| extension == "rs")).collect()
+    let paths = fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let files = paths.flat_map(|path| {
+        if path.is_dir() {
+            source_files(&path)
+        } else {
+            vec![path]
+        }
+    });
+    files
+        .filter(|file| file.extension().is_some_and(|extension| extension == "rs"))
+        .collect()
 }
 
 /// Turns `a::{b, c::{d, e}}` into `a::b`, `a::c::d` and `a::c::e`.
@@ -49,7 +60,8 @@ fn expand_groups(code: &str) -> String {
     code
 }
 
-/// Every path in a module's code that starts with `crate` or `super`, made absolute. Unit tests may import anything.
+/// Every path in a module's code that starts with `crate` or `super`, made absolute. Unit tests may
+/// import anything.
 fn imports(module: &[&str], code: &str) -> Vec<Vec<String>> {
     let code = without_tests(code);
     let code = expand_groups(&Regex::new(r"(?m)^\s*//.*").unwrap().replace_all(&code, ""));
@@ -65,23 +77,33 @@ fn imports(module: &[&str], code: &str) -> Vec<Vec<String>> {
         }
         path
     };
-    path.find_iter(&code).map(|found| absolute(found.as_str())).collect()
+    path.find_iter(&code)
+        .map(|found| absolute(found.as_str()))
+        .collect()
 }
 
-/// The imports that point to a later module, or that avoid the order through a re-export in `lib.rs`.
+/// The imports that point to a later module, or that avoid the order through a re-export in
+/// `lib.rs`.
 fn violations(order: &[&str], module: &[&str], code: &str) -> Vec<String> {
     let rank = |order: &[&str], name: &str| order.iter().position(|known| *known == name);
     let is_allowed = |order: &[&str], from: &str, to: &str| {
         rank(order, to).is_some_and(|to| rank(order, from).is_some_and(|from| to <= from))
     };
-    let inner_order = INNER_ORDERS.iter().find(|(parent, _)| *parent == module[0]).map(|(_, order)| order);
+    let inner_order = INNER_ORDERS
+        .iter()
+        .find(|(parent, _)| *parent == module[0])
+        .map(|(_, order)| order);
     let is_violation = |path: &Vec<String>| match (inner_order, module.get(1), path.get(1)) {
         (Some(inner), Some(from), Some(to)) if path[0] == module[0] => !is_allowed(inner, from, to),
         // An import of the whole parent would reach its later children.
         (Some(_), Some(_), None) if path[0] == module[0] => true,
         _ => !is_allowed(order, module[0], &path[0]),
     };
-    imports(module, code).into_iter().filter(is_violation).map(|path| path.join("::")).collect()
+    imports(module, code)
+        .into_iter()
+        .filter(is_violation)
+        .map(|path| path.join("::"))
+        .collect()
 }
 
 #[test]
@@ -89,23 +111,40 @@ fn each_module_imports_only_from_those_before_it() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let root = fs::read_to_string(src.join("lib.rs")).unwrap();
     let declaration = Regex::new(r"(?m)^(?:pub )?mod (\w+);").unwrap();
-    let order: Vec<&str> =
-        declaration.captures_iter(&root).map(|found| found.get(1).unwrap().as_str()).collect();
-    assert_eq!((order.first(), order.last()), (Some(&"base"), Some(&"compat")));
+    let order: Vec<&str> = declaration
+        .captures_iter(&root)
+        .map(|found| found.get(1).unwrap().as_str())
+        .collect();
+    assert_eq!(
+        (order.first(), order.last()),
+        (Some(&"base"), Some(&"compat"))
+    );
 
     let mut found = Vec::new();
     for file in source_files(&src) {
-        let name = file.strip_prefix(&src).unwrap().with_extension("").display().to_string();
+        let name = file
+            .strip_prefix(&src)
+            .unwrap()
+            .with_extension("")
+            .display()
+            .to_string();
         if ["lib", "main"].contains(&name.as_str()) || name.ends_with("tests") {
             continue;
         }
-        let module: Vec<&str> = name.split('/').filter(|segment| *segment != "mod").collect();
+        let module: Vec<&str> = name
+            .split('/')
+            .filter(|segment| *segment != "mod")
+            .collect();
         let code = fs::read_to_string(&file).unwrap();
         assert!(
             !code.contains("#[path") && !code.contains("crate as "),
             "{name} hides where a module belongs"
         );
-        found.extend(violations(&order, &module, &code).iter().map(|path| format!("{name} imports {path}")));
+        found.extend(
+            violations(&order, &module, &code)
+                .iter()
+                .map(|path| format!("{name} imports {path}")),
+        );
     }
     assert!(found.is_empty(), "{}", found.join("\n"));
 }
@@ -120,7 +159,10 @@ const USERS_OF_LISTS: &[(&str, &[&str])] = &[
     ("jobs/list", &["*"]),
     ("", &["BatchName"]),
     ("cli/import", &["explain"]),
-    ("web/ask", &["ListBatches", "PreviewList", "SendList", "ShowBatch"]),
+    (
+        "web/ask",
+        &["ListBatches", "PreviewList", "SendList", "ShowBatch"],
+    ),
     ("web/page/words", &["DEFAULT_KIND", "SingleMessage"]),
     ("usage", &["ShowBatch"]),
     ("erase/", &["erase_sheet_rows", "erased_conditions"]),
@@ -133,8 +175,16 @@ fn only_their_front_ends_and_named_callers_import_lists() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut found = Vec::new();
     for file in source_files(&src) {
-        let name = file.strip_prefix(&src).unwrap().with_extension("").display().to_string();
-        let module: Vec<&str> = name.split('/').filter(|segment| *segment != "mod").collect();
+        let name = file
+            .strip_prefix(&src)
+            .unwrap()
+            .with_extension("")
+            .display()
+            .to_string();
+        let module: Vec<&str> = name
+            .split('/')
+            .filter(|segment| *segment != "mod")
+            .collect();
         for path in imports(&module, &fs::read_to_string(&file).unwrap()) {
             if path[0] == "lists" {
                 found.push((name.clone(), path.get(1).cloned().unwrap_or_default()));
@@ -153,31 +203,52 @@ fn only_their_front_ends_and_named_callers_import_lists() {
 
 #[test]
 fn an_upward_import_is_found_however_it_is_written() {
-    let check = |code| violations(&["base", "store", "engine"], &["store", "inbox", "claim"], code);
-    assert_eq!(check("use crate::base::clock; use super::Turn; use crate::store::db;"), [""; 0]);
+    let check = |code| {
+        violations(
+            &["base", "store", "engine"],
+            &["store", "inbox", "claim"],
+            code,
+        )
+    };
+    assert_eq!(
+        check("use crate::base::clock; use super::Turn; use crate::store::db;"),
+        [""; 0]
+    );
     assert_eq!(check("use crate::engine::relay;"), ["engine::relay"]);
     assert_eq!(
         check("use crate::{\n base::{clock, disk},\n engine::{relay::Relay}};"),
         ["engine::relay::Relay"]
     );
-    assert_eq!(check("fn f() { super::super::super::engine::run() }"), ["engine::run"]);
-    assert_eq!(check("use super::super::outbox::Outbox;"), ["store::outbox::Outbox"]);
-    assert_eq!(check("use crate::store; fn f() { store::outbox::open() }"), ["store"]);
+    assert_eq!(
+        check("fn f() { super::super::super::engine::run() }"),
+        ["engine::run"]
+    );
+    assert_eq!(
+        check("use super::super::outbox::Outbox;"),
+        ["store::outbox::Outbox"]
+    );
+    assert_eq!(
+        check("use crate::store; fn f() { store::outbox::open() }"),
+        ["store"]
+    );
     assert_eq!(check("use crate::relay::Relay;"), ["relay::Relay"]);
-    assert_eq!(check("#[cfg(test)]\nmod tests {\n}\nuse crate::engine;"), ["engine"]);
+    assert_eq!(
+        check("#[cfg(test)]\nmod tests {\n}\nuse crate::engine;"),
+        ["engine"]
+    );
 }
 
 #[test]
 fn only_the_store_has_sql() {
-    let statement =
-        r#""[\\\s]*(SELECT|INSERT|REPLACE|UPDATE|DELETE FROM|WITH|CREATE|ALTER|DROP|PRAGMA|ATTACH)\s"#;
+    let statement = r#""[\\\s]*(SELECT|INSERT|REPLACE|UPDATE|DELETE FROM|WITH|CREATE|ALTER|DROP|PRAGMA|ATTACH)\s"#;
     let call = r"\.(execute|execute_batch|query_row|query_map|prepare_cached|pragma\w*)\(";
     let sql = Regex::new(&format!("{statement}|{call}")).unwrap();
 
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut found = Vec::from_iter(source_files(&src));
     found.retain(|file| {
-        !file.ends_with("tests.rs") && sql.is_match(&without_tests(&fs::read_to_string(file).unwrap()))
+        !file.ends_with("tests.rs")
+            && sql.is_match(&without_tests(&fs::read_to_string(file).unwrap()))
     });
     assert!(found.contains(&src.join("store/restore/rules.rs")));
 
@@ -186,5 +257,8 @@ fn only_the_store_has_sql() {
 }
 
 fn without_tests(code: &str) -> String {
-    Regex::new(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}").unwrap().replace_all(code, "").into_owned()
+    Regex::new(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}")
+        .unwrap()
+        .replace_all(code, "")
+        .into_owned()
 }

@@ -1,4 +1,5 @@
-//! Every reference to a page leads to it: links in Markdown files, and paths in messages, comments and units.
+//! Every reference to a page leads to it: links in Markdown files, and paths in messages, comments
+//! and units.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,31 +28,64 @@ struct Link {
 
 fn links(page: &Path) -> Vec<Link> {
     let text = fs::read_to_string(page).expect("text");
-    let targets = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+    let targets = text
+        .split("](")
+        .skip(1)
+        .filter_map(|rest| rest.split(')').next());
     let parse = |target: &str| {
         let (file, heading) = target.split_once('#').unwrap_or((target, ""));
-        let file = if file.is_empty() { page.to_owned() } else { page.with_file_name(file) };
-        Link { file, heading: heading.to_owned() }
+        let file = if file.is_empty() {
+            page.to_owned()
+        } else {
+            page.with_file_name(file)
+        };
+        Link {
+            file,
+            heading: heading.to_owned(),
+        }
     };
-    targets.filter(|target| !target.contains("://")).map(parse).collect()
+    targets
+        .filter(|target| !target.contains("://"))
+        .map(parse)
+        .collect()
 }
 
 /// What a link calls a heading: `## Hold and cancel` is `hold-and-cancel`.
 fn anchor(heading: &str) -> String {
-    let text = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
-    text.chars().filter(|letter| letter.is_alphanumeric() || "-_".contains(*letter)).collect()
+    let text = heading
+        .trim_start_matches('#')
+        .trim()
+        .to_lowercase()
+        .replace(' ', "-");
+    text.chars()
+        .filter(|letter| letter.is_alphanumeric() || "-_".contains(*letter))
+        .collect()
 }
 
 #[test]
 fn every_link_leads_somewhere() {
-    for page in manual::pages().into_iter().chain(OTHER_PAGES.map(manual::path)) {
+    for page in manual::pages()
+        .into_iter()
+        .chain(OTHER_PAGES.map(manual::path))
+    {
         for Link { file, heading } in links(&page) {
-            assert!(file.exists(), "{}: no file {}", page.display(), file.display());
+            assert!(
+                file.exists(),
+                "{}: no file {}",
+                page.display(),
+                file.display()
+            );
             if !heading.is_empty() {
                 let text = fs::read_to_string(&file).expect("text");
                 let headings = text.lines().filter(|line| line.starts_with('#'));
                 let matches = headings.filter(|line| anchor(line) == heading).count();
-                assert_eq!(matches, 1, "{}: headings for {}#{heading}", page.display(), file.display());
+                assert_eq!(
+                    matches,
+                    1,
+                    "{}: headings for {}#{heading}",
+                    page.display(),
+                    file.display()
+                );
             }
         }
     }
@@ -62,20 +96,41 @@ fn the_index_lists_every_page() {
     let index = manual::path("docs/README.md");
     let listed: Vec<PathBuf> = links(&index).into_iter().map(|link| link.file).collect();
     for page in manual::pages() {
-        assert!(page == index || listed.contains(&page), "add {} to docs/README.md", page.display());
+        assert!(
+            page == index || listed.contains(&page),
+            "add {} to docs/README.md",
+            page.display()
+        );
     }
 }
 
 #[test]
 fn every_page_that_the_code_names_exists() {
     let mention = regex_lite::Regex::new(r"\bdocs/[\w./-]+\.md").expect("a pattern");
-    let folders = [".ci", "crates", "litestream", "packaging", "src", "systemd", "tests"];
-    let files = folders.into_iter().flat_map(|folder| manual::files_under(&manual::path(folder)));
+    let folders = [
+        ".ci",
+        "crates",
+        "litestream",
+        "packaging",
+        "src",
+        "systemd",
+        "tests",
+    ];
+    let files = folders
+        .into_iter()
+        .flat_map(|folder| manual::files_under(&manual::path(folder)));
     let mut mentions = 0;
-    for file in files.chain(["ARCHITECTURE.md", "schema.sql", "schema.postgres.sql"].map(manual::path)) {
+    for file in
+        files.chain(["ARCHITECTURE.md", "schema.sql", "schema.postgres.sql"].map(manual::path))
+    {
         let bytes = fs::read(&file).expect("readable");
         for page in mention.find_iter(&String::from_utf8_lossy(&bytes)) {
-            assert!(manual::path(page.as_str()).exists(), "{}: {}", file.display(), page.as_str());
+            assert!(
+                manual::path(page.as_str()).exists(),
+                "{}: {}",
+                file.display(),
+                page.as_str()
+            );
             mentions += 1;
         }
     }
@@ -90,9 +145,15 @@ fn every_source_file_that_the_architecture_names_exists() {
         .chain(manual::files_under(&manual::path("tests")));
     let files: Vec<String> = files.map(|file| file.display().to_string()).collect();
     let mention = regex_lite::Regex::new(r"`((?:\w+/)*\w+\.rs|src/(?:\w+/)+)`").expect("a pattern");
-    let named: Vec<String> = mention.captures_iter(&text).map(|found| format!("/{}", &found[1])).collect();
+    let named: Vec<String> = mention
+        .captures_iter(&text)
+        .map(|found| format!("/{}", &found[1]))
+        .collect();
     assert!(named.len() > 20, "{named:?}");
     for name in named {
-        assert!(files.iter().any(|file| file.contains(&name)), "ARCHITECTURE.md names {name}");
+        assert!(
+            files.iter().any(|file| file.contains(&name)),
+            "ARCHITECTURE.md names {name}"
+        );
     }
 }

@@ -13,19 +13,39 @@ fn read(path: &str) -> String {
 
 /// The changelog's headings, newest first, such as `0.4.0 (unreleased)` and `0.3.0`.
 fn headings() -> Vec<String> {
-    read("CHANGELOG.md").lines().filter_map(|line| line.strip_prefix("## ")).map(str::to_owned).collect()
+    read("CHANGELOG.md")
+        .lines()
+        .filter_map(|line| line.strip_prefix("## "))
+        .map(str::to_owned)
+        .collect()
 }
 
 #[test]
 fn the_program_and_every_crate_have_the_changelogs_version() {
     let newest = headings().remove(0);
-    assert_eq!(newest.trim_end_matches(" (unreleased)"), VERSION, "the first heading of CHANGELOG.md");
-    let printed = Command::new(programs::onceward()).arg("--version").output().expect("it runs").stdout;
+    assert_eq!(
+        newest.trim_end_matches(" (unreleased)"),
+        VERSION,
+        "the first heading of CHANGELOG.md"
+    );
+    let printed = Command::new(programs::onceward())
+        .arg("--version")
+        .output()
+        .expect("it runs")
+        .stdout;
     assert!(printed.starts_with(format!("onceward {VERSION} ").as_bytes()));
     for folder in fs::read_dir(manual::path("crates")).expect("readable") {
         let path = folder.expect("readable").path().join("Cargo.toml");
-        let manifest: toml::Table = fs::read_to_string(&path).expect("text").parse().expect("TOML");
-        assert_eq!(manifest["package"]["version"].as_str(), Some(VERSION), "{}", path.display());
+        let manifest: toml::Table = fs::read_to_string(&path)
+            .expect("text")
+            .parse()
+            .expect("TOML");
+        assert_eq!(
+            manifest["package"]["version"].as_str(),
+            Some(VERSION),
+            "{}",
+            path.display()
+        );
     }
 }
 
@@ -34,19 +54,30 @@ fn every_earlier_release_has_its_pins_fixtures_and_notes() {
     let earlier = headings().split_off(1);
     assert!(earlier.len() >= 3, "{earlier:?}");
     for release in earlier {
-        assert!(!release.contains("unreleased"), "close {release} in CHANGELOG.md");
+        assert!(
+            !release.contains("unreleased"),
+            "close {release} in CHANGELOG.md"
+        );
         for (file, text) in [
             (
                 "tests/repository/api/mod.rs",
                 format!("include!(\"release_{}.rs\");", release.replace('.', "_")),
             ),
             ("tests/support/build-release", format!("{release}) commit=")),
-            ("docs/administrators/upgrades.md", format!("\n| {release} |")),
-            ("docs/administrators/upgrades.md", format!("## Notes for upgrading from {release}")),
+            (
+                "docs/administrators/upgrades.md",
+                format!("\n| {release} |"),
+            ),
+            (
+                "docs/administrators/upgrades.md",
+                format!("## Notes for upgrading from {release}"),
+            ),
         ] {
             assert!(read(file).contains(&text), "{file} lacks {text:?}");
         }
-        let fixture = manual::path(&format!("tests/upgrade/fixtures/{release}/state/inbox/inbox.db"));
+        let fixture = manual::path(&format!(
+            "tests/upgrade/fixtures/{release}/state/inbox/inbox.db"
+        ));
         assert!(fixture.exists(), "{} is missing", fixture.display());
     }
 }
@@ -54,7 +85,13 @@ fn every_earlier_release_has_its_pins_fixtures_and_notes() {
 #[test]
 #[ignore = "needs python3"]
 fn every_public_path_is_listed() {
-    let check =
-        Command::new(manual::path("tests/repository/api/pin.py")).arg("--check").output().expect("it runs");
-    assert!(check.status.success(), "{}", String::from_utf8_lossy(&check.stderr));
+    let check = Command::new(manual::path("tests/repository/api/pin.py"))
+        .arg("--check")
+        .output()
+        .expect("it runs");
+    assert!(
+        check.status.success(),
+        "{}",
+        String::from_utf8_lossy(&check.stderr)
+    );
 }

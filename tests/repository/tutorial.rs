@@ -1,4 +1,5 @@
-//! Runs the tutorial as a new user would: without root, in an empty folder, and with nothing prepared but the program on `PATH`.
+//! Runs the tutorial as a new user would: without root, in an empty folder, and with nothing
+//! prepared but the program on `PATH`.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -47,7 +48,11 @@ const AFTER_BLOCKS: [(&str, &str); 4] = [
 /// The page's code blocks, each beginning with the line that names its language.
 fn blocks(page: &str) -> Vec<String> {
     let text = fs::read_to_string(manual::path(page)).expect("text");
-    text.split("```").skip(1).step_by(2).map(str::to_owned).collect()
+    text.split("```")
+        .skip(1)
+        .step_by(2)
+        .map(str::to_owned)
+        .collect()
 }
 
 fn script(sandbox: &str, page: &str) -> String {
@@ -58,29 +63,53 @@ fn script(sandbox: &str, page: &str) -> String {
            test "$(id -u)" != 0
 "#,
     );
-    for commands in blocks(ENGLISH).iter().filter_map(|block| block.strip_prefix("sh\n")) {
-        script += &commands.replace("127.0.0.1:7790", sandbox).replace("127.0.0.1:7780", page);
-        for (_, step) in AFTER_BLOCKS.iter().filter(|(after, _)| commands.contains(after)) {
+    for commands in blocks(ENGLISH)
+        .iter()
+        .filter_map(|block| block.strip_prefix("sh\n"))
+    {
+        script += &commands
+            .replace("127.0.0.1:7790", sandbox)
+            .replace("127.0.0.1:7780", page);
+        for (_, step) in AFTER_BLOCKS
+            .iter()
+            .filter(|(after, _)| commands.contains(after))
+        {
             script += step;
         }
     }
     script
 }
 
-/// Runs the tutorial in `out/home`, and leaves the terminal's output and the fetched pages in `out`.
+/// Runs the tutorial in `out/home`, and leaves the terminal's output and the fetched pages in
+/// `out`.
 fn run(out: &Path) -> bool {
     let home = out.join("home");
     fs::create_dir(&home).expect("created");
     // The build directory may be closed to other users.
     let mut install = Command::new("install");
-    assert!(install.arg(programs::onceward()).arg(out.join("onceward")).status().expect("it runs").success());
-    let tools = ["sqlite3", "curl"].map(|tool| programs::find(tool).parent().expect("a folder").to_owned());
-    let path = [out.to_owned(), "/usr/bin".into(), "/bin".into()].into_iter().chain(tools);
+    assert!(
+        install
+            .arg(programs::onceward())
+            .arg(out.join("onceward"))
+            .status()
+            .expect("it runs")
+            .success()
+    );
+    let tools =
+        ["sqlite3", "curl"].map(|tool| programs::find(tool).parent().expect("a folder").to_owned());
+    let path = [out.to_owned(), "/usr/bin".into(), "/bin".into()]
+        .into_iter()
+        .chain(tools);
 
     let [sandbox, page] = [(); 2].map(|()| ports::reserve().to_string());
     let mut shell = Command::new("timeout");
-    shell.args(["180", "bash", "-c", &script(&sandbox, &page)]).current_dir(&home).env_clear();
-    shell.env("PATH", std::env::join_paths(path).expect("a search path")).env("HOME", &home);
+    shell
+        .args(["180", "bash", "-c", &script(&sandbox, &page)])
+        .current_dir(&home)
+        .env_clear();
+    shell
+        .env("PATH", std::env::join_paths(path).expect("a search path"))
+        .env("HOME", &home);
     shell.env("OUT", out).env("SANDBOX", sandbox);
     if rustix::process::geteuid().is_root() {
         for folder in [out, &home] {
@@ -94,7 +123,10 @@ fn run(out: &Path) -> bool {
 #[test]
 fn both_languages_have_the_same_commands_and_output() {
     let english = blocks(ENGLISH);
-    assert!(english.iter().any(|block| block.starts_with("sh\n")), "the tutorial has no commands");
+    assert!(
+        english.iter().any(|block| block.starts_with("sh\n")),
+        "the tutorial has no commands"
+    );
     assert_eq!(english, blocks(KOREAN));
 }
 
@@ -111,12 +143,27 @@ fn an_unprivileged_user_sends_a_message_and_opens_the_page() {
     let rows = "HELLO:1|SENT\nORDER_READY:1|SENT\nORDER_READY:2|ERROR\n";
     assert!(blocks(ENGLISH).contains(&format!("text\n{rows}")) && terminal.contains(rows));
     let arrivals: serde_json::Value = serde_json::from_str(&read("arrivals")).expect("JSON");
-    assert_eq!(arrivals["totals"]["arrived"], 3, "the repeated command sent nothing");
+    assert_eq!(
+        arrivals["totals"]["arrived"], 3,
+        "the repeated command sent nothing"
+    );
 
     let page = read("page");
-    assert!(page.contains("010****02"), "the home page lacks the message in ERROR\n{page}");
+    assert!(
+        page.contains("010****02"),
+        "the home page lacks the message in ERROR\n{page}"
+    );
 
-    let is_sent_after_the_outage = |line: &str| line.contains(" HELLO:2 ") && line.contains(" SENT ");
+    let is_sent_after_the_outage =
+        |line: &str| line.contains(" HELLO:2 ") && line.contains(" SENT ");
     assert!(terminal.lines().any(is_sent_after_the_outage));
-    assert_eq!(out.path().join("home").read_dir().expect("a folder").count(), 0, "files are left over");
+    assert_eq!(
+        out.path()
+            .join("home")
+            .read_dir()
+            .expect("a folder")
+            .count(),
+        0,
+        "files are left over"
+    );
 }

@@ -1,5 +1,5 @@
-//! Copies of an agent that no witness can tell apart: whoever copies a whole machine copies its id and its witness, too. The shared
-//! outbox knows better.
+//! Copies of an agent that no witness can tell apart: whoever copies a whole machine copies its id
+//! and its witness, too. The shared outbox knows better.
 
 use std::process::Command;
 
@@ -22,13 +22,19 @@ fn one_with_messages(server: &Server, worlds: &[World]) -> Agent {
 fn copy(from: &World, to: &World, files: &[&str]) {
     for file in files {
         let (from, to) = (from.path(file), to.path(file));
-        let done = Command::new("cp").arg("-aT").args([from, to]).status().expect("cp runs");
+        let done = Command::new("cp")
+            .arg("-aT")
+            .args([from, to])
+            .status()
+            .expect("cp runs");
         assert!(done.success());
     }
 }
 
 fn is_copy(world: &World) -> bool {
-    world.ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'held'").is_some()
+    world
+        .ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'held'")
+        .is_some()
 }
 
 #[test]
@@ -41,7 +47,9 @@ fn of_two_copies_of_a_machine_one_sends() {
     worlds[0].vendor.refuse(false).expect("it is back");
     let running: Vec<Agent> = worlds.iter().map(World::start).collect();
     // Some were perhaps being sent when it was killed.
-    wait("all have ended", || server.count("SENT") + server.count("ERROR") == 20);
+    wait("all have ended", || {
+        server.count("SENT") + server.count("ERROR") == 20
+    });
     wait("the other one knows", || worlds.iter().any(is_copy));
     the_vendor_agrees(&worlds[0], &server);
     assert!(!worlds.iter().all(is_copy));
@@ -56,7 +64,10 @@ fn a_machine_that_went_back_to_a_snapshot_sends_nothing_again() {
     let agent = one_with_messages(&server, &worlds);
     std::fs::create_dir_all(worlds[1].path("snapshot")).expect("made");
     let snapshot = worlds[1].path("snapshot/inbox.db");
-    worlds[0].open("inbox").execute("VACUUM INTO ?1", [snapshot.to_str()]).expect("copied");
+    worlds[0]
+        .open("inbox")
+        .execute("VACUUM INTO ?1", [snapshot.to_str()])
+        .expect("copied");
     copy(&worlds[0], &worlds[1], &["state-witness"]);
     worlds[0].vendor.refuse(false).expect("it is back");
     wait("all are sent", || server.count("SENT") == 20);
@@ -90,7 +101,12 @@ fn a_machine_that_went_back_with_its_memory_stops_by_itself() {
     server.sql("UPDATE onceward.agent SET told = told + 100");
     wait("it knows", || is_copy(&worlds[0]));
     server.insert("later", 5);
-    wait("people are told", || worlds[0].command(&["status"]).out.starts_with("Sending is suspended: "));
+    wait("people are told", || {
+        worlds[0]
+            .command(&["status"])
+            .out
+            .starts_with("Sending is suspended: ")
+    });
     assert_eq!(worlds[0].vendor.ledger().totals().arrived, 5);
     agent.stop();
 }
@@ -104,25 +120,50 @@ fn a_copy_waits_for_an_agent_that_lives_on_another_machine() {
         outbox.compare(&runs, &[], 0, true)
     };
     let may_send = |outbox: &mut PostgresOutbox| {
-        outbox.look().expect("looked").permission.is_some_and(|permission| permission.until.is_some())
+        outbox
+            .look()
+            .expect("looked")
+            .permission
+            .is_some_and(|permission| permission.until.is_some())
     };
-    let (mut first, mut copy, mut later) =
-        (outbox(&server, "shop"), outbox(&server, "shop"), outbox(&server, "shop"));
+    let (mut first, mut copy, mut later) = (
+        outbox(&server, "shop"),
+        outbox(&server, "shop"),
+        outbox(&server, "shop"),
+    );
     assert!(compare(&mut first, &["a/1"]).expect("compared").is_some());
-    assert!(compare(&mut copy, &["a/1", "b/2"]).is_err(), "the first one may still be there");
+    assert!(
+        compare(&mut copy, &["a/1", "b/2"]).is_err(),
+        "the first one may still be there"
+    );
     assert!(may_send(&mut first));
-    first.exchange(&[], &[], &Default::default()).expect("it lives");
-    assert!(compare(&mut copy, &["a/1", "b/2"]).expect("asked").is_none(), "it is a copy");
+    first
+        .exchange(&[], &[], &Default::default())
+        .expect("it lives");
+    assert!(
+        compare(&mut copy, &["a/1", "b/2"])
+            .expect("asked")
+            .is_none(),
+        "it is a copy"
+    );
     // The machine was moved: the first one ended a minute ago.
     server.pass_a_minute();
-    assert!(compare(&mut later, &["a/1", "c/3"]).expect("compared").is_some());
+    assert!(
+        compare(&mut later, &["a/1", "c/3"])
+            .expect("compared")
+            .is_some()
+    );
     assert!(may_send(&mut later) && !may_send(&mut first));
-    assert!(compare(&mut first, &["a/1"]).expect("asked").is_none(), "now this one is the copy");
+    assert!(
+        compare(&mut first, &["a/1"]).expect("asked").is_none(),
+        "now this one is the copy"
+    );
     // It comes back just when a person gives its messages away.
     server.pass_a_minute();
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            server.sql("BEGIN; UPDATE onceward.agent SET seen_at = NULL; SELECT pg_sleep(2); COMMIT")
+            server
+                .sql("BEGIN; UPDATE onceward.agent SET seen_at = NULL; SELECT pg_sleep(2); COMMIT")
         });
         wait("somebody does", || {
             server.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"

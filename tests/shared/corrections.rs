@@ -12,7 +12,9 @@ fn insert(server: &Server, text: &str, hours: i64) {
 }
 
 fn id_of(server: &Server, text: &str) -> String {
-    server.sql(&format!("SELECT message_id FROM onceward.outbox WHERE payload::text = '\"{text}\"'"))
+    server.sql(&format!(
+        "SELECT message_id FROM onceward.outbox WHERE payload::text = '\"{text}\"'"
+    ))
 }
 
 fn wait_for_correction(world: &World, server: &Server) -> String {
@@ -32,11 +34,19 @@ fn an_unclaimed_original_must_be_fetched_first() {
     let robert = wait_for_correction(&world, &server);
 
     let advice = format!("onceward hold {}", id_of(&server, "Bob"));
-    assert!(world.exits(1, &["release", "--replace", &robert]).contains(&advice));
+    assert!(
+        world
+            .exits(1, &["release", "--replace", &robert])
+            .contains(&advice)
+    );
     world.exits(0, &["hold", &id_of(&server, "Bob")]);
-    wait("it is replaced", || world.command(&["release", "--replace", &robert]).code == 0);
+    wait("it is replaced", || {
+        world.command(&["release", "--replace", &robert]).code == 0
+    });
 
-    wait("only the correction goes", || [server.count("SENT"), server.count("CANCELLED")] == [1, 1]);
+    wait("only the correction goes", || {
+        [server.count("SENT"), server.count("CANCELLED")] == [1, 1]
+    });
     the_vendor_agrees(&world, &server);
 }
 
@@ -53,6 +63,10 @@ fn another_agents_version_is_not_replaced() {
     let _second = worlds[1].start();
     insert(&server, "Robert", 0);
     let robert = wait_for_correction(&worlds[1], &server);
-    assert!(worlds[1].exits(1, &["release", "--replace", &robert]).contains("is SENT"));
+    assert!(
+        worlds[1]
+            .exits(1, &["release", "--replace", &robert])
+            .contains("is SENT")
+    );
     assert_eq!(worlds[1].status(&robert), "HELD");
 }

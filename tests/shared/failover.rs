@@ -66,10 +66,14 @@ fn an_agent_that_is_lost_in_a_failover_leaves_nothing_to_be_sent_by_itself() {
     let pgbouncer = PgBouncer::start(&server);
     let worlds = agents(2, pgbouncer.port, "threads = 2");
     let lost = worlds[0].start();
-    wait("it is there", || standby.sql("SELECT count(*) FROM onceward.agent") == "1");
+    wait("it is there", || {
+        standby.sql("SELECT count(*) FROM onceward.agent") == "1"
+    });
     worlds[0].faults(&["hang"]);
     server.insert("order", 10);
-    wait("the standby has them", || standby.sql("SELECT count(*) FROM onceward.outbox") == "10");
+    wait("the standby has them", || {
+        standby.sql("SELECT count(*) FROM onceward.outbox") == "10"
+    });
     standby.cut_off();
     wait("some are under way", || worlds[0].count("SENDING") > 0);
     lost.kill();
@@ -79,16 +83,34 @@ fn an_agent_that_is_lost_in_a_failover_leaves_nothing_to_be_sent_by_itself() {
     worlds[0].faults(&[]);
     let agent = worlds[1].start();
     the_wait_is_over(&standby);
-    let waits =
-        || worlds[1].ask::<String>("inbox", "SELECT coalesce(reason, '') FROM source WHERE name = 'shop'");
-    wait("it waits for the other one", || waits().is_some_and(|why| why.contains("until the agent")));
+    let waits = || {
+        worlds[1].ask::<String>(
+            "inbox",
+            "SELECT coalesce(reason, '') FROM source WHERE name = 'shop'",
+        )
+    };
+    wait("it waits for the other one", || {
+        waits().is_some_and(|why| why.contains("until the agent"))
+    });
     standby.insert("waiting", 1);
-    let from =
-        worlds[0].ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'agent'").expect("its id");
-    let done = worlds[1].command(&["source", "reassign", "shop", "--from", &format!("{from}:shop")]);
+    let from = worlds[0]
+        .ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'agent'")
+        .expect("its id");
+    let done = worlds[1].command(&[
+        "source",
+        "reassign",
+        "shop",
+        "--from",
+        &format!("{from}:shop"),
+    ]);
     assert_eq!(done.code, 0, "{}", done.text());
-    wait("a person decides about all", || worlds[1].count("HELD") + worlds[1].count("ERROR") == 11);
-    let held = worlds[1].ask::<String>("inbox", "SELECT message_id FROM inbox WHERE status = 'HELD'");
+    wait("a person decides about all", || {
+        worlds[1].count("HELD") + worlds[1].count("ERROR") == 11
+    });
+    let held = worlds[1].ask::<String>(
+        "inbox",
+        "SELECT message_id FROM inbox WHERE status = 'HELD'",
+    );
     let shown = worlds[1].command(&["show", &held.expect("one")]).text();
     assert!(shown.contains("duplicate"), "it warns: {shown}");
     standby.insert("new", 5);
@@ -107,8 +129,8 @@ fn other_content_that_an_agent_has_put_back_does_not_stop_one_that_comes_later()
     let agent = worlds[0].start();
     wait("it is sent", || server.count("SENT") == 1);
     agent.stop();
-    // The server has forgotten that row. Another event under its key is there twice: as an agent has put it back, with a key of its
-    // own, and as its program has inserted it again.
+    // The server has forgotten that row. Another event under its key is there twice: as an agent
+    // has put it back, with a key of its own, and as its program has inserted it again.
     let other = "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) VALUES ('order:1', 'K', '1', '{}')";
     server.sql(other);
     server.sql("DELETE FROM onceward.outbox WHERE status = 'SENT'");
@@ -120,7 +142,9 @@ fn other_content_that_an_agent_has_put_back_does_not_stop_one_that_comes_later()
     let agent = worlds[0].start();
     the_wait_is_over(&server);
     wait("its row is back", || server.count("SENT") == 1);
-    wait("a person decides about the other event", || worlds[0].count("HELD") == 1);
+    wait("a person decides about the other event", || {
+        worlds[0].count("HELD") == 1
+    });
     assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "2");
     agent.stop();
 }
@@ -135,7 +159,9 @@ fn an_event_that_is_just_being_inserted_again_is_not_sent_again() {
     wait("it is sent", || server.count("SENT") == 1);
     agent.stop();
     server.sql("DELETE FROM onceward.outbox; DELETE FROM onceward.outbox_key");
-    server.sql("UPDATE onceward.server SET id = ''; UPDATE onceward.agent SET compared = NULL, told = 0");
+    server.sql(
+        "UPDATE onceward.server SET id = ''; UPDATE onceward.agent SET compared = NULL, told = 0",
+    );
     std::thread::scope(|scope| {
         // Its program has not committed yet when the agent puts the row back.
         scope.spawn(|| {
@@ -150,7 +176,9 @@ fn an_event_that_is_just_being_inserted_again_is_not_sent_again() {
         agent.stop();
     });
     let other = worlds[1].start();
-    wait("it has compared, too", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    wait("it has compared, too", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "2"
+    });
     the_wait_is_over(&server);
     server.insert("new", 1);
     wait("what is new is sent", || server.count("SENT") == 2);

@@ -8,7 +8,8 @@ use crate::{agents, outbox, the_vendor_agrees};
 
 const DAY_MS: i64 = 86_400_000;
 
-/// The agent dies at this point, with some messages claimed. The other one sends the rest, and the first its own when it is back.
+/// The agent dies at this point, with some messages claimed. The other one sends the rest, and the
+/// first its own when it is back.
 fn dies_and_comes_back(point: &str) {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -19,7 +20,9 @@ fn dies_and_comes_back(point: &str) {
     let other = worlds[1].start();
     wait("the rest is sent", || server.count("SENT") == 100 - claimed);
     let first = worlds[0].start();
-    wait("all have ended", || server.count("SENT") + server.count("ERROR") == 100);
+    wait("all have ended", || {
+        server.count("SENT") + server.count("ERROR") == 100
+    });
     the_vendor_agrees(&worlds[0], &server);
     [first, other].into_iter().for_each(Agent::stop);
 }
@@ -42,7 +45,10 @@ fn f04_f06_two_agents_send_different_messages_and_a_lost_answer_is_no_harm() {
     let server = Server::start();
     let pgbouncer = PgBouncer::start(&server);
     let worlds = agents(2, pgbouncer.port, "threads = 4");
-    let running = [worlds[0].start_with(&[("FAIL_AT", "relay-after-handover:3:3")]), worlds[1].start()];
+    let running = [
+        worlds[0].start_with(&[("FAIL_AT", "relay-after-handover:3:3")]),
+        worlds[1].start(),
+    ];
     server.insert("order", 500);
     wait("all are sent", || server.count("SENT") == 500);
     for world in &worlds {
@@ -58,7 +64,9 @@ fn f11_dies_before_a_shared_outbox_hears_the_outcome() {
     let server = Server::start();
     let worlds = agents(1, server.port, "");
     let mut agent = worlds[0].launch(&[("FAIL_AT", "none")]);
-    wait("it is known", || server.sql("SELECT count(*) FROM onceward.agent") == "1");
+    wait("it is known", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "1"
+    });
     server.insert("order", 1);
     wait("it is sent", || worlds[0].count("SENT") == 1);
     assert!(agent.ended().is_none());
@@ -85,18 +93,28 @@ fn f13_f23_f24_copies_at_once_other_content_and_events_that_come_again() {
         for number in 0..8 {
             let insert = &insert;
             scope.spawn(move || {
-                insert(if number % 2 == 0 { r#"{"a": 1, "b": 2}"# } else { r#"{"b":2,"a":1}"# })
+                insert(if number % 2 == 0 {
+                    r#"{"a": 1, "b": 2}"#
+                } else {
+                    r#"{"b":2,"a":1}"#
+                })
             });
         }
     });
     wait("all are sent", || server.count("SENT") == 20);
     // Another event under the same key waits for a person, whichever agent gets it.
     insert(r#"{"a": 3}"#);
-    wait("people are asked", || worlds.iter().map(|world| world.count("HELD")).sum::<i64>() == 20);
+    wait("people are asked", || {
+        worlds.iter().map(|world| world.count("HELD")).sum::<i64>() == 20
+    });
     // The rows are gone, and the events come again.
     server.sql("DELETE FROM onceward.outbox WHERE status = 'SENT'");
     insert(r#"{"a":1,"b":2}"#);
-    assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "20", "only those that are held");
+    assert_eq!(
+        server.sql("SELECT count(*) FROM onceward.outbox"),
+        "20",
+        "only those that are held"
+    );
     let totals = worlds[0].vendor.ledger().totals();
     assert_eq!((totals.arrived, totals.messages), (20, 20));
     running.into_iter().for_each(Agent::stop);
@@ -114,15 +132,23 @@ fn messages_of_one_ordering_key_go_one_after_another_whichever_agent_sends_them(
     );
     wait("all are sent", || server.count("SENT") == 50);
     let lines = server.sql("SELECT message_id, ordering_key, id FROM onceward.outbox");
-    let row =
-        |id: &str| lines.lines().find_map(|line| line.strip_prefix(id)).expect("it is there").to_owned();
+    let row = |id: &str| {
+        lines
+            .lines()
+            .find_map(|line| line.strip_prefix(id))
+            .expect("it is there")
+            .to_owned()
+    };
     let mut last = std::collections::HashMap::new();
     for id in worlds[0].vendor.ledger().order() {
         let row = row(&id);
         let (key, number) = row[1..].split_once('|').expect("two columns");
         let number: u32 = number.parse().expect("a number");
         let before = last.insert(key.to_owned(), number);
-        assert!(before < Some(number), "{key}: {number} came after {before:?}");
+        assert!(
+            before < Some(number),
+            "{key}: {number} came after {before:?}"
+        );
     }
     running.into_iter().for_each(Agent::stop);
 }
@@ -155,7 +181,8 @@ fn messages_of_one_ordering_key_keep_their_order_when_they_were_held() {
     agent.stop();
 }
 
-/// The first agent dies while it sends, and a person gives its messages to the other one. Returns that one.
+/// The first agent dies while it sends, and a person gives its messages to the other one. Returns
+/// that one.
 fn one_is_lost(server: &Server, worlds: &[World]) -> Agent {
     worlds[0].faults(&["hang"]);
     server.insert("order", 20);
@@ -166,18 +193,33 @@ fn one_is_lost(server: &Server, worlds: &[World]) -> Agent {
     let agent = worlds[1].start();
     let sent = || server.count("SENT");
     let with_it = || server.count("PUBLISHED") + server.count("PUBLISHING");
-    wait("the rest is sent", || sent() > 0 && sent() + with_it() == 20);
-    let (from, rest) =
-        (worlds[0].ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'agent'"), sent());
-    let reassign = ["source", "reassign", "shop", "--from", &from.expect("its id")];
+    wait("the rest is sent", || {
+        sent() > 0 && sent() + with_it() == 20
+    });
+    let (from, rest) = (
+        worlds[0].ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'agent'"),
+        sent(),
+    );
+    let reassign = [
+        "source",
+        "reassign",
+        "shop",
+        "--from",
+        &from.expect("its id"),
+    ];
     let too_early = worlds[1].command(&reassign);
     assert_eq!(too_early.code, 75, "{}", too_early.text());
     server.pass_a_minute();
     let done = worlds[1].command(&reassign);
     assert_eq!(done.code, 0, "{}", done.text());
-    wait("its messages have ended", || sent() + server.count("ERROR") == 20);
+    wait("its messages have ended", || {
+        sent() + server.count("ERROR") == 20
+    });
     let errors = i64::from(20 - rest);
-    assert!(worlds[1].count("ERROR") <= errors && worlds[1].count("ERROR") >= 2, "a person can settle them");
+    assert!(
+        worlds[1].count("ERROR") <= errors && worlds[1].count("ERROR") >= 2,
+        "a person can settle them"
+    );
     agent
 }
 
@@ -189,12 +231,24 @@ fn an_agent_that_never_comes_back_loses_its_messages_to_another_one() {
     let agent = one_is_lost(&server, &worlds);
     // It comes back after all, and sends none of them: not even what a person could release there.
     let back = worlds[0].start();
-    wait("it knows", || worlds[0].count("PENDING") + worlds[0].count("ERROR") == 0);
+    wait("it knows", || {
+        worlds[0].count("PENDING") + worlds[0].count("ERROR") == 0
+    });
     let id = server.sql("SELECT message_id FROM onceward.outbox WHERE status = 'ERROR' LIMIT 1");
     let elsewhere = worlds[0].command(&["show", &id]);
-    assert!(elsewhere.text().contains("belongs to the agent"), "{}", elsewhere.text());
-    let list = worlds[0].command(&["queue", "--json", "--key", "order:*"]).out;
-    assert_eq!(list.matches("\"message_id\"").count(), 20, "each message once: {list}");
+    assert!(
+        elsewhere.text().contains("belongs to the agent"),
+        "{}",
+        elsewhere.text()
+    );
+    let list = worlds[0]
+        .command(&["queue", "--json", "--key", "order:*"])
+        .out;
+    assert_eq!(
+        list.matches("\"message_id\"").count(),
+        20,
+        "each message once: {list}"
+    );
     assert!(!list.contains("CANCELLED"), "{list}");
     the_vendor_agrees(&worlds[0], &server);
     [agent, back].into_iter().for_each(Agent::stop);
@@ -208,9 +262,13 @@ fn an_agent_that_comes_back_after_its_rows_were_deleted_sends_none_of_them() {
     let agent = one_is_lost(&server, &worlds);
     // The vendor never got some of them, so a person has the other agent send these.
     let ledger = worlds[0].vendor.ledger();
-    for id in server.sql("SELECT message_id FROM onceward.outbox WHERE status = 'ERROR'").lines() {
+    for id in server
+        .sql("SELECT message_id FROM onceward.outbox WHERE status = 'ERROR'")
+        .lines()
+    {
         if ledger.counts(id).arrived == 0 {
-            let done = worlds[1].command(&["settle", id, "--not-sent", "--note", "asked the vendor"]);
+            let done =
+                worlds[1].command(&["settle", id, "--not-sent", "--note", "asked the vendor"]);
             assert_eq!(done.code, 0, "{}", done.text());
         }
     }
@@ -222,9 +280,13 @@ fn an_agent_that_comes_back_after_its_rows_were_deleted_sends_none_of_them() {
     server.sql("DELETE FROM onceward.outbox_key WHERE dedup_key ~ '[13579]$'");
     let arrived = ledger.totals().arrived;
     let back = worlds[0].start();
-    wait("it has compared", || worlds[0].count("PENDING") + worlds[0].count("SENDING") == 0);
+    wait("it has compared", || {
+        worlds[0].count("PENDING") + worlds[0].count("SENDING") == 0
+    });
     assert_eq!(ledger.totals().arrived, arrived);
-    wait("a person decides about those without a key", || worlds[0].count("HELD") > 0);
+    wait("a person decides about those without a key", || {
+        worlds[0].count("HELD") > 0
+    });
     [agent, back].into_iter().for_each(Agent::stop);
 }
 
@@ -243,7 +305,9 @@ fn a_shared_outbox_that_cannot_be_opened_stops_no_other_and_is_shown() {
     let added = world.command(&["source", "add", "shop", shop.to_str().expect("text")]);
     assert_eq!(added.code, 0, "{}", added.text());
     sqlite("INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('a', 'K', '1', '{}')");
-    wait("the other one is served", || sqlite("SELECT status FROM outbox") == "SENT");
+    wait("the other one is served", || {
+        sqlite("SELECT status FROM outbox") == "SENT"
+    });
     let state = || world.ask::<String>("inbox", "SELECT state FROM source WHERE name = 'away'");
     wait("people are told", || state().as_deref() == Some("TROUBLE"));
     agent.stop();
@@ -257,7 +321,9 @@ fn a_program_that_never_commits_holds_no_agent_up() {
     let agent = worlds[0].start();
     worlds[0].faults(&["hang"]);
     server.insert("lost", 1);
-    wait("nobody knows what became of it", || server.count("ERROR") == 1);
+    wait("nobody knows what became of it", || {
+        server.count("ERROR") == 1
+    });
     worlds[0].faults(&[]);
     assert_eq!(worlds[0].command(&["pause"]).code, 0);
     server.sql(
@@ -274,12 +340,16 @@ fn a_program_that_never_commits_holds_no_agent_up() {
         wait("it is deleting the row", || {
             server.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
         });
-        let id = worlds[0].ask::<String>("inbox", "SELECT message_id FROM inbox").expect("its id");
+        let id = worlds[0]
+            .ask::<String>("inbox", "SELECT message_id FROM inbox")
+            .expect("its id");
         let done = worlds[0].command(&["settle", &id, "--sent", "--note", "the vendor has it"]);
         assert_eq!(done.code, 0, "{}", done.text());
         assert_eq!(worlds[0].command(&["resume"]).code, 0);
         server.insert("new", 5);
-        wait("new ones are sent, and their rows know it", || server.count("SENT") == 5);
+        wait("new ones are sent, and their rows know it", || {
+            server.count("SENT") == 5
+        });
         assert!(!program.is_finished(), "they did not wait for the program");
     });
     wait("the outbox knows all", || server.count("SENT") == 6);
@@ -308,9 +378,15 @@ fn messages_that_may_not_go_yet_keep_no_others_back() {
         wait("it is sent", || worlds[0].count("SENT") == number);
     }
     let rows = rows_read(&server) - before;
-    assert!(rows < 100_000, "each claim goes through all that waits: {rows} rows");
+    assert!(
+        rows < 100_000,
+        "each claim goes through all that waits: {rows} rows"
+    );
     let status = worlds[0].command(&["status"]).out;
-    assert!(status.contains("10000+ queued") && status.contains("10000+ are scheduled"), "{status}");
+    assert!(
+        status.contains("10000+ queued") && status.contains("10000+ are scheduled"),
+        "{status}"
+    );
     agent.stop();
 }
 
@@ -325,7 +401,12 @@ fn an_agent_that_is_gone_with_messages_is_missed() {
     wait("it has one", || server.count("PUBLISHED") == 1);
     first.kill();
     let second = worlds[1].start();
-    let is_missed = || worlds[1].command(&["status"]).out.contains("has not been seen for over a minute");
+    let is_missed = || {
+        worlds[1]
+            .command(&["status"])
+            .out
+            .contains("has not been seen for over a minute")
+    };
     wait("the other one sends", || {
         server.sql("SELECT count(*) FROM onceward.agent WHERE seen_at IS NOT NULL") == "2"
     });
@@ -355,13 +436,17 @@ fn long_lines_keep_no_others_back() {
     let sent = |name: &str| {
         worlds[0].ask::<i64>(
             "inbox",
-            &format!("SELECT count(*) FROM inbox WHERE status = 'SENT' AND dedup_key GLOB '{name}:*'"),
+            &format!(
+                "SELECT count(*) FROM inbox WHERE status = 'SENT' AND dedup_key GLOB '{name}:*'"
+            ),
         )
     };
     insert("line", "'one customer'", "NULL", 20_000);
     server.insert("order", 10);
     // As in a large table, the statistics do not notice the rows that claims set aside.
-    server.sql("ALTER TABLE onceward.outbox SET (autovacuum_enabled = false); ANALYZE onceward.outbox");
+    server.sql(
+        "ALTER TABLE onceward.outbox SET (autovacuum_enabled = false); ANALYZE onceward.outbox",
+    );
     let agent = worlds[0].start();
     wait("the others are sent", || sent("order") == Some(10));
     let goes_on = |count| {
@@ -372,7 +457,10 @@ fn long_lines_keep_no_others_back() {
     let before = rows_read(&server);
     goes_on(5);
     let rows = rows_read(&server) - before;
-    assert!(rows < 100_000, "each claim goes through the whole line: {rows} rows");
+    assert!(
+        rows < 100_000,
+        "each claim goes through the whole line: {rows} rows"
+    );
     // Thousands of customers, each with a message behind one that is due later.
     insert("later", "n", "onceward.now_ms() + 100000000", 3_000);
     insert("behind", "n", "NULL", 3_000);
@@ -388,7 +476,8 @@ fn long_lines_keep_no_others_back() {
 
 /// How many rows of the shared outbox were looked at so far.
 fn rows_read(server: &Server) -> u64 {
-    let sql = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'outbox'";
+    let sql =
+        "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'outbox'";
     server.sql(sql).parse().expect("a number")
 }
 
@@ -420,22 +509,29 @@ fn an_agent_with_a_wrong_clock_leaves_the_messages_to_others() {
     let worlds = agents(2, server.port, "");
     worlds[0].set_clock_off(DAY_MS);
     let wrong = worlds[0].start();
-    wait("people are told", || worlds[0].command(&["status"]).out.contains("five minutes"));
+    wait("people are told", || {
+        worlds[0].command(&["status"]).out.contains("five minutes")
+    });
     // It still has to compare its messages after a failover, or all would wait for it.
     server.sql("UPDATE onceward.server SET id = ''; UPDATE onceward.agent SET compared = NULL");
-    wait("it has compared", || server.sql("SELECT id = onceward.server_id() FROM onceward.server") == "t");
+    wait("it has compared", || {
+        server.sql("SELECT id = onceward.server_id() FROM onceward.server") == "t"
+    });
     server.pass_a_minute();
     server.sql(
         "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, expires_at_ms)
          SELECT 'order:' || n, 'K', '1', '{}', onceward.now_ms() + 3600000 FROM generate_series(1, 20) AS n",
     );
-    // Nobody synchronises the other one's clock. But it shows the same as the server's, so deadlines can be kept.
+    // Nobody synchronises the other one's clock. But it shows the same as the server's, so
+    // deadlines can be kept.
     worlds[1].write("steady", "300000");
     worlds[1].set_clock_off(1); // as on another machine
     let right = worlds[1].start();
     wait("all are sent", || server.count("SENT") == 20);
     assert_eq!(worlds[1].count("SENT"), 20);
     worlds[0].set_clock_off(0);
-    wait("it joins", || !worlds[0].command(&["status"]).out.contains("five minutes"));
+    wait("it joins", || {
+        !worlds[0].command(&["status"]).out.contains("five minutes")
+    });
     [wrong, right].into_iter().for_each(Agent::stop);
 }

@@ -1,4 +1,5 @@
-//! A clean stop hands unsent messages back. The long proof: `SHARED_MESSAGES=20000 cargo test --test shared restarted -- --ignored`
+//! A clean stop hands unsent messages back. The long proof:
+//! `SHARED_MESSAGES=20000 cargo test --test shared restarted -- --ignored`
 
 use crate::failover::the_wait_is_over;
 use crate::postgres::{PgBouncer, Server};
@@ -11,27 +12,37 @@ fn owner(server: &Server, world: &World, variables: &[(&str, &str)]) -> Agent {
     server.insert("order", 4);
     let agent = world.start_with(variables);
     wait("it owns them", || server.count("PUBLISHED") == 4);
-    wait("it has tried", || world.ask::<i64>("inbox", "SELECT 1 FROM attempt").is_some());
+    wait("it has tried", || {
+        world.ask::<i64>("inbox", "SELECT 1 FROM attempt").is_some()
+    });
     agent
 }
 
 fn reassign(server: &Server, from: &World, to: &World) {
     server.pass_a_minute();
-    succeeds(to, &["source", "reassign", "shop", "--from", &agent_id(from)]);
+    succeeds(
+        to,
+        &["source", "reassign", "shop", "--from", &agent_id(from)],
+    );
 }
 
 #[test]
 #[ignore = "needs PostgreSQL and PgBouncer"]
 fn three_agents_are_restarted_in_turn_and_one_is_removed() {
-    let (server, batch) = (Server::start(), crate::storm::number("SHARED_MESSAGES", 600) / 4);
+    let (server, batch) = (
+        Server::start(),
+        crate::storm::number("SHARED_MESSAGES", 600) / 4,
+    );
     let pgbouncer = PgBouncer::start(&server);
     let worlds = agents(3, pgbouncer.port, "threads = 2");
     worlds[0].faults(&["delay=50ms"]);
     let mut running: Vec<Agent> = worlds.iter().map(World::start).collect();
     let mut handed_back = 0;
     for (round, world) in worlds.iter().cycle().take(4).enumerate() {
-        let joined =
-            format!("SELECT count(compared) FROM onceward.agent WHERE id = '{}:shop'", agent_id(world));
+        let joined = format!(
+            "SELECT count(compared) FROM onceward.agent WHERE id = '{}:shop'",
+            agent_id(world)
+        );
         wait("it has joined", || server.sql(&joined) == "1");
         server.insert(&format!("round {round}"), batch);
         wait("it is busy", || world.count("PENDING") > 0);
@@ -54,15 +65,22 @@ fn three_agents_are_restarted_in_turn_and_one_is_removed() {
     }
     // Two agents send 80 messages per second here, so a long run would outlast a single wait.
     for sent in (0..4 * batch).step_by(1_000) {
-        wait("sending continues", || worlds[0].vendor.ledger().totals().accepted >= u64::from(sent));
+        wait("sending continues", || {
+            worlds[0].vendor.ledger().totals().accepted >= u64::from(sent)
+        });
     }
     wait("all are sent", || server.count("SENT") == 4 * batch);
     reassign(&server, &worlds[0], &worlds[1]);
     assert!(handed_back > 0 && worlds.iter().all(|world| world.count("ERROR") == 0));
-    assert!(!succeeds(&worlds[1], &["queue", "--json", "--state", "CANCELLED"]).contains("message_id"));
+    assert!(
+        !succeeds(&worlds[1], &["queue", "--json", "--state", "CANCELLED"]).contains("message_id")
+    );
     succeeds(&worlds[1], &["check", "--ledger"]);
     the_vendor_agrees(&worlds[0], &server);
-    println!("{} sent, {handed_back} handed back in the restarts", 4 * batch);
+    println!(
+        "{} sent, {handed_back} handed back in the restarts",
+        4 * batch
+    );
 }
 
 #[test]
@@ -72,7 +90,9 @@ fn holds_times_and_cancellations_survive_a_hand_back() {
     let worlds = agents(2, server.port, "");
     succeeds(&worlds[1], &["pause"]);
     let _heir = worlds[1].start();
-    wait("it is registered", || server.sql("SELECT count(*) FROM onceward.agent") == "1");
+    wait("it is registered", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "1"
+    });
     let first = owner(&server, &worlds[0], &[]);
     succeeds(&worlds[0], &["pause"]);
     wait("nothing is in flight", || worlds[0].count("SENDING") == 0);
@@ -82,7 +102,9 @@ fn holds_times_and_cancellations_survive_a_hand_back() {
     succeeds(&worlds[0], &["cancel", "order:2"]);
     succeeds(&worlds[0], &["reschedule", "order:3", "--at", "3h"]);
     first.stop();
-    wait("the paused heir shows them", || (worlds[1].count("HELD"), worlds[1].count("PARKED")) == (1, 1));
+    wait("the paused heir shows them", || {
+        (worlds[1].count("HELD"), worlds[1].count("PARKED")) == (1, 1)
+    });
     assert!(succeeds(&worlds[1], &["show", "order:1"]).contains("wrong price"));
     worlds[0].vendor.refuse(false).expect("open");
     succeeds(&worlds[1], &["resume"]);
@@ -103,11 +125,17 @@ fn limits_count_a_returning_message_once_and_their_holds_travel() {
     worlds[0].vendor.refuse(false).expect("open");
     succeeds(&worlds[1], &["pause"]);
     let _heir = worlds[1].start();
-    wait("it is registered", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    wait("it is registered", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "2"
+    });
     let first = worlds[0].start();
-    wait("the first is no repeat of itself", || server.count("SENT") == 1 && worlds[0].count("HELD") == 3);
+    wait("the first is no repeat of itself", || {
+        server.count("SENT") == 1 && worlds[0].count("HELD") == 3
+    });
     first.stop();
-    wait("the heir holds the repeats", || worlds[1].count("HELD") == 3);
+    wait("the heir holds the repeats", || {
+        worlds[1].count("HELD") == 3
+    });
     succeeds(&worlds[1], &["release", "--all", "--yes"]);
     succeeds(&worlds[1], &["resume"]);
     wait("one release is enough", || server.count("SENT") == 4);
@@ -124,7 +152,10 @@ fn a_message_that_was_once_unknown_stays_with_its_agent() {
     let agent = world.start();
     wait("its outcome is unknown", || server.count("ERROR") == 1);
     succeeds(world, &["pause"]);
-    succeeds(world, &["settle", "order:1", "--not-sent", "--note", "asked"]);
+    succeeds(
+        world,
+        &["settle", "order:1", "--not-sent", "--note", "asked"],
+    );
     agent.stop();
     assert_eq!((world.count("PENDING"), server.count("PUBLISHED")), (1, 1));
 }
@@ -174,7 +205,9 @@ fn an_agent_keeps_its_messages_after_a_reconciliation_with_an_unknown_result() {
         "UPDATE onceward.agent SET compared = NULL;
          ALTER TABLE onceward.agent ADD CONSTRAINT fails_to_join CHECK (compared IS NULL)",
     );
-    wait("the reconciliation fails", || agent.log().contains("fails_to_join"));
+    wait("the reconciliation fails", || {
+        agent.log().contains("fails_to_join")
+    });
     agent.terminate();
     assert!(agent.wait_for_end().success() && agent.log().contains("cannot hand back"));
     assert_eq!(world.count("PENDING"), 4);
@@ -217,9 +250,17 @@ fn a_stale_copy_does_not_undo_what_another_agent_handed_back() {
          UPDATE onceward.outbox SET not_before_ms = onceward.now_ms() + 10000000 WHERE id = 2",
     );
     let agent = world.start();
-    wait("one is held and one is sent", || world.count("HELD") == 1 && server.count("SENT") == 1);
+    wait("one is held and one is sent", || {
+        world.count("HELD") == 1 && server.count("SENT") == 1
+    });
     agent.stop();
-    assert_eq!((server.count("PENDING"), world.vendor.ledger().totals().arrived), (1, 1));
+    assert_eq!(
+        (
+            server.count("PENDING"),
+            world.vendor.ledger().totals().arrived
+        ),
+        (1, 1)
+    );
 }
 
 #[test]
@@ -247,8 +288,12 @@ fn refusal(world: &World, arguments: &[&str]) -> String {
 }
 
 fn cancel_too_late(server: &Server) {
-    server.sql("INSERT INTO onceward.outbox_request (dedup_key, action) VALUES ('order:1', 'cancel')");
-    wait("it is answered", || server.sql("SELECT result FROM onceward.outbox_request") == "TOO_LATE");
+    server.sql(
+        "INSERT INTO onceward.outbox_request (dedup_key, action) VALUES ('order:1', 'cancel')",
+    );
+    wait("it is answered", || {
+        server.sql("SELECT result FROM onceward.outbox_request") == "TOO_LATE"
+    });
 }
 
 #[test]
@@ -263,11 +308,15 @@ fn a_late_cancel_follows_a_reassigned_message() {
     cancel_too_late(&server);
     first.kill();
     let _heir = worlds[1].start();
-    wait("it is registered", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    wait("it is registered", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "2"
+    });
     reassign(&server, &worlds[0], &worlds[1]);
     wait("the heir has it", || worlds[1].count("ERROR") == 1);
     let settle = ["settle", "order:1", "--not-sent", "--note", "asked"];
-    assert!(refusal(&worlds[1], &settle).contains("the application or an operator has cancelled it"));
+    assert!(
+        refusal(&worlds[1], &settle).contains("the application or an operator has cancelled it")
+    );
 }
 
 #[test]
@@ -281,7 +330,9 @@ fn a_late_cancel_of_an_unowned_message_leaves_nothing_to_release() {
     let _agent = world.start();
     cancel_too_late(&server);
     succeeds(world, &["resume"]);
-    wait("it is ingested", || world.count("HELD") + world.count("CANCELLED") > 0);
+    wait("it is ingested", || {
+        world.count("HELD") + world.count("CANCELLED") > 0
+    });
     assert_eq!(world.count("HELD"), 0);
     wait("its row shows that", || server.count("CANCELLED") == 1);
 }
@@ -292,16 +343,26 @@ fn a_hold_follows_a_reassigned_message() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
     let first = owner(&server, &worlds[0], &[]);
-    wait("it is held", || worlds[0].command(&["hold", "order:1", "--note", "wrong price"]).code == 0);
+    wait("it is held", || {
+        worlds[0]
+            .command(&["hold", "order:1", "--note", "wrong price"])
+            .code
+            == 0
+    });
     wait("its row says so", || {
         server.sql("SELECT count(*) FROM onceward.outbox WHERE reason LIKE 'HOLD:%'") == "1"
     });
     first.kill();
     let _heir = worlds[1].start();
-    wait("it is registered", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    wait("it is registered", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "2"
+    });
     reassign(&server, &worlds[0], &worlds[1]);
     wait("the heir has them", || worlds[1].count("ERROR") == 4);
-    succeeds(&worlds[1], &["settle", "order:1", "--not-sent", "--note", "asked"]);
+    succeeds(
+        &worlds[1],
+        &["settle", "order:1", "--not-sent", "--note", "asked"],
+    );
     let held = worlds[1].ask::<String>("inbox", "SELECT reason FROM inbox WHERE status = 'HELD'");
     assert_eq!(held.as_deref(), Some("HOLD: wrong price"));
 }

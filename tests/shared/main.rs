@@ -1,4 +1,5 @@
-//! Several agents on one PostgreSQL: the real programs behind PgBouncer, and the vendor's own count.
+//! Several agents on one PostgreSQL: the real programs behind PgBouncer, and the vendor's own
+//! count.
 
 #[path = "../support/postgres.rs"]
 mod postgres;
@@ -35,13 +36,18 @@ fn agents(count: usize, port: u16, settings: &str) -> Vec<World> {
     let vendor = worlds[0].vendor.address().to_string();
     for world in &worlds {
         let text = std::fs::read_to_string(world.path("onceward.toml")).expect("settings");
-        world.write("onceward.toml", &text.replace(&world.vendor.address().to_string(), &vendor));
+        world.write(
+            "onceward.toml",
+            &text.replace(&world.vendor.address().to_string(), &vendor),
+        );
     }
     worlds
 }
 
 fn agent_id(world: &World) -> String {
-    world.ask("inbox", "SELECT value FROM meta WHERE key = 'agent'").expect("its id")
+    world
+        .ask("inbox", "SELECT value FROM meta WHERE key = 'agent'")
+        .expect("its id")
 }
 
 #[track_caller]
@@ -54,17 +60,29 @@ fn succeeds(world: &World, arguments: &[&str]) -> String {
 /// The shared outbox as the relay of this agent sees it.
 fn outbox(server: &Server, agent: &str) -> PostgresOutbox {
     let gateway = "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n";
-    let settings: Settings = format!("{gateway}{}", Server::settings(server.port)).parse().expect("settings");
+    let settings: Settings = format!("{gateway}{}", Server::settings(server.port))
+        .parse()
+        .expect("settings");
     let connection = onceward::outbox::postgres::Server::new(&settings.sources[0]);
     let waker = Waker::new().expect("a waker");
-    PostgresOutbox::new(connection, agent.into(), "outbox.db".into(), waker, Duration::from_secs(86_400))
+    PostgresOutbox::new(
+        connection,
+        agent.into(),
+        "outbox.db".into(),
+        waker,
+        Duration::from_secs(86_400),
+    )
 }
 
-/// Nothing was sent twice, and the shared table knows how each message that has reached the vendor has ended.
+/// Nothing was sent twice, and the shared table knows how each message that has reached the vendor
+/// has ended.
 #[track_caller]
 fn the_vendor_agrees(vendor: &World, server: &Server) {
     let (ledger, mut accepted) = (vendor.vendor.ledger(), 0);
-    for row in server.sql("SELECT message_id, status FROM onceward.outbox").lines() {
+    for row in server
+        .sql("SELECT message_id, status FROM onceward.outbox")
+        .lines()
+    {
         let (id, status) = row.split_once('|').expect("two columns");
         let counts = ledger.counts(id);
         let is_right = match status {
@@ -72,8 +90,15 @@ fn the_vendor_agrees(vendor: &World, server: &Server) {
             "ERROR" => counts.accepted <= 1,
             _ => counts.accepted == 0,
         };
-        assert!(is_right && counts.arrived - counts.refused <= 1, "{id} is {status}: {counts:?}");
+        assert!(
+            is_right && counts.arrived - counts.refused <= 1,
+            "{id} is {status}: {counts:?}"
+        );
         accepted += u64::from(counts.accepted);
     }
-    assert_eq!(accepted, ledger.totals().accepted, "the shared table knows every message that was sent");
+    assert_eq!(
+        accepted,
+        ledger.totals().accepted,
+        "the shared table knows every message that was sent"
+    );
 }

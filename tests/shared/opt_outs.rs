@@ -17,7 +17,10 @@ fn run_sql(world: &World, sql: &str) {
 
 fn listed(world: &World) -> String {
     world
-        .ask("outbox", "SELECT group_concat(recipient, ' ' ORDER BY recipient) FROM suppress")
+        .ask(
+            "outbox",
+            "SELECT group_concat(recipient, ' ' ORDER BY recipient) FROM suppress",
+        )
         .unwrap_or_default()
 }
 
@@ -28,20 +31,34 @@ fn shared_log(server: &Server) -> String {
 /// Whether a message to `01000000001` is skipped.
 fn is_skipped(server: &Server) -> bool {
     server.insert("order", 1);
-    wait("it has ended", || server.count("SKIPPED") + server.count("SENT") == 1);
+    wait("it has ended", || {
+        server.count("SKIPPED") + server.count("SENT") == 1
+    });
     server.count("SKIPPED") == 1
 }
 
-/// Runs `meanwhile` while an application holds the lock that orders the log. The application then rolls back.
+/// Runs `meanwhile` while an application holds the lock that orders the log. The application then
+/// rolls back.
 pub fn with_uncommitted_opt_out(server: &Server, meanwhile: impl FnOnce()) {
     let mut application = Command::new(programs::postgres("psql"))
-        .args(["-qX", "-h", "127.0.0.1", "-U", "postgres", "-p", &server.port.to_string()])
+        .args([
+            "-qX",
+            "-h",
+            "127.0.0.1",
+            "-U",
+            "postgres",
+            "-p",
+            &server.port.to_string(),
+        ])
         .stdin(Stdio::piped())
         .spawn()
         .expect("psql runs");
     let mut input = application.stdin.take().expect("a pipe");
-    writeln!(input, "BEGIN; INSERT INTO onceward.suppress (recipient) VALUES ('01000000002');")
-        .expect("written");
+    writeln!(
+        input,
+        "BEGIN; INSERT INTO onceward.suppress (recipient) VALUES ('01000000002');"
+    )
+    .expect("written");
     let waits_in = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql' AND state = 'idle in transaction' AND query LIKE 'INSERT%'";
     wait("the transaction is open", || server.sql(waits_in) == "1");
     meanwhile();
@@ -62,7 +79,9 @@ fn a_list_from_before_the_shared_outbox_binds_a_new_server() {
          INSERT INTO suppress (recipient) VALUES ('010-0000-0001')",
     );
     let first = worlds[0].start();
-    wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+    wait("it has joined", || {
+        server.sql("SELECT count(compared) FROM onceward.agent") == "1"
+    });
     first.stop();
     let second = worlds[1].start();
     assert!(is_skipped(&server));
@@ -81,19 +100,33 @@ fn a_local_insert_is_shared_in_its_own_spelling_even_after_a_delete() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
     let _running = [worlds[0].start(), worlds[1].start()];
-    run_sql(&worlds[0], "INSERT INTO suppress (recipient) VALUES ('010-0000-0001')");
-    wait("the other server has it", || listed(&worlds[1]) == "01000000001");
+    run_sql(
+        &worlds[0],
+        "INSERT INTO suppress (recipient) VALUES ('010-0000-0001')",
+    );
+    wait("the other server has it", || {
+        listed(&worlds[1]) == "01000000001"
+    });
     server.sql("INSERT INTO onceward.suppress (recipient) VALUES ('010-0000-0002')");
-    wait("the log has come back", || listed(&worlds[0]) == "010-0000-0001 01000000002");
+    wait("the log has come back", || {
+        listed(&worlds[0]) == "010-0000-0001 01000000002"
+    });
     // The new row gets the id of the deleted one.
     run_sql(
         &worlds[0],
         "BEGIN; DELETE FROM suppress WHERE recipient = '01000000002'; INSERT INTO suppress (recipient) VALUES ('01000000003'); COMMIT",
     );
-    wait("the other server has it, too", || listed(&worlds[1]) == "01000000001 01000000002 01000000003");
-    assert_eq!(shared_log(&server), "010-0000-0001 010-0000-0002 01000000003");
+    wait("the other server has it, too", || {
+        listed(&worlds[1]) == "01000000001 01000000002 01000000003"
+    });
+    assert_eq!(
+        shared_log(&server),
+        "010-0000-0001 010-0000-0002 01000000003"
+    );
     succeeds(&worlds[1], &["suppress", "remove", "01000000001"]);
-    wait("the removal reaches the first server", || listed(&worlds[0]) == "01000000003");
+    wait("the removal reaches the first server", || {
+        listed(&worlds[0]) == "01000000003"
+    });
 }
 
 #[test]
@@ -107,7 +140,10 @@ fn an_opt_out_is_shared_before_its_messages_are_handed_back() {
     wait("it owns the message", || server.count("PUBLISHED") == 1);
     first.terminate();
     first.wait_for_end();
-    run_sql(&worlds[0], "INSERT INTO suppress (recipient) VALUES ('01000000001')");
+    run_sql(
+        &worlds[0],
+        "INSERT INTO suppress (recipient) VALUES ('01000000001')",
+    );
     succeeds(&worlds[0], &["pause"]);
     worlds[0].vendor.refuse(false).expect("open");
     let _running = [worlds[1].start(), worlds[0].start()];
@@ -121,12 +157,19 @@ fn an_opt_out_that_is_renewed_after_a_missed_removal_is_shared_again() {
     let worlds = agents(2, server.port, "");
     server.sql("INSERT INTO onceward.suppress (recipient) VALUES ('01000000001')");
     let first = worlds[0].start();
-    wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+    wait("it has joined", || {
+        server.sql("SELECT count(compared) FROM onceward.agent") == "1"
+    });
     first.stop();
     server.sql("INSERT INTO onceward.suppress (recipient, opt_in) VALUES ('01000000001', true)");
-    run_sql(&worlds[0], "INSERT INTO suppress (recipient) VALUES ('01000000001') ON CONFLICT DO NOTHING");
+    run_sql(
+        &worlds[0],
+        "INSERT INTO suppress (recipient) VALUES ('01000000001') ON CONFLICT DO NOTHING",
+    );
     let first = worlds[0].start();
-    wait("it is shared again", || server.sql("SELECT count(*) FROM onceward.suppress") == "3");
+    wait("it is shared again", || {
+        server.sql("SELECT count(*) FROM onceward.suppress") == "3"
+    });
     first.stop();
     let _second = worlds[1].start();
     assert!(is_skipped(&server));
@@ -144,9 +187,12 @@ fn a_time_that_is_not_in_milliseconds_becomes_the_time_of_sharing() {
     );
     let _agent = world.start();
     let recent = "SELECT count(*) FROM suppress WHERE at_ms / 1000 BETWEEN unixepoch() - 600 AND unixepoch()";
-    wait("removals can be compared with them", || world.ask("outbox", recent) == Some(3));
+    wait("removals can be compared with them", || {
+        world.ask("outbox", recent) == Some(3)
+    });
 
-    // To a server whose clock is behind, a correct time is in the future. An older insert must not lower it.
+    // To a server whose clock is behind, a correct time is in the future. An older insert must not
+    // lower it.
     run_sql(
         world,
         "UPDATE suppress SET at_ms = at_ms + 3600000;
@@ -164,7 +210,9 @@ fn an_opt_out_that_a_restore_has_lost_is_put_back() {
     let backup = server.dump();
     server.sql("INSERT INTO onceward.suppress (recipient) VALUES ('010-0000-0001')");
     let first = worlds[0].start();
-    wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+    wait("it has joined", || {
+        server.sql("SELECT count(compared) FROM onceward.agent") == "1"
+    });
     assert_eq!(listed(&worlds[0]), "01000000001 01000000002");
     server.sql("DROP SCHEMA onceward CASCADE");
     server.sql(&backup);
@@ -203,8 +251,13 @@ fn an_uncommitted_opt_out_delays_sharing_but_not_sending() {
     server.insert("early", 1);
     wait("it sends", || server.count("SENT") == 1);
     with_uncommitted_opt_out(&server, || {
-        run_sql(world, "INSERT INTO suppress (recipient) VALUES ('01000000003')");
-        wait("the agent tries to share it", || server.sessions_waiting_for("advisory") == 1);
+        run_sql(
+            world,
+            "INSERT INTO suppress (recipient) VALUES ('01000000003')",
+        );
+        wait("the agent tries to share it", || {
+            server.sessions_waiting_for("advisory") == 1
+        });
         server.insert("later", 1);
         wait("it still sends", || server.count("SENT") == 2);
     });
@@ -227,7 +280,9 @@ fn a_time_in_seconds_is_not_older_than_every_removal() {
          VALUES ('01000000001', unixepoch()), ('01000000002', unixepoch()), ('01000000003', unixepoch() - 3600)",
     );
     let _agent = world.start();
-    wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+    wait("it has joined", || {
+        server.sql("SELECT count(compared) FROM onceward.agent") == "1"
+    });
     assert_eq!(listed(world), "01000000001 01000000002");
 }
 
@@ -264,7 +319,9 @@ fn an_agent_does_not_reconcile_with_a_database_that_it_has_not_looked_at() {
             server.sql("DROP SCHEMA onceward CASCADE");
             server.sql(&backup);
         }
-        outbox.compare(&["boot/1".into()], &[], 0, true).expect("compared");
+        outbox
+            .compare(&["boot/1".into()], &[], 0, true)
+            .expect("compared");
         server.sql("SELECT count(compared) FROM onceward.agent")
     };
     assert_eq!([reconciled(true), reconciled(false)], ["0", "1"]);

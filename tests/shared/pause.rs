@@ -11,7 +11,12 @@ use crate::support::{World, wait};
 use crate::{agent_id, agents, succeeds, the_vendor_agrees};
 
 fn is_paused(world: &World) -> bool {
-    world.ask::<i64>("inbox", "SELECT 1 FROM destination WHERE name = 'ALL' AND paused_at_ms").is_some()
+    world
+        .ask::<i64>(
+            "inbox",
+            "SELECT 1 FROM destination WHERE name = 'ALL' AND paused_at_ms",
+        )
+        .is_some()
 }
 
 #[test]
@@ -20,33 +25,51 @@ fn a_pause_binds_running_stopped_and_new_agents_and_survives_a_restore() {
     let server = Server::start();
     let worlds = agents(3, server.port, "");
     let [_first, second] = [worlds[0].start(), worlds[1].start()];
-    wait("both are registered", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    wait("both are registered", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "2"
+    });
     for (command, is_pause) in [("pause", true), ("resume", false)] {
-        wait("all confirm", || worlds[0].command(&[command, "--all-servers"]).code == 0);
+        wait("all confirm", || {
+            worlds[0].command(&[command, "--all-servers"]).code == 0
+        });
         assert!(worlds[..2].iter().all(|world| is_paused(world) == is_pause));
     }
     second.stop();
-    assert_eq!(succeeds(&worlds[0], &["source", "list"]).matches("stopped").count(), 1);
+    assert_eq!(
+        succeeds(&worlds[0], &["source", "list"])
+            .matches("stopped")
+            .count(),
+        1
+    );
     let backup = server.dump();
     let done = worlds[0].command(&["pause", "--all-servers", "--note", "wrong price"]);
-    assert!(done.code == 75 && done.text().contains(&agent_id(&worlds[1])), "{}", done.text());
+    assert!(
+        done.code == 75 && done.text().contains(&agent_id(&worlds[1])),
+        "{}",
+        done.text()
+    );
 
     server.sql("DROP SCHEMA onceward CASCADE");
     server.sql(&backup);
-    wait("the pause is restored", || server.sql("SELECT is_paused FROM onceward.pause") == "t");
+    wait("the pause is restored", || {
+        server.sql("SELECT is_paused FROM onceward.pause") == "t"
+    });
     the_wait_is_over(&server);
     server.insert("order", 5);
     worlds[2].insert("local");
     succeeds(&worlds[2], &["resume"]); // ingests it, so that it could go in the first turn
     let _later = [worlds[1].start(), worlds[2].start()];
     wait("they confirm", || {
-        server.sql("SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)")
-            == "3"
+        server.sql(
+            "SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)",
+        ) == "3"
     });
     assert!(worlds[2].command(&["status"]).out.contains("wrong price"));
     assert_eq!(worlds[0].vendor.ledger().totals().arrived, 0);
     worlds[2].command(&["resume", "--all-servers"]);
-    wait("all resume", || !worlds.iter().any(is_paused) && worlds[0].vendor.ledger().totals().accepted == 6);
+    wait("all resume", || {
+        !worlds.iter().any(is_paused) && worlds[0].vendor.ledger().totals().accepted == 6
+    });
 }
 
 #[test]
@@ -56,8 +79,9 @@ fn a_missed_resume_does_not_end_a_later_pause() {
     let worlds = agents(2, server.port, "");
     let (absent, other) = (&worlds[0], &worlds[1]);
     let is_confirmed = || {
-        server.sql("SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)")
-            == "1"
+        server.sql(
+            "SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)",
+        ) == "1"
     };
     other.command(&["pause", "--all-servers"]);
     let agent = absent.start();
@@ -76,7 +100,11 @@ fn a_missed_resume_does_not_end_a_later_pause() {
 fn without_the_database_this_server_pauses_and_the_command_fails() {
     let world = &agents(1, 1, "")[0];
     let done = world.command(&["pause", "--all-servers"]);
-    assert!(done.code == 75 && done.text().contains("shop") && is_paused(world), "{}", done.text());
+    assert!(
+        done.code == 75 && done.text().contains("shop") && is_paused(world),
+        "{}",
+        done.text()
+    );
 }
 
 #[test]
@@ -90,10 +118,14 @@ fn only_a_new_schema_with_new_agents_has_the_short_wait() {
         server.sql(sql);
         let created = server.sql("SELECT clock_timestamp()");
         let agent = world.start();
-        wait("it is registered", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+        wait("it is registered", || {
+            server.sql("SELECT count(compared) FROM onceward.agent") == "1"
+        });
         (
             agent,
-            server.sql(&format!("SELECT since + interval '25 s' < '{created}' FROM onceward.server")) == "t",
+            server.sql(&format!(
+                "SELECT since + interval '25 s' < '{created}' FROM onceward.server"
+            )) == "t",
         )
     };
     assert!(!start_on(&server.dump(), &worlds[1]).1, "a restored dump");
@@ -103,7 +135,10 @@ fn only_a_new_schema_with_new_agents_has_the_short_wait() {
     wait("it is sent", || server.count("SENT") == 1);
     the_vendor_agrees(&worlds[0], &server);
     agent.stop();
-    assert!(!start_on(schema, &worlds[0]).1, "the agent remembers another database");
+    assert!(
+        !start_on(schema, &worlds[0]).1,
+        "the agent remembers another database"
+    );
 }
 
 #[test]
@@ -115,11 +150,16 @@ fn the_page_stops_all_servers_and_names_the_silent_one() {
     );
     let world = &agents(1, server.port, "")[0];
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
-    world.write("onceward.toml", &settings.replace("[listen]", "[listen]\nhttp = '127.0.0.1:0'"));
+    world.write(
+        "onceward.toml",
+        &settings.replace("[listen]", "[listen]\nhttp = '127.0.0.1:0'"),
+    );
     let _agent = world.start();
     let http = |request: &str, cookie: &str, body: &str| {
-        let (mut socket, mut response) =
-            (UnixStream::connect(world.path("socket")).expect("it listens"), String::new());
+        let (mut socket, mut response) = (
+            UnixStream::connect(world.path("socket")).expect("it listens"),
+            String::new(),
+        );
         let head = format!(
             "Host: localhost\r\nCookie: {cookie}\r\nConnection: close\r\nContent-Length: {}",
             body.len()
@@ -129,16 +169,33 @@ fn the_page_stops_all_servers_and_names_the_silent_one() {
         response
     };
     let between = |text: &str, start: &str, end: char| {
-        text.split(start).nth(1).and_then(|rest| rest.split(end).next()).expect(text).to_owned()
+        text.split(start)
+            .nth(1)
+            .and_then(|rest| rest.split(end).next())
+            .expect(text)
+            .to_owned()
     };
     let code = between(&succeeds(world, &["page"]), "/login/", '\n');
-    let cookie = between(&http(&format!("GET /login/{code}"), "", ""), "Set-Cookie: ", ';');
+    let cookie = between(
+        &http(&format!("GET /login/{code}"), "", ""),
+        "Set-Cookie: ",
+        ';',
+    );
     for (path, is_pause) in [("/stop?lang=ko", true), ("/start?lang=en", false)] {
         let form = http(&format!("GET {path}"), &cookie, "");
-        let (token, servers) =
-            (between(&form, r#""token" value=""#, '"'), between(&form, r#""servers" value=""#, '"'));
-        let result = http(&format!("POST {path}"), &cookie, &format!("token={token}&servers={servers}"));
-        assert!(result.contains(": web2</p>") && is_paused(world) == is_pause, "{result}");
+        let (token, servers) = (
+            between(&form, r#""token" value=""#, '"'),
+            between(&form, r#""servers" value=""#, '"'),
+        );
+        let result = http(
+            &format!("POST {path}"),
+            &cookie,
+            &format!("token={token}&servers={servers}"),
+        );
+        assert!(
+            result.contains(": web2</p>") && is_paused(world) == is_pause,
+            "{result}"
+        );
     }
 }
 
@@ -150,7 +207,9 @@ fn a_frozen_agent_blocks_no_command_and_reads_the_pause_before_it_sends() {
     let (frozen, other) = (&worlds[0], &worlds[1]);
     let running = [frozen.start(), other.start()];
     frozen.ends(&frozen.insert("before"), "SENT", 1);
-    wait("both are registered", || server.sql("SELECT count(compared) FROM onceward.agent") == "2");
+    wait("both are registered", || {
+        server.sql("SELECT count(compared) FROM onceward.agent") == "2"
+    });
     let pid = Pid::from_raw(running[0].pid() as i32).expect("a process");
     kill_process(pid, Signal::STOP).expect("frozen");
     assert_eq!(other.command(&["pause", "--all-servers"]).code, 75);
@@ -166,15 +225,37 @@ fn a_frozen_agent_blocks_no_command_and_reads_the_pause_before_it_sends() {
         "{}",
     ]);
     kill_process(pid, Signal::CONT).expect("thawed");
-    assert!(done.code == 69 && done.error.contains("frozen"), "{}", done.text());
-    wait("it has both", || is_paused(frozen) && frozen.ask("inbox", "SELECT count(*) FROM inbox") == Some(2));
+    assert!(
+        done.code == 69 && done.error.contains("frozen"),
+        "{}",
+        done.text()
+    );
+    wait("it has both", || {
+        is_paused(frozen) && frozen.ask("inbox", "SELECT count(*) FROM inbox") == Some(2)
+    });
     assert_eq!(frozen.count("PENDING"), 1);
 
-    let since = frozen.ask("inbox", "SELECT paused_at_ms || '' FROM destination WHERE name = 'ALL'");
-    assert_eq!(since, Some(server.sql("SELECT revision FROM onceward.pause")));
-    assert!(other.command(&["resume", "--all-servers", "gateway"]).text().contains("stays paused"));
+    let since = frozen.ask(
+        "inbox",
+        "SELECT paused_at_ms || '' FROM destination WHERE name = 'ALL'",
+    );
+    assert_eq!(
+        since,
+        Some(server.sql("SELECT revision FROM onceward.pause"))
+    );
+    assert!(
+        other
+            .command(&["resume", "--all-servers", "gateway"])
+            .text()
+            .contains("stays paused")
+    );
     succeeds(frozen, &["hold", "local"]);
-    assert!(frozen.command(&["queue", "--state", "HELD"]).error.contains("other servers"));
+    assert!(
+        frozen
+            .command(&["queue", "--state", "HELD"])
+            .error
+            .contains("other servers")
+    );
 }
 
 #[test]
@@ -193,8 +274,9 @@ fn a_wrong_clock_does_not_reorder_a_local_pause_and_a_resume() {
     let worlds = agents(2, server.port, "");
     let (wrong, other) = (&worlds[0], &worlds[1]);
     let is_confirmed = || {
-        server.sql("SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)")
-            == "1"
+        server.sql(
+            "SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)",
+        ) == "1"
     };
     wrong.set_clock_off(-2 * MINUTE_MS);
     other.command(&["resume", "--all-servers"]);

@@ -30,7 +30,10 @@ fn two_agents(server: &Server, destinations: &str, route: &str) -> Vec<World> {
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
         world.write(
             "onceward.toml",
-            &settings.replace("destination = 'gateway'", &format!("destination = 'biz'\n{route}")),
+            &settings.replace(
+                "destination = 'gateway'",
+                &format!("destination = 'biz'\n{route}"),
+            ),
         );
     }
     worlds
@@ -45,14 +48,22 @@ fn insert(server: &Server, name: &str, count: u32) {
 
 fn post(world: &World, report: &Value) -> u16 {
     let socket = UnixStream::connect(world.path("socket")).expect("the agent listens");
-    onceward_wire::post(socket, &format!("/v1/reports/biz/{SECRET}"), &[], report.to_string().as_bytes())
-        .expect("a response")
-        .0
+    onceward_wire::post(
+        socket,
+        &format!("/v1/reports/biz/{SECRET}"),
+        &[],
+        report.to_string().as_bytes(),
+    )
+    .expect("a response")
+    .0
 }
 
 fn column(world: &World, key: &str, name: &str) -> String {
     world
-        .ask("inbox", &format!("SELECT coalesce({name}, '') FROM inbox WHERE dedup_key = '{key}'"))
+        .ask(
+            "inbox",
+            &format!("SELECT coalesce({name}, '') FROM inbox WHERE dedup_key = '{key}'"),
+        )
         .unwrap_or_default()
 }
 
@@ -62,19 +73,32 @@ fn polled_reports_reach_their_messages_whichever_agent_fetches_them() {
     let server = Server::start();
     let worlds = two_agents(&server, &bizppurio("biz", "VENDOR", "{ poll = '1s' }"), "");
     let _running = [worlds[0].start(), worlds[1].start()];
-    let delivered = |world: &World| world.ask("inbox", "SELECT count(delivery) FROM inbox").unwrap_or(0_i64);
+    let delivered = |world: &World| {
+        world
+            .ask("inbox", "SELECT count(delivery) FROM inbox")
+            .unwrap_or(0_i64)
+    };
     let mut rounds = 0;
     wait("an agent has fetched the other's reports", || {
         rounds += 1;
         insert(&server, &format!("round {rounds}"), 100);
-        wait("all are delivered", || worlds.iter().map(delivered).sum::<i64>() == rounds * 100);
+        wait("all are delivered", || {
+            worlds.iter().map(delivered).sum::<i64>() == rounds * 100
+        });
         worlds.iter().all(|world| delivered(world) > 0)
             && server.sql("SELECT count(*) FROM onceward.report") != "0"
     });
     let is_polling = |world: &World| {
-        world.ask::<String>("inbox", "SELECT reports FROM destination WHERE reports <> ''").is_none()
+        world
+            .ask::<String>(
+                "inbox",
+                "SELECT reports FROM destination WHERE reports <> ''",
+            )
+            .is_none()
     };
-    wait("both may poll on one machine", || worlds.iter().all(is_polling));
+    wait("both may poll on one machine", || {
+        worlds.iter().all(is_polling)
+    });
 }
 
 #[test]
@@ -92,27 +116,48 @@ fn posted_reports_wait_for_their_owner_and_prevent_a_second_send() {
     owner.faults(&[]);
     let _other = other.start();
     let by_ref = |key: &str, code: u16| json!({"MSGID": key, "CMSGID": column(owner, key, "vendor_ref"), "MEDIA": "SMS", "RESULT": code});
-    assert_eq!(post(other, &json!([by_ref("order:1", 4410), by_ref("order:2", 4410)])), 200);
-    wait("the owner has them", || column(owner, "order:2", "delivery") == "UNDELIVERED");
+    assert_eq!(
+        post(
+            other,
+            &json!([by_ref("order:1", 4410), by_ref("order:2", 4410)])
+        ),
+        200
+    );
+    wait("the owner has them", || {
+        column(owner, "order:2", "delivery") == "UNDELIVERED"
+    });
     agent.stop();
 
     let backup = server.dump();
-    let by_id = json!({"MSGID": "x", "REFKEY": column(owner, "unknown:1", "message_id"), "RESULT": 4100});
+    let by_id =
+        json!({"MSGID": "x", "REFKEY": column(owner, "unknown:1", "message_id"), "RESULT": 4100});
     assert_eq!(post(other, &json!([by_id, by_ref("order:1", 4100)])), 200);
-    assert_ne!(owner.command(&["settle", "unknown:1", "--not-sent", "--note", "a guess"]).code, 0);
+    assert_ne!(
+        owner
+            .command(&["settle", "unknown:1", "--not-sent", "--note", "a guess"])
+            .code,
+        0
+    );
     assert_ne!(owner.command(&["resend", "order:1"]).code, 0);
     assert_eq!(
-        [column(owner, "unknown:1", "status"), column(owner, "order:1", "delivery")],
+        [
+            column(owner, "unknown:1", "status"),
+            column(owner, "order:1", "delivery")
+        ],
         ["SENT", "DELIVERED"]
     );
     succeeds(owner, &["resend", "order:2"]);
 
     server.sql("DROP SCHEMA onceward CASCADE");
     server.sql(&backup);
-    wait("the lost reports are restored", || server.sql("SELECT count(*) FROM onceward.report") == "4");
+    wait("the lost reports are restored", || {
+        server.sql("SELECT count(*) FROM onceward.report") == "4"
+    });
     the_wait_is_over(&server);
     let _agent = owner.start();
-    wait("the copy is sent", || column(owner, "order:2#resend", "status") == "SENT");
+    wait("the copy is sent", || {
+        column(owner, "order:2#resend", "status") == "SENT"
+    });
     assert_eq!(owner.vendor.ledger().totals().arrived, 4);
 
     wait("the outbox knows it", || server.count("SENT") == 4);
@@ -125,18 +170,31 @@ fn posted_reports_wait_for_their_owner_and_prevent_a_second_send() {
     );
     server
         .sql("DELETE FROM onceward.report; ALTER TABLE onceward.report ADD CONSTRAINT broken CHECK (false)");
-    assert_eq!(post(other, &by_ref("order:2", 4100)), 503, "the vendor has to post it again");
+    assert_eq!(
+        post(other, &by_ref("order:2", 4100)),
+        503,
+        "the vendor has to post it again"
+    );
     server.sql("ALTER TABLE onceward.report DROP CONSTRAINT broken");
-    wait("it arrives even if the vendor does not", || column(owner, "order:2", "delivery") == "DELIVERED");
+    wait("it arrives even if the vendor does not", || {
+        column(owner, "order:2", "delivery") == "DELIVERED"
+    });
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
 fn a_shared_backlog_fails_over_and_a_copy_stays_with_its_original() {
-    let (server, second) = (Server::start(), Sandbox::start(Options::default()).expect("starts"));
-    let destinations =
-        bizppurio("biz", "VENDOR", "'off'") + &bizppurio("second", &second.address().to_string(), "'off'");
-    let worlds = two_agents(&server, &destinations, "fallback = 'second'\nfallback_after = '1s'");
+    let (server, second) = (
+        Server::start(),
+        Sandbox::start(Options::default()).expect("starts"),
+    );
+    let destinations = bizppurio("biz", "VENDOR", "'off'")
+        + &bizppurio("second", &second.address().to_string(), "'off'");
+    let worlds = two_agents(
+        &server,
+        &destinations,
+        "fallback = 'second'\nfallback_after = '1s'",
+    );
     let agent = worlds[0].start();
     worlds[0].faults(&["code=2000"]);
     insert(&server, "refused", 1);
@@ -144,7 +202,10 @@ fn a_shared_backlog_fails_over_and_a_copy_stays_with_its_original() {
     succeeds(&worlds[0], &["pause"]);
     succeeds(&worlds[0], &["resend", "refused:1"]);
     agent.stop();
-    assert_eq!((worlds[0].count("PENDING"), server.count("PENDING")), (1, 0));
+    assert_eq!(
+        (worlds[0].count("PENDING"), server.count("PENDING")),
+        (1, 0)
+    );
     assert_ne!(worlds[1].command(&["resend", "refused:1"]).code, 0);
 
     succeeds(&worlds[0], &["resume"]);
@@ -167,25 +228,48 @@ fn an_opt_out_after_erasure_binds_every_server_until_one_removes_it() {
     wait("it is sent", || server.count("SENT") == 1);
     owner.command(&["erase", "--to", "01000000001", "--yes"]);
     let id = column(owner, "order:1", "message_id");
-    assert_eq!(post(owner, &json!({"MSGID": "x", "REFKEY": id, "RESULT": 6626})), 200);
-    wait("it is shared", || server.sql("SELECT count(*) FROM onceward.suppress") != "0");
+    assert_eq!(
+        post(owner, &json!({"MSGID": "x", "REFKEY": id, "RESULT": 6626})),
+        200
+    );
+    wait("it is shared", || {
+        server.sql("SELECT count(*) FROM onceward.suppress") != "0"
+    });
     assert!(!server.dump().contains("1000000001"));
 
-    let sale =
-        [("class", "'ADVERTISING'"), ("destination", "'gateway'"), ("recipient", "'+82 10-0000-0001'")];
+    let sale = [
+        ("class", "'ADVERTISING'"),
+        ("destination", "'gateway'"),
+        ("recipient", "'+82 10-0000-0001'"),
+    ];
     let early = other.insert_with("before the start", &sale);
     let _other = other.start();
-    wait("it is indexed", || other.ask::<i64>("inbox", "SELECT count(*) FROM opt_out") > Some(0));
+    wait("it is indexed", || {
+        other.ask::<i64>("inbox", "SELECT count(*) FROM opt_out") > Some(0)
+    });
     other.ends(&other.insert_with("sale", &sale), "SKIPPED", 0);
     // At night, the early message may be postponed before the opt-out is indexed.
     let stopped = format!(
         "SELECT status = 'SKIPPED' OR reason GLOB 'WINDOW:*' FROM inbox WHERE message_id = '{early}'"
     );
-    wait("it is skipped or postponed", || other.ask("inbox", &stopped) == Some(true));
+    wait("it is skipped or postponed", || {
+        other.ask("inbox", &stopped) == Some(true)
+    });
     assert_eq!(other.requests(&early), 0);
-    succeeds(other, &["suppress", "remove", "01000000001", "--class", "ADVERTISING"]);
+    succeeds(
+        other,
+        &[
+            "suppress",
+            "remove",
+            "01000000001",
+            "--class",
+            "ADVERTISING",
+        ],
+    );
     wait("it is lifted", || {
-        worlds.iter().all(|world| world.ask("inbox", "SELECT count(*) FROM opt_out") == Some(0))
+        worlds
+            .iter()
+            .all(|world| world.ask("inbox", "SELECT count(*) FROM opt_out") == Some(0))
     });
 }
 
@@ -200,10 +284,16 @@ fn an_opt_out_in_a_report_applies_although_the_owner_of_its_message_is_gone() {
     wait("it is sent", || server.count("SENT") == 1);
     agent.stop();
     let _other = other.start();
-    let report = json!({"MSGID": "x", "REFKEY": column(owner, "order:1", "message_id"), "RESULT": 6626});
+    let report =
+        json!({"MSGID": "x", "REFKEY": column(owner, "order:1", "message_id"), "RESULT": 6626});
     assert_eq!([post(other, &report), post(other, &report)], [200, 200]);
-    assert_eq!(server.sql("SELECT recipient, class FROM onceward.suppress"), "+821000000001|ADVERTISING");
-    wait("it applies", || other.ask("inbox", "SELECT count(*) FROM opt_out") == Some(1));
+    assert_eq!(
+        server.sql("SELECT recipient, class FROM onceward.suppress"),
+        "+821000000001|ADVERTISING"
+    );
+    wait("it applies", || {
+        other.ask("inbox", "SELECT count(*) FROM opt_out") == Some(1)
+    });
 }
 
 /// Two agents whose HTTP vendor names only its own id in a report.
@@ -224,13 +314,21 @@ fn an_opt_out_that_names_only_the_vendors_id_applies_although_the_owner_is_gone(
     wait("it is sent", || server.count("SENT") == 1);
     agent.stop();
     let _other = other.start();
-    assert_eq!(post(other, &json!({"id": "another system's", "state": "stop"})), 200);
+    assert_eq!(
+        post(other, &json!({"id": "another system's", "state": "stop"})),
+        200
+    );
     assert_eq!(server.sql("SELECT count(*) FROM onceward.suppress"), "0");
     let report = json!({"id": column(owner, "order:1", "vendor_ref"), "state": "stop"});
     assert_eq!([post(other, &report), post(other, &report)], [200, 200]);
-    assert_eq!(server.sql("SELECT recipient FROM onceward.suppress"), "+821000000001");
+    assert_eq!(
+        server.sql("SELECT recipient FROM onceward.suppress"),
+        "+821000000001"
+    );
     insert(&server, "next", 1);
-    wait("the next message is skipped", || server.count("SKIPPED") == 1);
+    wait("the next message is skipped", || {
+        server.count("SKIPPED") == 1
+    });
 }
 
 #[test]
@@ -247,14 +345,18 @@ fn an_opt_out_that_precedes_its_vendor_id_does_not_block_the_sender() {
         let mut connection = Connection::new(vendor.accept().expect("a request").0, SOON, SOON);
         let head = connection.head().expect("a head");
         connection.body(&head).expect("a body");
-        connection.answer(&Answer::text(200, r#"{"id": "early"}"#), false).expect("answered");
+        connection
+            .answer(&Answer::text(200, r#"{"id": "early"}"#), false)
+            .expect("answered");
     });
     let _owner = owner.start();
     with_uncommitted_opt_out(&server, || {
         insert(&server, "order", 1);
         wait("the outbox has the result", || server.count("SENT") == 1);
     });
-    wait("the opt-out is shared", || server.sql("SELECT count(*) FROM onceward.suppress") != "0");
+    wait("the opt-out is shared", || {
+        server.sql("SELECT count(*) FROM onceward.suppress") != "0"
+    });
 }
 
 #[test]
@@ -269,7 +371,12 @@ fn a_reconciliation_stores_the_vendor_ids_that_the_outbox_has_missed() {
     // As if the agent had crashed before it wrote the result.
     server.sql("DELETE FROM onceward.report; UPDATE onceward.agent SET told = 0; UPDATE onceward.outbox SET status = 'PUBLISHED'");
     let _agent = owner.start();
-    wait("the outbox has the result again", || server.count("SENT") == 1);
+    wait("the outbox has the result again", || {
+        server.count("SENT") == 1
+    });
     let stored = server.sql("SELECT body::json ->> 'vendor_ref' FROM onceward.report");
-    assert!(!stored.is_empty() && stored == column(owner, "order:1", "vendor_ref"), "{stored}");
+    assert!(
+        !stored.is_empty() && stored == column(owner, "order:1", "vendor_ref"),
+        "{stored}"
+    );
 }

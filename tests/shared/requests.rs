@@ -46,13 +46,25 @@ fn two_agents_answer_requests_for_free_and_finished_rows() {
     let worlds = agents(2, pgbouncer.port, "");
     let _running = [worlds[0].start(), worlds[1].start()];
     let conflict = book("a", 0).replace("'K'", "'OTHER'");
-    commit(&server, &[book("sent", 0), book("a", 1), conflict, book("later", 1), book("earlier", 9)]);
+    commit(
+        &server,
+        &[
+            book("sent", 0),
+            book("a", 1),
+            conflict,
+            book("later", 1),
+            book("earlier", 9),
+        ],
+    );
     wait("one is sent", || server.count("SENT") == 1);
     let cases = [
         (cancel("sent"), "TOO_LATE"),
         (cancel("a"), "APPLIED APPLIED"),
         (reschedule("a", 2), "REFUSED"),
-        (reschedule("later", 0) + &reschedule("later", 5), "APPLIED APPLIED"),
+        (
+            reschedule("later", 0) + &reschedule("later", 5),
+            "APPLIED APPLIED",
+        ),
         (reschedule("later", 25), "REFUSED"),
         (reschedule("earlier", 0), "APPLIED"),
         (book("at once", 0) + &cancel("at once"), "APPLIED"),
@@ -61,9 +73,17 @@ fn two_agents_answer_requests_for_free_and_finished_rows() {
     commit(&server, &cases.clone().map(|(sql, _)| sql));
     assert_eq!(results(&server), cases.map(|(_, result)| result).join(" "));
     wait("three are sent", || server.count("SENT") == 3);
-    assert_eq!((server.count("CANCELLED"), row(&server, "later").as_str()), (3, "PENDING|5"));
+    assert_eq!(
+        (server.count("CANCELLED"), row(&server, "later").as_str()),
+        (3, "PENDING|5")
+    );
     let done = worlds[1].command(&["reschedule", "later", "--at", "7h"]);
-    assert_eq!((done.code, row(&server, "later").as_str()), (0, "PENDING|7"), "{}", done.text());
+    assert_eq!(
+        (done.code, row(&server, "later").as_str()),
+        (0, "PENDING|7"),
+        "{}",
+        done.text()
+    );
     the_vendor_agrees(&worlds[0], &server);
 }
 
@@ -72,14 +92,25 @@ fn two_agents_answer_requests_for_free_and_finished_rows() {
 fn an_owner_applies_the_requests_of_its_downtime_even_if_its_claim_was_lost() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
-    commit(&server, &["cancelled", "moved", "freed", "lost", "kept"].map(|key| book(key, 0)));
+    commit(
+        &server,
+        &["cancelled", "moved", "freed", "lost", "kept"].map(|key| book(key, 0)),
+    );
     worlds[0].dies_at("relay-after-handover");
     // What a failover can leave of two claims.
     server.sql(
         "UPDATE onceward.outbox SET status = 'PENDING', claimed_by = NULL WHERE dedup_key IN ('freed', 'lost');
          DELETE FROM onceward.outbox WHERE dedup_key = 'lost'",
     );
-    commit(&server, &[cancel("cancelled"), reschedule("moved", 3), reschedule("freed", 4), cancel("lost")]);
+    commit(
+        &server,
+        &[
+            cancel("cancelled"),
+            reschedule("moved", 3),
+            reschedule("freed", 4),
+            cancel("lost"),
+        ],
+    );
     let _other = worlds[1].start();
     wait("the other agent answers two", || {
         server.sql("SELECT count(result) FROM onceward.outbox_request") == "2"
@@ -88,9 +119,17 @@ fn an_owner_applies_the_requests_of_its_downtime_even_if_its_claim_was_lost() {
     wait("one is sent", || row(&server, "kept") == "SENT|0");
     assert_eq!(results(&server), "APPLIED APPLIED APPLIED APPLIED");
     let rows = ["cancelled", "moved", "freed", "lost"].map(|key| row(&server, key));
-    assert_eq!(rows, ["CANCELLED|0", "PUBLISHED|3", "PUBLISHED|4", "CANCELLED|0"]);
+    assert_eq!(
+        rows,
+        ["CANCELLED|0", "PUBLISHED|3", "PUBLISHED|4", "CANCELLED|0"]
+    );
     let done = worlds[1].command(&["reschedule", "moved", "--at", "7h"]);
-    assert_eq!((done.code, row(&server, "moved").as_str()), (0, "PUBLISHED|7"), "{}", done.text());
+    assert_eq!(
+        (done.code, row(&server, "moved").as_str()),
+        (0, "PUBLISHED|7"),
+        "{}",
+        done.text()
+    );
     the_vendor_agrees(&worlds[0], &server);
 }
 
@@ -99,24 +138,43 @@ fn an_owner_applies_the_requests_of_its_downtime_even_if_its_claim_was_lost() {
 fn requests_exclude_old_agents_and_are_numbered_in_commit_order() {
     let server = Server::start();
     let attempt = |sql: &str| {
-        server.sql(&format!("DO $$ BEGIN {sql} EXCEPTION WHEN raise_exception THEN NULL; END $$"))
+        server.sql(&format!(
+            "DO $$ BEGIN {sql} EXCEPTION WHEN raise_exception THEN NULL; END $$"
+        ))
     };
-    let register =
-        "INSERT INTO onceward.agent (id, version, seen_at, told) VALUES ('old', '0.1.0', now(), 0);";
+    let register = "INSERT INTO onceward.agent (id, version, seen_at, told) VALUES ('old', '0.1.0', now(), 0);";
     server.sql(register);
     attempt(&cancel("refused"));
-    commit(&server, &["DELETE FROM onceward.agent;".into(), book("a", 1), reschedule("a", 2)]);
+    commit(
+        &server,
+        &[
+            "DELETE FROM onceward.agent;".into(),
+            book("a", 1),
+            reschedule("a", 2),
+        ],
+    );
     attempt(register);
     assert_eq!(server.sql("SELECT count(*) FROM onceward.agent"), "0");
     let until_another_waits = "DO $$ BEGIN FOR nth IN 1..3000 LOOP
         EXIT WHEN EXISTS (SELECT FROM pg_locks WHERE NOT granted); PERFORM pg_sleep(0.02); END LOOP; END $$;";
     std::thread::scope(|scope| {
-        scope
-            .spawn(|| commit(&server, &[reschedule("a", 3), until_another_waits.into(), reschedule("a", 4)]));
-        wait("the first transaction is open", || server.sessions_waiting_for("PgSleep") == 1);
+        scope.spawn(|| {
+            commit(
+                &server,
+                &[
+                    reschedule("a", 3),
+                    until_another_waits.into(),
+                    reschedule("a", 4),
+                ],
+            )
+        });
+        wait("the first transaction is open", || {
+            server.sessions_waiting_for("PgSleep") == 1
+        });
         server.sql(&cancel("a"));
     });
-    let actions = server.sql("SELECT string_agg(action, ' ' ORDER BY id) FROM onceward.outbox_request");
+    let actions =
+        server.sql("SELECT string_agg(action, ' ' ORDER BY id) FROM onceward.outbox_request");
     assert_eq!(actions, "reschedule reschedule reschedule cancel");
 }
 
@@ -142,5 +200,9 @@ fn a_restored_agent_does_not_resend_what_was_cancelled_after_the_backup() {
     commit(&server, &[book("b", 0)]);
     wait("it has reconciled", || server.count("SENT") == 1);
     let refused = world.command(&["resend", "a"]);
-    assert!(refused.code == 1 && refused.text().contains("cancelled"), "{}", refused.text());
+    assert!(
+        refused.code == 1 && refused.text().contains("cancelled"),
+        "{}",
+        refused.text()
+    );
 }

@@ -1,6 +1,8 @@
-//! Everything at once: agents are killed again and again, the server fails over in the middle, and the vendor breaks in its ways.
+//! Everything at once: agents are killed again and again, the server fails over in the middle, and
+//! the vendor breaks in its ways.
 //!
-//! The long proof: `SHARED_AGENTS=3 SHARED_MESSAGES=50000 SHARED_KILLS=10 cargo test --test shared storm -- --ignored --nocapture`
+//! The long proof: `SHARED_AGENTS=3 SHARED_MESSAGES=50000 SHARED_KILLS=10 cargo test --test shared
+//! storm -- --ignored --nocapture`
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{scope, sleep};
@@ -25,7 +27,10 @@ const SKIP_A_MINUTE: &str = "DO $$ DECLARE off bigint := onceward.now_ms() - ext
     ALTER FUNCTION onceward.now_ms() SET search_path = public, pg_catalog; END $$";
 
 pub fn number(name: &str, default: u32) -> u32 {
-    std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
+    std::env::var(name)
+        .ok()
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(default)
 }
 
 #[test]
@@ -36,8 +41,11 @@ fn a_storm_of_kills_sends_nothing_twice_and_loses_nothing() {
     let primary = Server::start();
     let standby = primary.standby();
     let pgbouncer = PgBouncer::start(&primary);
-    let worlds =
-        agents(number("SHARED_AGENTS", 2) as usize, pgbouncer.port, "threads = 8\nclose_after_unknown = 0");
+    let worlds = agents(
+        number("SHARED_AGENTS", 2) as usize,
+        pgbouncer.port,
+        "threads = 8\nclose_after_unknown = 0",
+    );
     worlds[0].faults(FAULTS);
     primary.insert("order", count);
     let ended = |server: &Server| {
@@ -66,11 +74,17 @@ fn a_storm_of_kills_sends_nothing_twice_and_loses_nothing() {
     let running: Vec<Agent> = worlds.iter().map(World::start).collect();
     let end = Instant::now() + Duration::from_secs(60 + u64::from(count / 100));
     while ended(&server) < count {
-        assert!(Instant::now() < end, "{} of {count} have ended", ended(&server));
+        assert!(
+            Instant::now() < end,
+            "{} of {count} have ended",
+            ended(&server)
+        );
         // Nobody waits for pauses. But nobody may send, either, right after a minute was left out.
         server.pass_a_minute();
         server.sql(SKIP_A_MINUTE);
-        worlds.iter().for_each(|world| world.skip(Duration::from_secs(60)));
+        worlds
+            .iter()
+            .for_each(|world| world.skip(Duration::from_secs(60)));
         sleep(Duration::from_secs(2));
     }
     the_vendor_agrees(&worlds[0], &server);

@@ -32,17 +32,30 @@ impl Simulated {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
     pub fn truth(&self, id: &MessageId) -> Truth {
-        self.script().known.get(id.as_str()).copied().unwrap_or_default()
+        self.script()
+            .known
+            .get(id.as_str())
+            .copied()
+            .unwrap_or_default()
     }
 }
 
 fn not_sent(kind: NotSentKind, reason: &str) -> Outcome {
-    Outcome::NotSent { kind, code: None, reason: reason.into(), proof: NotSentProof::for_tests() }
+    Outcome::NotSent {
+        kind,
+        code: None,
+        reason: reason.into(),
+        proof: NotSentProof::for_tests(),
+    }
 }
 
 impl Vendor for Simulated {
     fn prepare(&self, _: &Message) -> Result<Prepared, Unfit> {
-        Ok(Prepared { body: Vec::new(), headers: Vec::new(), begin_before: None })
+        Ok(Prepared {
+            body: Vec::new(),
+            headers: Vec::new(),
+            begin_before: None,
+        })
     }
 
     fn send(&self, _: &Sending, message: &Message, _: &Prepared) -> Reply {
@@ -59,22 +72,45 @@ impl Vendor for Simulated {
         let answer = script.next % 16;
         script.next /= 16;
         if answer < 3 {
-            let kinds = [NotSentKind::Refused, NotSentKind::Throttled(None), NotSentKind::Denied];
-            return Reply::without_answer(not_sent(kinds[answer as usize], "turned away at the door"));
+            let kinds = [
+                NotSentKind::Refused,
+                NotSentKind::Throttled(None),
+                NotSentKind::Denied,
+            ];
+            return Reply::without_answer(not_sent(
+                kinds[answer as usize],
+                "turned away at the door",
+            ));
         }
-        let truth = script.known.entry(message.message_id.to_string()).or_default();
+        let truth = script
+            .known
+            .entry(message.message_id.to_string())
+            .or_default();
         truth.arrived += 1;
         truth.delivered |= answer != 3 && answer != 4;
         let code = "200".to_owned();
         Reply::without_answer(match answer {
-            3 => Outcome::Rejected { code, reason: "no such number".into() },
-            4 | 5 => Outcome::Unknown { code: None, reason: "time-out".into() },
+            3 => Outcome::Rejected {
+                code,
+                reason: "no such number".into(),
+            },
+            4 | 5 => Outcome::Unknown {
+                code: None,
+                reason: "time-out".into(),
+            },
             6 => panic!("an adapter's bug"),
-            _ => Outcome::Accepted { code, vendor_ref: None },
+            _ => Outcome::Accepted {
+                code,
+                vendor_ref: None,
+            },
         })
     }
 
     fn probe(&self) -> Result<String, String> {
-        if self.script().down { Err("no connection".into()) } else { Ok("well".into()) }
+        if self.script().down {
+            Err("no connection".into())
+        } else {
+            Ok("well".into())
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! One world: programs, the agent, the vendor, people, the clock and the disk, moved on step by step.
+//! One world: programs, the agent, the vendor, people, the clock and the disk, moved on step by
+//! step.
 
 pub mod followed;
 pub mod readers;
@@ -80,7 +81,10 @@ impl Figures {
             self.kills_with_readers,
             self.power_cuts_with_readers,
         ];
-        assert!(all.into_iter().all(|count| count > 0), "something was never tried: {self:?}");
+        assert!(
+            all.into_iter().all(|count| count > 0),
+            "something was never tried: {self:?}"
+        );
     }
 }
 
@@ -103,7 +107,8 @@ impl Dice {
 /// How the failure message begins when the vendor has received a message more than once.
 pub const DUPLICATE: &str = "duplicate send";
 
-/// The files as `init` leaves them. The simulated disk has their content; the real ones are there to be looked at.
+/// The files as `init` leaves them. The simulated disk has their content; the real ones are there
+/// to be looked at.
 struct Stage {
     settings: Settings,
     outbox: PathBuf,
@@ -120,7 +125,8 @@ fn stage() -> &'static Stage {
     STAGE.get_or_init(|| {
         simvfs::install();
         simvfs::on_sleep(|us| pass(Duration::from_micros(us.unsigned_abs())));
-        // A failed sync of the outbox whose data the system forgets can lose an insert: no database can prevent that.
+        // A failed sync of the outbox whose data the system forgets can lose an insert: no database
+        // can prevent that.
         simvfs::forgets_only_in("inbox.db");
         std::panic::set_hook(Box::new(|info| {
             if !info.to_string().contains("an adapter's bug") {
@@ -182,7 +188,8 @@ fn pass(span: Duration) {
     });
 }
 
-/// Replaces the record of the boot in which `inbox.db` was last written. The simulation cannot change the kernel's id instead.
+/// Replaces the record of the boot in which `inbox.db` was last written. The simulation cannot
+/// change the kernel's id instead.
 fn set_recorded_boot(id: &str) {
     std::fs::write(stage().inbox.with_file_name("boot-id"), id).expect("written");
 }
@@ -215,7 +222,8 @@ struct World {
     readers: Vec<Connection>,
     /// Disk faults that struck before the running agent started.
     faults_before_start: u64,
-    /// Disables the protection against failed syncs in this file, to show that the simulation notices.
+    /// Disables the protection against failed syncs in this file, to show that the simulation
+    /// notices.
     disabled_rewrite: Option<&'static str>,
     rounds_to_rest: u32,
     figures: Figures,
@@ -224,13 +232,20 @@ struct World {
 
 /// Runs one world to its end, and checks both promises. Worlds with odd seeds have readers.
 pub fn run(seed: u64, story: bool) -> Figures {
-    if seed % 2 == 1 { readers::run(seed, story, None) } else { World::new(seed, story).run() }
+    if seed % 2 == 1 {
+        readers::run(seed, story, None)
+    } else {
+        World::new(seed, story).run()
+    }
 }
 
 /// The same on a disk that never really syncs the inbox.
 pub fn run_on_a_lying_disk(seed: u64) -> Figures {
     // An agent whose file is damaged never comes to rest, and waiting for it finds no duplicate.
-    let world = World { rounds_to_rest: 100, ..World::new(seed, false) };
+    let world = World {
+        rounds_to_rest: 100,
+        ..World::new(seed, false)
+    };
     simvfs::forget_syncs_of(&stage().inbox.to_string_lossy());
     simvfs::forget_syncs_of(&db::beside(&stage().inbox, "-wal").to_string_lossy());
     world.run()
@@ -242,7 +257,13 @@ impl World {
         SEED.set(seed);
         set_recorded_boot(EARLIER_BOOT);
         DISPATCHER.take();
-        simvfs::reset(&stage.images.each_ref().map(|(name, image)| (&name[..], &image[..])), seed);
+        simvfs::reset(
+            &stage
+                .images
+                .each_ref()
+                .map(|(name, image)| (&name[..], &image[..])),
+            seed,
+        );
         TIME.set((Instant::now(), clock::built_ms() + 86_400_000));
         pass(Duration::from_millis(1));
         simulated::on_wait(turn);
@@ -250,7 +271,10 @@ impl World {
             dice: Dice(seed),
             vendor: Simulated::default(),
             agent: None,
-            source: Source { name: OWN.into(), path: stage.outbox.clone() },
+            source: Source {
+                name: OWN.into(),
+                path: stage.outbox.clone(),
+            },
             events: BTreeSet::new(),
             readers: Vec::new(),
             faults_before_start: 0,
@@ -308,8 +332,14 @@ impl World {
                 pass(Duration::from_millis(long));
             }
             92..97 => {
-                let faults =
-                    [Fault::Die, Fault::Fails, Fault::Torn, Fault::Lies, Fault::Full, Fault::Forgets];
+                let faults = [
+                    Fault::Die,
+                    Fault::Fails,
+                    Fault::Torn,
+                    Fault::Lies,
+                    Fault::Full,
+                    Fault::Forgets,
+                ];
                 let (calls, fault) = (self.dice.below(12), faults[self.dice.below(6) as usize]);
                 self.say(|| format!("the disk will fail: {fault:?} after {calls} calls"));
                 simvfs::arm(calls, fault);
@@ -324,7 +354,8 @@ impl World {
     fn insert(&mut self) {
         let (key, id) = (format!("EVENT:{}", self.dice.below(12)), self.dice.next());
         let insert = || -> rusqlite::Result<()> {
-            let outbox = db::open(&stage().outbox, Use::Own).map_err(|error| db::other(error.to_string()))?;
+            let outbox = db::open(&stage().outbox, Use::Own)
+                .map_err(|error| db::other(error.to_string()))?;
             outbox.execute(
                 "INSERT INTO outbox (dedup_key, kind, recipient, payload, message_id, ordering_key) VALUES (?1, 'K', '010', '{}', ?2, ?3)
                  ON CONFLICT (dedup_key) DO NOTHING",
@@ -343,7 +374,10 @@ impl World {
     /// The program deletes what is finished, so that only the agent remembers it.
     fn clean_outbox(&mut self) {
         if let Ok(outbox) = db::open(&stage().outbox, Use::Own) {
-            let gone = outbox.execute("DELETE FROM outbox WHERE status IN ('SENT', 'FAILED', 'ERROR')", []);
+            let gone = outbox.execute(
+                "DELETE FROM outbox WHERE status IN ('SENT', 'FAILED', 'ERROR')",
+                [],
+            );
             self.say(|| format!("the program deletes finished rows: {gone:?}"));
         }
     }
@@ -359,7 +393,9 @@ impl World {
         let answers = self.dice.next();
         self.vendor.script().next = answers;
         let Some(agent) = self.agent() else { return };
-        let Ok(job) = agent.jobs.try_recv() else { return };
+        let Ok(job) = agent.jobs.try_recv() else {
+            return;
+        };
         let what = match &job {
             Job::Send(sending, ..) => format!("request for {}", sending.message_id()),
             _ => "another job".into(),
@@ -377,13 +413,15 @@ impl World {
         let of_turn = key.clone();
         let done = agent.worker.dispatcher.write(move |turn| {
             let to = Status::parse(verb).expect("known");
-            let found =
-                turn.query_row("SELECT id, status FROM inbox WHERE dedup_key = ?1", [&of_turn], |row| {
-                    Ok((row.get::<_, i64>(0)?, row.get::<_, Status>(1)?))
-                });
+            let found = turn.query_row(
+                "SELECT id, status FROM inbox WHERE dedup_key = ?1",
+                [&of_turn],
+                |row| Ok((row.get::<_, i64>(0)?, row.get::<_, Status>(1)?)),
+            );
             match found {
                 Ok((id, from))
-                    if matches!(from, Status::Pending | Status::Held | Status::Parked) && from != to =>
+                    if matches!(from, Status::Pending | Status::Held | Status::Parked)
+                        && from != to =>
                 {
                     turn.move_on(id, from, to, Some("PERSON"))
                 }
@@ -396,7 +434,10 @@ impl World {
     fn agent(&mut self) -> Option<&mut Agent> {
         if self.agent.is_none() {
             self.faults_before_start = simvfs::figures().1;
-            self.agent = self.start().inspect_err(|why| self.say(|| format!("no start: {why}"))).ok();
+            self.agent = self
+                .start()
+                .inspect_err(|why| self.say(|| format!("no start: {why}")))
+                .ok();
             if self.agent.is_none() {
                 self.figures.failed_starts += 1;
                 pass(Duration::from_secs(1));
@@ -406,7 +447,12 @@ impl World {
     }
 
     fn start(&self) -> Result<Agent, String> {
-        let Stage { settings, outbox, inbox, .. } = stage();
+        let Stage {
+            settings,
+            outbox,
+            inbox,
+            ..
+        } = stage();
         simvfs::drop_rewrites(self.disabled_rewrite);
         let opened = Inbox::open(inbox);
         simvfs::drop_rewrites(None);
@@ -415,13 +461,20 @@ impl World {
         let opt_outs = Arc::new(OptOutList::new(outbox));
         let vendor: Arc<dyn onceward::vendor::Vendor> = Arc::new(self.vendor.clone());
         let (sender, jobs) = unbounded();
-        let workers = vec![Workers { vendor: vendor.clone(), jobs: Some(sender) }];
-        let rules =
-            Rules { policy: policy.clone(), opt_outs: opt_outs.clone(), retry: settings.retry.clone() };
+        let workers = vec![Workers {
+            vendor: vendor.clone(),
+            jobs: Some(sender),
+        }];
+        let rules = Rules {
+            policy: policy.clone(),
+            opt_outs: opt_outs.clone(),
+            retry: settings.retry.clone(),
+        };
         let wakers = Wakers::default();
         let waker = wakers.add().map_err(|error| error.to_string())?;
-        let (dispatcher, handle) = Dispatcher::start(opened, settings, rules, workers, true, wakers)
-            .map_err(|error| error.to_string())?;
+        let (dispatcher, handle) =
+            Dispatcher::start(opened, settings, rules, workers, true, wakers)
+                .map_err(|error| error.to_string())?;
         DISPATCHER.set(Some(dispatcher));
         let shared = relay::RelayContext {
             intake: Intake {
@@ -450,7 +503,11 @@ impl World {
             opt_outs,
             reports,
         };
-        Ok(Agent { relay, worker, jobs })
+        Ok(Agent {
+            relay,
+            worker,
+            jobs,
+        })
     }
 
     /// The process ends, whatever it was doing.
@@ -489,14 +546,23 @@ impl World {
         }
         let outbox = db::open(&self.source.path, Use::Reading).expect("opens");
         let told: i64 = outbox
-            .query_row("SELECT value FROM outbox_meta WHERE key = 'told'", [], |row| row.get(0))
+            .query_row(
+                "SELECT value FROM outbox_meta WHERE key = 'told'",
+                [],
+                |row| row.get(0),
+            )
             .expect("reads");
-        panic!("it does not come to rest (told {told}): {:?}", self.statuses());
+        panic!(
+            "it does not come to rest (told {told}): {:?}",
+            self.statuses()
+        );
     }
 
     fn is_at_rest(&mut self) -> bool {
         let moving = |connection: &Connection, sql: &str| {
-            connection.query_row(sql, [], |row| row.get::<_, i64>(0)).expect("reads")
+            connection
+                .query_row(sql, [], |row| row.get::<_, i64>(0))
+                .expect("reads")
         };
         let inbox = Inbox::open_reader(&stage().inbox).expect("opens");
         let outbox = db::open(&self.source.path, Use::Reading).expect("opens");
@@ -509,7 +575,9 @@ impl World {
                 &outbox,
                 "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
             ) == 0
-            && inbox::changes_after(&inbox, &self.source.name, told, 1).expect("reads").is_empty()
+            && inbox::changes_after(&inbox, &self.source.name, told, 1)
+                .expect("reads")
+                .is_empty()
     }
 
     fn statuses(&self) -> Vec<(String, MessageId, Status, String)> {
@@ -517,15 +585,22 @@ impl World {
         let mut all = inbox
             .prepare("SELECT dedup_key, message_id, status, coalesce(reason, '') FROM inbox")
             .expect("reads");
-        let rows = all.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?)));
-        rows.expect("reads").collect::<rusqlite::Result<_>>().expect("reads")
+        let rows = all.query_map([], |row| {
+            Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?))
+        });
+        rows.expect("reads")
+            .collect::<rusqlite::Result<_>>()
+            .expect("reads")
     }
 
     /// Both promises.
     fn check(&mut self) {
         let statuses = self.statuses();
         for key in &self.events {
-            assert!(statuses.iter().any(|(known, ..)| known == key), "{key} is lost");
+            assert!(
+                statuses.iter().any(|(known, ..)| known == key),
+                "{key} is lost"
+            );
         }
         let mut arrived_for_known = 0;
         for (key, id, status, reason) in &statuses {
@@ -537,27 +612,53 @@ impl World {
                 truth.arrived
             );
             match status {
-                Status::Sent => assert!(truth.delivered, "{key} is SENT, and the vendor does not have it"),
+                Status::Sent => assert!(
+                    truth.delivered,
+                    "{key} is SENT, and the vendor does not have it"
+                ),
                 Status::Failed => {
-                    assert!(truth.arrived == 1 && !truth.delivered, "{key} is FAILED: {truth:?}")
+                    assert!(
+                        truth.arrived == 1 && !truth.delivered,
+                        "{key} is FAILED: {truth:?}"
+                    )
                 }
                 Status::Error => {}
-                _ => assert_eq!(truth.arrived, 0, "{key} is {status} ({reason}), and was sent"),
+                _ => assert_eq!(
+                    truth.arrived, 0,
+                    "{key} is {status} ({reason}), and was sent"
+                ),
             }
             self.figures.sent += u64::from(*status == Status::Sent);
             self.figures.errors += u64::from(*status == Status::Error);
         }
-        let arrived: u32 = self.vendor.script().known.values().map(|truth| truth.arrived).sum();
+        let arrived: u32 = self
+            .vendor
+            .script()
+            .known
+            .values()
+            .map(|truth| truth.arrived)
+            .sum();
         assert_eq!(arrived, arrived_for_known, "a request without a record");
         let outbox = db::open(&self.source.path, Use::Reading).expect("opens");
-        let mut rows = outbox.prepare("SELECT dedup_key, status FROM outbox").expect("reads");
+        let mut rows = outbox
+            .prepare("SELECT dedup_key, status FROM outbox")
+            .expect("reads");
         let rows = rows
-            .query_map([], |row| Ok((row.get::<_, String>(0)?, row.get::<_, String>(1)?)))
+            .query_map([], |row| {
+                Ok((row.get::<_, String>(0)?, row.get::<_, String>(1)?))
+            })
             .expect("reads");
         for row in rows {
             let (key, told) = row.expect("reads");
-            let (.., status, _) = statuses.iter().find(|(known, ..)| *known == key).expect("checked above");
-            assert_eq!(told, status.in_outbox(), "{key}: its outbox says another status");
+            let (.., status, _) = statuses
+                .iter()
+                .find(|(known, ..)| *known == key)
+                .expect("checked above");
+            assert_eq!(
+                told,
+                status.in_outbox(),
+                "{key}: its outbox says another status"
+            );
         }
     }
 }

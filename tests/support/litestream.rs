@@ -1,8 +1,8 @@
-//! Real Litestream beside a [`World`], run with the shipped script and settings. The replica is the world's directory `replica`,
-//! which [`mount`] puts on another file system.
+//! Real Litestream beside a [`World`], run with the shipped script and settings. The replica is the
+//! world's directory `replica`, which [`mount`] puts on another file system.
 //!
-//! The service restarts Litestream with the agent. Do the same around a kill under load, or the replica can diverge: see
-//! docs/administrators/litestream.md.
+//! The service restarts Litestream with the agent. Do the same around a kill under load, or the
+//! replica can diverge: see docs/administrators/litestream.md.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,8 @@ use tempfile::TempDir;
 
 use super::{World, programs, wait};
 
-/// Links the world's `replica` to a new folder on another file system, which exists until the result is dropped.
+/// Links the world's `replica` to a new folder on another file system, which exists until the
+/// result is dropped.
 pub fn mount(world: &World) -> TempDir {
     let storage = tempfile::tempdir_in("/dev/shm").expect("a folder");
     std::os::unix::fs::symlink(storage.path(), world.path("replica")).expect("linked");
@@ -37,25 +38,38 @@ impl Litestream {
     }
 
     fn spawn(world: &World) -> Self {
-        let log =
-            File::options().create(true).append(true).open(world.path("litestream.log")).expect("opens");
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(world.path("litestream.log"))
+            .expect("opens");
         let mut command = script(world, &["replicate"]);
         command.stdout(log.try_clone().expect("cloned")).stderr(log);
         Self(command.spawn().expect("it runs"))
     }
 
-    /// Waits until the replica has every commit made so far, by writing a mark to each database and restoring it.
+    /// Waits until the replica has every commit made so far, by writing a mark to each database and
+    /// restoring it.
     #[track_caller]
     pub fn catch_up(&mut self, world: &World) {
         static NEXT_MARK: AtomicI32 = AtomicI32::new(1);
         let mark = NEXT_MARK.fetch_add(1, Ordering::Relaxed);
         for name in ["outbox", "inbox"] {
-            world.open(name).pragma_update(None, "user_version", mark).expect("marked");
+            world
+                .open(name)
+                .pragma_update(None, "user_version", mark)
+                .expect("marked");
         }
         wait("the replica is up to date", || {
             if let Some(status) = self.0.try_wait().expect("a child") {
-                assert_eq!(status.code(), Some(75), "Litestream has ended:\n{}", log(world));
-                // The service retries too, as after a slow writer has kept the WAL from being truncated.
+                assert_eq!(
+                    status.code(),
+                    Some(75),
+                    "Litestream has ended:\n{}",
+                    log(world)
+                );
+                // The service retries too, as after a slow writer has kept the WAL from being
+                // truncated.
                 *self = Self::spawn(world);
             }
             let folder = tempfile::tempdir().expect("a folder");
@@ -63,7 +77,9 @@ impl Litestream {
                 let copy = Connection::open(folder.path().join(name)).expect("opens");
                 copy.pragma_query_value(None, "user_version", |row| row.get(0)) == Ok(mark)
             };
-            try_fetch(world, folder.path()).status.success() && has_mark("outbox.db") && has_mark("inbox.db")
+            try_fetch(world, folder.path()).status.success()
+                && has_mark("outbox.db")
+                && has_mark("inbox.db")
         });
     }
 
@@ -88,7 +104,8 @@ impl Drop for Litestream {
     }
 }
 
-/// Restores both databases from the replica into a new directory of the world, for `onceward restore`.
+/// Restores both databases from the replica into a new directory of the world, for
+/// `onceward restore`.
 #[track_caller]
 pub fn fetch(world: &World, name: &str) -> PathBuf {
     let folder = world.path(name);
@@ -111,11 +128,15 @@ pub fn run(world: &World, arguments: &[&str]) -> Output {
     script(world, arguments).output().expect("it runs")
 }
 
-/// The shipped settings, with the world's paths. They apply unless the test has written its own `litestream.yml`.
+/// The shipped settings, with the world's paths. They apply unless the test has written its own
+/// `litestream.yml`.
 pub fn settings(world: &World) -> String {
     include_str!("../../litestream/litestream.yml")
         .replace("/var/lib/onceward", &world.path("state").to_string_lossy())
-        .replace("/mnt/onceward-replica", &world.path("replica").to_string_lossy())
+        .replace(
+            "/mnt/onceward-replica",
+            &world.path("replica").to_string_lossy(),
+        )
 }
 
 /// `onceward-litestream` with the world's settings.
@@ -125,7 +146,13 @@ pub fn script(world: &World, arguments: &[&str]) -> Command {
     if !world.path("litestream.yml").exists() {
         world.write("litestream.yml", &settings(world));
     }
-    let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/litestream/onceward-litestream"));
-    command.args(arguments).env("LITESTREAM_CONFIG", world.path("litestream.yml")).stdin(Stdio::null());
+    let mut command = Command::new(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/litestream/onceward-litestream"
+    ));
+    command
+        .args(arguments)
+        .env("LITESTREAM_CONFIG", world.path("litestream.yml"))
+        .stdin(Stdio::null());
     command
 }

@@ -1,4 +1,5 @@
-//! A world for one test: a folder, the stand-in vendor in this process, and the real program as a child.
+//! A world for one test: a folder, the stand-in vendor in this process, and the real program as a
+//! child.
 //!
 //! ```
 //! let world = World::new();
@@ -8,8 +9,8 @@
 //! agent.stop();
 //! ```
 //!
-//! Tests wait for what should happen, never for time to pass. If one fails, it prints what the agent said and what is in
-//! the databases.
+//! Tests wait for what should happen, never for time to pass. If one fails, it prints what the
+//! agent said and what is in the databases.
 
 #![allow(dead_code, reason = "each test uses its part of it")]
 
@@ -42,18 +43,24 @@ pub fn side_by_side<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T
     });
 }
 
-/// Runs one statement and formats its result as psql and sqlite3 do: a line for each row, with `|` between columns.
+/// Runs one statement and formats its result as psql and sqlite3 do: a line for each row, with `|`
+/// between columns.
 pub fn rows_as_text(connection: &Connection, sql: &str) -> rusqlite::Result<String> {
     let text = |value: ValueRef<'_>| match value {
         ValueRef::Null => String::new(),
         ValueRef::Integer(number) => number.to_string(),
         ValueRef::Real(number) => number.to_string(),
-        ValueRef::Text(bytes) | ValueRef::Blob(bytes) => String::from_utf8_lossy(bytes).into_owned(),
+        ValueRef::Text(bytes) | ValueRef::Blob(bytes) => {
+            String::from_utf8_lossy(bytes).into_owned()
+        }
     };
     let mut statement = connection.prepare(sql)?;
     let columns = statement.column_count();
     let lines = statement.query_map([], |row| {
-        Ok((0..columns).map(|column| text(row.get_ref_unwrap(column))).collect::<Vec<_>>().join("|"))
+        Ok((0..columns)
+            .map(|column| text(row.get_ref_unwrap(column)))
+            .collect::<Vec<_>>()
+            .join("|"))
     })?;
     Ok(lines.collect::<rusqlite::Result<Vec<_>>>()?.join("\n"))
 }
@@ -75,13 +82,21 @@ impl World {
         Self::with("")
     }
 
-    /// `settings` are further ones of `gateway`; other sections may follow. `VENDOR` stands for the vendor's address.
+    /// `settings` are further ones of `gateway`; other sections may follow. `VENDOR` stands for the
+    /// vendor's address.
     pub fn with(settings: &str) -> Self {
-        let options = Options { report_delay: Duration::ZERO, ..Options::default() };
+        let options = Options {
+            report_delay: Duration::ZERO,
+            ..Options::default()
+        };
         let vendor = Sandbox::start(options).expect("the vendor starts");
-        let world = Self { folder: tempfile::tempdir().expect("a folder"), vendor };
+        let world = Self {
+            folder: tempfile::tempdir().expect("a folder"),
+            vendor,
+        };
         world.write("password", "secret");
-        std::fs::set_permissions(world.path("password"), Permissions::from_mode(0o600)).expect("set");
+        std::fs::set_permissions(world.path("password"), Permissions::from_mode(0o600))
+            .expect("set");
         world.write("steady", "1"); // the clock is trusted after a millisecond without a jump
         world.configure(settings);
         let init = world.command(&["init"]);
@@ -96,12 +111,20 @@ impl World {
              [[destination]]\nname = 'gateway'\ntype = 'http'\nurl = 'http://VENDOR/send'\n{settings}\n",
             self.path("socket").display()
         );
-        self.write("onceward.toml", &text.replace("VENDOR", &self.vendor.address().to_string()));
+        self.write(
+            "onceward.toml",
+            &text.replace("VENDOR", &self.vendor.address().to_string()),
+        );
     }
 
     /// Replaces the vendor's faults.
     pub fn faults(&self, faults: &[&str]) {
-        self.vendor.set_faults(faults.iter().map(|fault| fault.parse().expect("a fault")).collect());
+        self.vendor.set_faults(
+            faults
+                .iter()
+                .map(|fault| fault.parse().expect("a fault"))
+                .collect(),
+        );
     }
 
     /// Inserts a message as a program would, and tells its id. Doing it again changes nothing.
@@ -130,42 +153,70 @@ impl World {
             values.join(", ")
         );
         outbox.execute(&insert, []).expect("inserted");
-        let id =
-            outbox.query_row("SELECT message_id FROM outbox WHERE dedup_key = ?1", [key], |row| row.get(0));
+        let id = outbox.query_row(
+            "SELECT message_id FROM outbox WHERE dedup_key = ?1",
+            [key],
+            |row| row.get(0),
+        );
         id.expect("it is there")
     }
 
-    /// Waits until a message has ended so, and the vendor has got so many requests for it. The inbox and the outbox must say
-    /// the same, and whoever asks for trouble must see it if it needs a person.
+    /// Waits until a message has ended so, and the vendor has got so many requests for it. The
+    /// inbox and the outbox must say the same, and whoever asks for trouble must see it if it needs
+    /// a person.
     #[track_caller]
     pub fn ends(&self, id: &str, status: &str, requests: u32) {
-        let in_outbox = if matches!(status, "HELD" | "PARKED") { "PUBLISHED" } else { status };
+        let in_outbox = if matches!(status, "HELD" | "PARKED") {
+            "PUBLISHED"
+        } else {
+            status
+        };
         wait(&format!("{id} is {status}"), || {
             // Other content under a known key has no row of its own in the outbox.
             let told = self.told(id);
             self.status(id) == status && (told.is_empty() || told == in_outbox)
         });
-        assert_eq!(self.requests(id), requests, "requests for {id}, which is {status}");
+        assert_eq!(
+            self.requests(id),
+            requests,
+            "requests for {id}, which is {status}"
+        );
         let trouble = self.command(&["queue", "--trouble", "--json", "--limit", "1000"]);
         let answer: serde_json::Value = serde_json::from_str(&trouble.out).expect("JSON");
-        let listed =
-            answer["messages"].as_array().expect("a list").iter().find(|one| one["message_id"] == id);
+        let listed = answer["messages"]
+            .as_array()
+            .expect("a list")
+            .iter()
+            .find(|one| one["message_id"] == id);
 
         // Its report can arrive at any moment.
-        let is_undelivered = status == "SENT" && listed.is_some_and(|one| one["delivery"] == "UNDELIVERED");
+        let is_undelivered =
+            status == "SENT" && listed.is_some_and(|one| one["delivery"] == "UNDELIVERED");
         let needs_you = matches!(status, "ERROR" | "HELD" | "PARKED") || is_undelivered;
-        assert_eq!(listed.is_some(), needs_you, "{id} is {status}, and a person sees:\n{}", trouble.text());
+        assert_eq!(
+            listed.is_some(),
+            needs_you,
+            "{id} is {status}, and a person sees:\n{}",
+            trouble.text()
+        );
     }
 
     /// How a message stands in the inbox; empty if it is not there.
     pub fn status(&self, id: &str) -> String {
-        self.ask("inbox", &format!("SELECT status FROM inbox WHERE message_id = '{id}'")).unwrap_or_default()
+        self.ask(
+            "inbox",
+            &format!("SELECT status FROM inbox WHERE message_id = '{id}'"),
+        )
+        .unwrap_or_default()
     }
 
     /// What its outbox says of it.
     pub fn told(&self, id: &str) -> String {
-        self.ask("outbox", &format!("SELECT status FROM outbox WHERE message_id = '{id}'"))
-            .unwrap_or_default()
+        self.ask(
+            "outbox",
+            &format!("SELECT status FROM outbox WHERE message_id = '{id}'"),
+        )
+        .unwrap_or_default()
     }
 
     /// Requests that the vendor got for a message, without those that it certainly refused.
@@ -177,10 +228,15 @@ impl World {
     /// How many messages stand so in the inbox.
     #[track_caller]
     pub fn count(&self, status: &str) -> i64 {
-        self.ask("inbox", &format!("SELECT count(*) FROM inbox WHERE status = '{status}'")).expect("a count")
+        self.ask(
+            "inbox",
+            &format!("SELECT count(*) FROM inbox WHERE status = '{status}'"),
+        )
+        .expect("a count")
     }
 
-    /// One value out of `inbox` or `outbox`. `None` if there is no row, or the value is NULL. A query that fails, fails the test.
+    /// One value out of `inbox` or `outbox`. `None` if there is no row, or the value is NULL. A
+    /// query that fails, fails the test.
     #[track_caller]
     pub fn ask<T: FromSql>(&self, database: &str, sql: &str) -> Option<T> {
         let connection = waiting::connection(&self.database(database), || self.open(database));
@@ -193,7 +249,11 @@ impl World {
     /// All rows of a query, as [`rows_as_text`] formats them.
     #[track_caller]
     pub fn rows(&self, database: &str, sql: &str) -> String {
-        rows_as_text(&waiting::connection(&self.database(database), || self.open(database)), sql).expect(sql)
+        rows_as_text(
+            &waiting::connection(&self.database(database), || self.open(database)),
+            sql,
+        )
+        .expect(sql)
     }
 
     /// Opens `inbox` or `outbox`, as anybody could.
@@ -219,15 +279,21 @@ impl World {
     /// Writes a file at once, so that nobody reads half of it.
     pub fn write(&self, name: &str, text: &str) {
         let new = self.path(&format!("{name}.new"));
-        std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, self.path(name))).expect("written");
+        std::fs::write(&new, text)
+            .and_then(|()| std::fs::rename(&new, self.path(name)))
+            .expect("written");
     }
 
     /// Lets time pass for the program.
     pub fn skip(&self, time: Duration) {
-        self.write("skipped", &(self.number("skipped") + time.as_millis() as i64).to_string());
+        self.write(
+            "skipped",
+            &(self.number("skipped") + time.as_millis() as i64).to_string(),
+        );
     }
 
-    /// Like [`wait`], for something that the program does after a pause: a second passes for it with each look.
+    /// Like [`wait`], for something that the program does after a pause: a second passes for it
+    /// with each look.
     #[track_caller]
     pub fn hurry(&self, what: &str, mut is_so: impl FnMut() -> bool) {
         wait(what, || {
@@ -249,7 +315,8 @@ impl World {
         self.number("clock")
     }
 
-    /// Puts it to the next full hour of this name in Seoul, so that a test does not depend on the time when it runs.
+    /// Puts it to the next full hour of this name in Seoul, so that a test does not depend on the
+    /// time when it runs.
     pub fn set_time_of_day(&self, hour: i64) {
         const HOUR_MS: i64 = 3_600_000;
         let in_seoul = self.now_ms() + 9 * HOUR_MS;
@@ -267,7 +334,10 @@ impl World {
         let settings = read(&self.path("onceward.toml"));
         self.write(
             "onceward.toml",
-            &settings.replace("[agent]\n", &format!("[agent]\ntimezone = '{}'\n", zone_at_noon())),
+            &settings.replace(
+                "[agent]\n",
+                &format!("[agent]\ntimezone = '{}'\n", zone_at_noon()),
+            ),
         );
     }
 
@@ -277,17 +347,31 @@ impl World {
     }
 
     fn number(&self, name: &str) -> i64 {
-        std::fs::read_to_string(self.path(name)).ok().and_then(|text| text.parse().ok()).unwrap_or(0)
+        std::fs::read_to_string(self.path(name))
+            .ok()
+            .and_then(|text| text.parse().ok())
+            .unwrap_or(0)
     }
 
     /// The program with these settings and clocks.
     pub fn program(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(programs::onceward());
-        let (ours, program) =
-            arguments.split_at(arguments.iter().position(|word| *word == "--").unwrap_or(arguments.len()));
-        command.args(ours).arg("--config").arg(self.path("onceward.toml")).args(program).stdin(Stdio::null());
+        let (ours, program) = arguments.split_at(
+            arguments
+                .iter()
+                .position(|word| *word == "--")
+                .unwrap_or(arguments.len()),
+        );
+        command
+            .args(ours)
+            .arg("--config")
+            .arg(self.path("onceward.toml"))
+            .args(program)
+            .stdin(Stdio::null());
         // A developer's own repository must never get a test's snapshots.
-        command.env_remove("RESTIC_REPOSITORY").env_remove("RESTIC_REPOSITORY_FILE");
+        command
+            .env_remove("RESTIC_REPOSITORY")
+            .env_remove("RESTIC_REPOSITORY_FILE");
         for (variable, file) in [
             ("CLOCK_FILE", "clock"),
             ("SKIPPED_FILE", "skipped"),
@@ -307,7 +391,8 @@ impl World {
         done.text()
     }
 
-    /// A dead disk, or a new server: the state and witness folders are deleted, and `init` makes empty ones.
+    /// A dead disk, or a new server: the state and witness folders are deleted, and `init` makes
+    /// empty ones.
     pub fn lose_disk(&self) {
         for folder in ["state", "state-witness"] {
             std::fs::remove_dir_all(self.path(folder)).expect("deleted");
@@ -357,9 +442,22 @@ impl World {
     /// Runs a command as the agent, with this world's log.
     pub fn spawn(&self, mut command: Command) -> Agent {
         let log = self.path("log");
-        let mut file = File::options().create(true).append(true).open(&log).expect("opens");
-        let begins_at = std::io::Seek::seek(&mut file, std::io::SeekFrom::End(0)).expect("a file") as usize;
-        Agent { child: command.stdout(Stdio::null()).stderr(file).spawn().expect("it runs"), log, begins_at }
+        let mut file = File::options()
+            .create(true)
+            .append(true)
+            .open(&log)
+            .expect("opens");
+        let begins_at =
+            std::io::Seek::seek(&mut file, std::io::SeekFrom::End(0)).expect("a file") as usize;
+        Agent {
+            child: command
+                .stdout(Stdio::null())
+                .stderr(file)
+                .spawn()
+                .expect("it runs"),
+            log,
+            begins_at,
+        }
     }
 
     /// If the test has failed: what the agent said, and what is in the databases.
@@ -373,12 +471,18 @@ impl World {
                 "inbox",
                 "SELECT dedup_key, message_id, status, attempts, reason FROM inbox ORDER BY status LIMIT 20",
             ),
-            ("outbox", "SELECT dedup_key, message_id, status, reason FROM outbox ORDER BY status LIMIT 20"),
+            (
+                "outbox",
+                "SELECT dedup_key, message_id, status, reason FROM outbox ORDER BY status LIMIT 20",
+            ),
         ] {
             let connection =
                 Connection::open_with_flags(self.database(name), OpenFlags::SQLITE_OPEN_READ_ONLY);
             let rows = connection.and_then(|connection| rows_as_text(&connection, sql));
-            println!("{name}:\n{}", rows.unwrap_or_else(|error| error.to_string()));
+            println!(
+                "{name}:\n{}",
+                rows.unwrap_or_else(|error| error.to_string())
+            );
         }
     }
 
@@ -480,5 +584,10 @@ pub fn run(world: &World, arguments: &[&str]) -> String {
 
 /// The stored reason of a message, or an empty string.
 pub fn reason(world: &World, id: &str) -> String {
-    world.ask("inbox", &format!("SELECT reason FROM inbox WHERE message_id = '{id}'")).unwrap_or_default()
+    world
+        .ask(
+            "inbox",
+            &format!("SELECT reason FROM inbox WHERE message_id = '{id}'"),
+        )
+        .unwrap_or_default()
 }

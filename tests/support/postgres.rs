@@ -1,5 +1,5 @@
-//! A PostgreSQL server for one test, if need be with PgBouncer before it and a standby behind it. On loopback, in a folder
-//! of its own, and gone with the test.
+//! A PostgreSQL server for one test, if need be with PgBouncer before it and a standby behind it.
+//! On loopback, in a folder of its own, and gone with the test.
 
 #![allow(dead_code, reason = "each test uses its part of it")]
 
@@ -16,7 +16,8 @@ use ::postgres::{Client, NoTls, SimpleQueryMessage};
 
 use crate::support::{ports, programs, wait};
 
-/// User and group id of the servers when the tests run as root: `nobody`, which exists however PostgreSQL was installed.
+/// User and group id of the servers when the tests run as root: `nobody`, which exists however
+/// PostgreSQL was installed.
 const NOBODY: u32 = 65_534;
 
 /// A running server.
@@ -39,8 +40,14 @@ fn as_postgres(program: impl AsRef<OsStr>) -> Command {
 
 #[track_caller]
 fn run(command: &mut Command) -> String {
-    let done = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    assert!(done.status.success(), "{command:?}: {}", String::from_utf8_lossy(&done.stderr));
+    let done = command
+        .output()
+        .unwrap_or_else(|error| panic!("{command:?}: {error}"));
+    assert!(
+        done.status.success(),
+        "{command:?}: {}",
+        String::from_utf8_lossy(&done.stderr)
+    );
     String::from_utf8_lossy(&done.stdout).trim().to_owned()
 }
 
@@ -57,8 +64,8 @@ fn folder() -> PathBuf {
 /// The files of a new server. They take seconds to make, so all tests copy the same ones.
 fn template() -> PathBuf {
     let initdb = programs::postgres("initdb");
-    let version =
-        run(Command::new(&initdb).arg("--version")).replace(|letter: char| !letter.is_ascii_digit(), "");
+    let version = run(Command::new(&initdb).arg("--version"))
+        .replace(|letter: char| !letter.is_ascii_digit(), "");
     let user = rustix::process::getuid().as_raw();
     let template = PathBuf::from(format!("/tmp/onceward-postgres-{user}-{version}"));
     let lock = File::create(template.with_extension("lock")).expect("made");
@@ -66,7 +73,17 @@ fn template() -> PathBuf {
     if !template.exists() {
         let new = folder();
         run(as_postgres(&initdb)
-            .args(["--no-sync", "-A", "trust", "-U", "postgres", "-E", "UTF8", "--locale=C", "-D"])
+            .args([
+                "--no-sync",
+                "-A",
+                "trust",
+                "-U",
+                "postgres",
+                "-E",
+                "UTF8",
+                "--locale=C",
+                "-D",
+            ])
             .arg(&new));
         std::fs::rename(&new, &template).expect("moved");
     }
@@ -77,7 +94,10 @@ impl Server {
     /// A new server with the tables of a shared outbox.
     pub fn start() -> Self {
         let data = folder();
-        run(as_postgres("cp").args(["-a", "--reflink=auto"]).arg(template().join(".")).arg(&data));
+        run(as_postgres("cp")
+            .args(["-a", "--reflink=auto"])
+            .arg(template().join("."))
+            .arg(&data));
         let server = Self::launch(data);
         server.sql(include_str!("../../schema.postgres.sql"));
         server.pass_a_minute();
@@ -86,14 +106,22 @@ impl Server {
 
     fn launch(folder: PathBuf) -> Self {
         let port = ports::reserve().port();
-        let server = Self { child: Self::spawn(&folder, port), folder, port, sessions: Mutex::default() };
+        let server = Self {
+            child: Self::spawn(&folder, port),
+            folder,
+            port,
+            sessions: Mutex::default(),
+        };
         server.wait_until_ready();
         server
     }
 
     fn spawn(folder: &Path, port: u16) -> Child {
-        let log =
-            File::options().create(true).append(true).open(folder.with_extension("log")).expect("a log");
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(folder.with_extension("log"))
+            .expect("a log");
         as_postgres(programs::postgres("postgres"))
             .arg("-D")
             .arg(folder)
@@ -140,7 +168,19 @@ impl Server {
         let data = folder();
         let port = self.port.to_string();
         run(as_postgres(programs::postgres("pg_basebackup"))
-            .args(["-h", "127.0.0.1", "-p", &port, "-U", "postgres", "--no-sync", "-c", "fast", "-R", "-D"])
+            .args([
+                "-h",
+                "127.0.0.1",
+                "-p",
+                &port,
+                "-U",
+                "postgres",
+                "--no-sync",
+                "-c",
+                "fast",
+                "-R",
+                "-D",
+            ])
             .arg(&data));
         let standby = Self::launch(data);
         wait("the standby follows", || {
@@ -162,9 +202,11 @@ impl Server {
 
     /// Number of sessions with this `wait_event`. `SyncRep` is a commit that waits for a standby.
     pub fn sessions_waiting_for(&self, event: &str) -> u32 {
-        self.sql(&format!("SELECT count(*) FROM pg_stat_activity WHERE wait_event = '{event}'"))
-            .parse()
-            .expect("a number")
+        self.sql(&format!(
+            "SELECT count(*) FROM pg_stat_activity WHERE wait_event = '{event}'"
+        ))
+        .parse()
+        .expect("a number")
     }
 
     /// Resumes replication after [`Server::cut_off`].
@@ -180,7 +222,9 @@ impl Server {
     pub fn cut_off(&self) {
         self.sql("ALTER SYSTEM SET primary_conninfo = ''");
         self.sql("SELECT pg_reload_conf()");
-        wait("it is cut off", || self.sql("SELECT count(*) FROM pg_stat_wal_receiver") == "0");
+        wait("it is cut off", || {
+            self.sql("SELECT count(*) FROM pg_stat_wal_receiver") == "0"
+        });
     }
 
     /// From now on it is the server.
@@ -214,7 +258,11 @@ impl Server {
         let is_query = sql.starts_with("SELECT") && !sql.contains(';');
         match is_query.then(|| self.query(sql)) {
             Some(Ok(rows)) => rows,
-            Some(Err(error)) if error.as_db_error().is_some_and(|error| error.severity() == "ERROR") => {
+            Some(Err(error))
+                if error
+                    .as_db_error()
+                    .is_some_and(|error| error.severity() == "ERROR") =>
+            {
                 panic!("{sql}: {error:?}")
             }
             // The test has ended the kept session, or the server.
@@ -230,18 +278,23 @@ impl Server {
         }
     }
 
-    /// Runs a query in a kept session, because starting psql and a backend for each poll would slow the agents down.
+    /// Runs a query in a kept session, because starting psql and a backend for each poll would slow
+    /// the agents down.
     fn query(&self, sql: &str) -> Result<String, ::postgres::Error> {
         let idle = self.sessions.lock().expect("sound").pop();
-        let settings =
-            format!("host=127.0.0.1 port={} user=postgres options='-c deadlock_timeout=10s'", self.port);
+        let settings = format!(
+            "host=127.0.0.1 port={} user=postgres options='-c deadlock_timeout=10s'",
+            self.port
+        );
         let mut session = idle.map_or_else(|| Client::connect(&settings, NoTls), Ok)?;
         let mut lines = Vec::new();
         for message in session.simple_query(sql)? {
             if let SimpleQueryMessage::Row(row) = message {
                 lines.push(
-                    Vec::from_iter((0..row.len()).map(|column| row.get(column).unwrap_or_default()))
-                        .join("|"),
+                    Vec::from_iter(
+                        (0..row.len()).map(|column| row.get(column).unwrap_or_default()),
+                    )
+                    .join("|"),
                 );
             }
         }
@@ -273,7 +326,10 @@ impl Server {
             "--inserts",
         ]));
         // What only psql understands.
-        dump.lines().filter(|line| !line.starts_with('\\')).collect::<Vec<_>>().join("\n")
+        dump.lines()
+            .filter(|line| !line.starts_with('\\'))
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     /// How many rows stand so.
@@ -284,7 +340,9 @@ impl Server {
 
     /// As it stands in the settings of an agent.
     pub fn settings(port: u16) -> String {
-        format!("[[source]]\nname = 'shop'\nurl = 'postgres://postgres@127.0.0.1:{port}/postgres'\n")
+        format!(
+            "[[source]]\nname = 'shop'\nurl = 'postgres://postgres@127.0.0.1:{port}/postgres'\n"
+        )
     }
 }
 
@@ -295,7 +353,10 @@ impl Drop for Server {
         let _ = self.child.kill();
         let _ = self.child.wait();
         if std::thread::panicking() {
-            println!("{}", std::fs::read_to_string(self.folder.with_extension("log")).unwrap_or_default());
+            println!(
+                "{}",
+                std::fs::read_to_string(self.folder.with_extension("log")).unwrap_or_default()
+            );
         }
         let _ = std::fs::remove_dir_all(&self.folder);
         let _ = std::fs::remove_file(self.folder.with_extension("log"));
@@ -320,8 +381,14 @@ impl PgBouncer {
             .stderr(Stdio::null())
             .spawn()
             .expect("PgBouncer starts");
-        let pgbouncer = Self { folder, port, child };
-        wait("PgBouncer listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
+        let pgbouncer = Self {
+            folder,
+            port,
+            child,
+        };
+        wait("PgBouncer listens", || {
+            TcpStream::connect(("127.0.0.1", port)).is_ok()
+        });
         pgbouncer
     }
 
@@ -355,7 +422,10 @@ impl Drop for PgBouncer {
         let _ = self.child.kill();
         let _ = self.child.wait();
         if std::thread::panicking() {
-            println!("{}", std::fs::read_to_string(self.folder.join("log")).unwrap_or_default());
+            println!(
+                "{}",
+                std::fs::read_to_string(self.folder.join("log")).unwrap_or_default()
+            );
         }
         let _ = std::fs::remove_dir_all(&self.folder);
     }

@@ -24,7 +24,10 @@ impl Repository {
         [
             ("RESTIC_REPOSITORY", self.path().display().to_string()),
             ("RESTIC_PASSWORD", "correct horse".into()),
-            ("RESTIC_CACHE_DIR", self.0.path().join("cache").display().to_string()),
+            (
+                "RESTIC_CACHE_DIR",
+                self.0.path().join("cache").display().to_string(),
+            ),
         ]
     }
 
@@ -32,9 +35,13 @@ impl Repository {
     pub fn give_to(&self, world: &World) {
         world.write(
             "restic.env",
-            &self.variables().map(|(name, value)| format!("{name}='{value}'\n")).concat(),
+            &self
+                .variables()
+                .map(|(name, value)| format!("{name}='{value}'\n"))
+                .concat(),
         );
-        std::fs::set_permissions(world.path("restic.env"), Permissions::from_mode(0o600)).expect("set");
+        std::fs::set_permissions(world.path("restic.env"), Permissions::from_mode(0o600))
+            .expect("set");
     }
 
     pub fn command(&self, arguments: &[&str]) -> Command {
@@ -55,7 +62,9 @@ impl Repository {
             serde_json::from_str(&self.run(&["snapshots", "--json"])).expect("JSON");
         let mut counts = BTreeMap::new();
         for snapshot in all.unwrap_or_default() {
-            *counts.entry(snapshot["hostname"].as_str().expect("a name").to_owned()).or_default() += 1;
+            *counts
+                .entry(snapshot["hostname"].as_str().expect("a name").to_owned())
+                .or_default() += 1;
         }
         counts.into_values().collect()
     }

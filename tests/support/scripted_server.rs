@@ -1,7 +1,9 @@
-//! A scripted server, plain or TLS, that breaks in the ways a vendor can break, and counts what it saw.
+//! A scripted server, plain or TLS, that breaks in the ways a vendor can break, and counts what it
+//! saw.
 //!
-//! It knows nothing of the client under test. Listens on 127.0.0.1 only; every connection is bounded by a read
-//! timeout, and `finish` joins every thread before it tells the counts, so a late second request is seen too.
+//! It knows nothing of the client under test. Listens on 127.0.0.1 only; every connection is
+//! bounded by a read timeout, and `finish` joins every thread before it tells the counts, so a late
+//! second request is seen too.
 
 #![allow(dead_code, reason = "each test uses its part of it")]
 
@@ -22,7 +24,8 @@ use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
 /// No read or write of the server takes longer, whatever the client does.
 const SERVER_PATIENCE: Duration = Duration::from_secs(5);
 
-/// One thing that a connection does. After the last one the server reads on, counting, until the client hangs up.
+/// One thing that a connection does. After the last one the server reads on, counting, until the
+/// client hangs up.
 #[derive(Clone)]
 pub enum Step {
     /// Reads one request head.
@@ -85,7 +88,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// The first connection plays the first script, and so on; the last script is played by all that follow.
+    /// The first connection plays the first script, and so on; the last script is played by all
+    /// that follow.
     pub fn start(security: Security, scripts: Vec<Vec<Step>>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -98,23 +102,37 @@ impl Server {
                 if ending_there.load(Ordering::SeqCst) {
                     break;
                 }
-                let index = seen_there.connections.fetch_add(1, Ordering::SeqCst).min(scripts.len() - 1);
+                let index = seen_there
+                    .connections
+                    .fetch_add(1, Ordering::SeqCst)
+                    .min(scripts.len() - 1);
                 let (script, security) = (scripts[index].clone(), security.clone());
                 let (seen, ending) = (seen_there.clone(), ending_there.clone());
                 let (go, tell) = (go_here.clone(), tell.clone());
                 threads.push(std::thread::spawn(move || {
-                    let Some(mut peer) = Peer::accept(stream.unwrap(), &security, seen) else { return };
+                    let Some(mut peer) = Peer::accept(stream.unwrap(), &security, seen) else {
+                        return;
+                    };
                     play(&mut peer, &script, &ending, &go, &tell);
                 }));
             }
             threads
         });
-        Self { address, seen, go, told, ending, accepting: Some(accepting) }
+        Self {
+            address,
+            seen,
+            go,
+            told,
+            ending,
+            accepting: Some(accepting),
+        }
     }
 
     /// Ends the server once every client has hung up; after it the counts are final.
     pub fn finish(&mut self) {
-        let Some(accepting) = self.accepting.take() else { return };
+        let Some(accepting) = self.accepting.take() else {
+            return;
+        };
         self.ending.store(true, Ordering::SeqCst);
         drop(TcpStream::connect(self.address));
         for thread in accepting.join().unwrap() {
@@ -124,7 +142,10 @@ impl Server {
 
     /// Heads and whole requests.
     pub fn counts(&self) -> (usize, usize) {
-        (self.seen.heads.load(Ordering::SeqCst), self.seen.whole.load(Ordering::SeqCst))
+        (
+            self.seen.heads.load(Ordering::SeqCst),
+            self.seen.whole.load(Ordering::SeqCst),
+        )
     }
 }
 
@@ -134,7 +155,13 @@ impl Drop for Server {
     }
 }
 
-fn play(peer: &mut Peer, script: &[Step], ending: &AtomicBool, go: &Receiver<()>, tell: &Sender<()>) {
+fn play(
+    peer: &mut Peer,
+    script: &[Step],
+    ending: &AtomicBool,
+    go: &Receiver<()>,
+    tell: &Sender<()>,
+) {
     for step in script {
         let alive = match step {
             Step::Head => peer.head().is_some(),
@@ -202,7 +229,8 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// TLS begins with the first read or write, so a script can cut the connection before the handshake.
+    /// TLS begins with the first read or write, so a script can cut the connection before the
+    /// handshake.
     pub fn accept(stream: TcpStream, security: &Security, seen: Arc<Seen>) -> Option<Self> {
         stream.set_read_timeout(Some(SERVER_PATIENCE)).ok()?;
         stream.set_write_timeout(Some(SERVER_PATIENCE)).ok()?;
@@ -214,7 +242,12 @@ impl Peer {
                 Wire::Tls(Box::new(StreamOwned::new(connection, stream)))
             }
         };
-        Some(Self { wire, seen, unread: Vec::new(), body_left: 0 })
+        Some(Self {
+            wire,
+            seen,
+            unread: Vec::new(),
+            body_left: 0,
+        })
     }
 
     /// Finishes the TLS handshake without reading a request.
@@ -333,7 +366,8 @@ impl Peer {
     }
 }
 
-/// A port on which a connect is never answered, for as long as the value lives: the backlog is full.
+/// A port on which a connect is never answered, for as long as the value lives: the backlog is
+/// full.
 pub struct BlackHole {
     pub address: SocketAddr,
     _listener: std::os::fd::OwnedFd,
@@ -352,7 +386,11 @@ impl BlackHole {
             fill.push(stream);
             assert!(fill.len() < 64, "the backlog does not fill");
         }
-        Self { address, _listener: listener, _fill: fill }
+        Self {
+            address,
+            _listener: listener,
+            _fill: fill,
+        }
     }
 }
 
@@ -379,7 +417,10 @@ impl Authority {
         let key = KeyPair::generate().unwrap();
         let certificate = params.self_signed(&key).unwrap();
         std::fs::write(ca_file, certificate.pem()).unwrap();
-        Self { certificate: certificate.der().clone(), issuer: Issuer::new(params, key) }
+        Self {
+            certificate: certificate.der().clone(),
+            issuer: Issuer::new(params, key),
+        }
     }
 
     pub fn server(&self, flaw: Flaw) -> Arc<ServerConfig> {
@@ -387,7 +428,10 @@ impl Authority {
     }
 
     /// A server that wants a client certificate.
-    pub fn demanding(&self, versions: &[&'static rustls::SupportedProtocolVersion]) -> Arc<ServerConfig> {
+    pub fn demanding(
+        &self,
+        versions: &[&'static rustls::SupportedProtocolVersion],
+    ) -> Arc<ServerConfig> {
         self.config(Flaw::None, versions, true)
     }
 
@@ -401,23 +445,30 @@ impl Authority {
         let key = KeyPair::generate().unwrap();
         let certificate = params.signed_by(&key, &self.issuer).unwrap();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let builder =
-            ServerConfig::builder_with_provider(provider.clone()).with_protocol_versions(versions).unwrap();
+        let builder = ServerConfig::builder_with_provider(provider.clone())
+            .with_protocol_versions(versions)
+            .unwrap();
         let builder = if demanding {
             let mut roots = RootCertStore::empty();
             roots.add(self.certificate.clone()).unwrap();
-            let verifier =
-                WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build().unwrap();
+            let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider)
+                .build()
+                .unwrap();
             builder.with_client_cert_verifier(verifier)
         } else {
             builder.with_no_client_auth()
         };
         let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(key.serialize_der()));
-        Arc::new(builder.with_single_cert(vec![certificate.der().clone()], key).unwrap())
+        Arc::new(
+            builder
+                .with_single_cert(vec![certificate.der().clone()], key)
+                .unwrap(),
+        )
     }
 }
 
-/// A server whose certificate has no authority behind it, as `openssl req -x509` makes it. Written to `file` as PEM.
+/// A server whose certificate has no authority behind it, as `openssl req -x509` makes it. Written
+/// to `file` as PEM.
 pub fn self_signed(flaw: Flaw, file: &Path) -> Arc<ServerConfig> {
     let mut params = certificate_params(flaw);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -425,14 +476,24 @@ pub fn self_signed(flaw: Flaw, file: &Path) -> Arc<ServerConfig> {
     let certificate = params.self_signed(&key).unwrap();
     std::fs::write(file, certificate.pem()).unwrap();
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder =
-        ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let builder = ServerConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .unwrap();
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(key.serialize_der()));
-    Arc::new(builder.with_no_client_auth().with_single_cert(vec![certificate.der().clone()], key).unwrap())
+    Arc::new(
+        builder
+            .with_no_client_auth()
+            .with_single_cert(vec![certificate.der().clone()], key)
+            .unwrap(),
+    )
 }
 
 fn certificate_params(flaw: Flaw) -> CertificateParams {
-    let name = if flaw == Flaw::OtherName { "elsewhere.test" } else { "127.0.0.1" };
+    let name = if flaw == Flaw::OtherName {
+        "elsewhere.test"
+    } else {
+        "127.0.0.1"
+    };
     let mut params = CertificateParams::new(vec![name.to_owned()]).unwrap();
     if flaw == Flaw::Expired {
         params.not_before = date_time_ymd(2020, 1, 1);

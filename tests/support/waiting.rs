@@ -16,7 +16,8 @@ const PAUSE_MAX: Duration = Duration::from_millis(50);
 type Connections = HashMap<PathBuf, Rc<Connection>>;
 
 thread_local! {
-    /// The connections of the current wait. They end with it, because an open connection keeps a WAL from being deleted or recovered.
+    /// The connections of the current wait. They end with it, because an open connection keeps a
+    /// WAL from being deleted or recovered.
     static KEPT: RefCell<Option<Connections>> = const { RefCell::new(None) };
 }
 
@@ -41,10 +42,14 @@ pub fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
     }
 }
 
-/// Opens a database once for each wait. Opening parses the schema, which costs hundreds of times as much as a poll's query.
+/// Opens a database once for each wait. Opening parses the schema, which costs hundreds of times as
+/// much as a poll's query.
 pub fn connection(path: &Path, open: impl FnOnce() -> Connection) -> Rc<Connection> {
     KEPT.with_borrow_mut(|kept| match kept {
-        Some(kept) => kept.entry(path.to_owned()).or_insert_with(|| Rc::new(open())).clone(),
+        Some(kept) => kept
+            .entry(path.to_owned())
+            .or_insert_with(|| Rc::new(open()))
+            .clone(),
         None => Rc::new(open()),
     })
 }

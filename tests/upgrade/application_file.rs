@@ -1,4 +1,5 @@
-//! An application's SQLite file keeps working at version 1, and its schema changes only through `migrate`.
+//! An application's SQLite file keeps working at version 1, and its schema changes only through
+//! `migrate`.
 
 use crate::OUTBOX_VERSION;
 use crate::fixture::{self, assert_upgrade_completes};
@@ -11,14 +12,20 @@ use crate::support::{World, side_by_side};
 fn assert_equals_fresh(world: &World) {
     let fresh = World::new();
     fresh.write("shop.db", "");
-    execute(&fresh.path("shop.db"), "CREATE TABLE orders (id INTEGER PRIMARY KEY, item TEXT)");
+    execute(
+        &fresh.path("shop.db"),
+        "CREATE TABLE orders (id INTEGER PRIMARY KEY, item TEXT)",
+    );
     Current.run(&fresh, &["source", "add", "shop", "shop.db"]);
     let (migrated, fresh) = (world.path("shop.db"), fresh.path("shop.db"));
     assert_eq!(schema(&migrated), schema(&fresh));
     assert_eq!([version(&migrated), version(&fresh)], [OUTBOX_VERSION; 2]);
     // These belong to the application.
     assert_eq!(
-        query(&migrated, "SELECT * FROM pragma_user_version, pragma_journal_mode, orders"),
+        query(
+            &migrated,
+            "SELECT * FROM pragma_user_version, pragma_journal_mode, orders"
+        ),
         "7|delete|1|tea"
     );
 }
@@ -38,7 +45,11 @@ fn no_other_command_changes_the_schema() {
         &["adopt"],
     ] {
         Current.run(&world, command);
-        assert_eq!((version(&shop), &schema(&shop)), (1, &before), "{command:?}");
+        assert_eq!(
+            (version(&shop), &schema(&shop)),
+            (1, &before),
+            "{command:?}"
+        );
     }
 }
 
@@ -73,7 +84,10 @@ fn a_killed_migrate_changes_nothing() {
     let (rows, before) = (Snapshot::of(&shop), schema(&shop));
     let mut migrate = Current.program(&world, &["migrate", "shop"]);
     migrate.env("ONCEWARD_KILL_AT", "migrate-before-commit");
-    assert_eq!(Process::spawn(&world, &mut migrate).wait_for_end().code(), None);
+    assert_eq!(
+        Process::spawn(&world, &mut migrate).wait_for_end().code(),
+        None
+    );
     assert_eq!((version(&shop), schema(&shop)), (1, before));
     Current.run(&world, &["migrate", "shop"]);
     assert_equals_fresh(&world);
@@ -84,7 +98,8 @@ fn a_killed_migrate_changes_nothing() {
 fn sql_prints_an_equivalent_script_and_changes_nothing() {
     let world = fixture::world();
     let shop = world.path("shop.db");
-    let files = || [&shop, &world.database("inbox"), &world.database("outbox")].map(|file| bytes(file));
+    let files =
+        || [&shop, &world.database("inbox"), &world.database("outbox")].map(|file| bytes(file));
     let (rows, before) = (Snapshot::of(&shop), files());
     let script = Current.run(&world, &["migrate", "shop", "--sql"]);
     assert!(files() == before, "a file has changed");
@@ -101,7 +116,11 @@ fn a_drifted_file_is_repaired_and_migrated_in_one_step() {
     let world = fixture::world();
     let shop = world.path("shop.db");
     execute(&shop, "DROP TRIGGER outbox_delete");
-    assert!(Current.refuses(&world, &["check"]).contains("missing trigger outbox_delete"));
+    assert!(
+        Current
+            .refuses(&world, &["check"])
+            .contains("missing trigger outbox_delete")
+    );
     Current.run(&world, &["migrate", "shop"]);
     assert_equals_fresh(&world);
     assert_upgrade_completes(&world);

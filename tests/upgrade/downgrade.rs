@@ -1,4 +1,5 @@
-//! Release 0.1.0 ignores format versions. It must not send from a migrated inbox, whose doubt it would ignore too.
+//! Release 0.1.0 ignores format versions. It must not send from a migrated inbox, whose doubt it
+//! would ignore too.
 
 use crate::fixture::{self, UNSENT, assert_requests, assert_upgrade_completes};
 use crate::inspect::Snapshot;
@@ -37,20 +38,26 @@ fn the_old_release_still_works_if_the_migration_did_not_commit() {
     fixture::wait_for_status(&world.database("outbox"), "new", "SENT");
 }
 
-/// The current release has migrated everything, and was killed with the messages "in-doubt" and "in-flight" at the vendor.
-/// Since then the key header was removed, and "waiting" was inserted.
+/// The current release has migrated everything, and was killed with the messages "in-doubt" and
+/// "in-flight" at the vendor. Since then the key header was removed, and "waiting" was inserted.
 fn used_by_the_current_release() -> World {
     let world = fixture::world();
     let [own, shop] = fixture::outboxes(&world);
     assert_upgrade_completes(&world);
-    world.configure("idempotency_header = 'Idempotency-Key'\ntimeout = '60s'\n[retry]\nquick.every = '2m'");
+    world.configure(
+        "idempotency_header = 'Idempotency-Key'\ntimeout = '60s'\n[retry]\nquick.every = '2m'",
+    );
     world.faults(&["id=in-doubt,reset", "id=in-flight,hang=60s"]);
     let mut agent = Current.start(&world);
     Current.run(&world, &["migrate"]);
     fixture::insert(&world, &own, "in-doubt");
-    wait("the doubt is stored", || world.requests("in-doubt") == 1 && world.status("in-doubt") == "PENDING");
+    wait("the doubt is stored", || {
+        world.requests("in-doubt") == 1 && world.status("in-doubt") == "PENDING"
+    });
     fixture::insert(&world, &shop, "in-flight");
-    wait("the request is in flight", || world.requests("in-flight") == 1);
+    wait("the request is in flight", || {
+        world.requests("in-flight") == 1
+    });
     agent.kill();
     world.configure("");
     world.faults(&[]);
@@ -68,7 +75,10 @@ fn upgrading_again_after_a_downgrade_loses_nothing() {
     world.ends("in-doubt", "ERROR", 1);
     world.ends("in-flight", "ERROR", 1);
     agent.stop();
-    assert_requests(&world, &[UNSENT, &["in-doubt", "in-flight", "waiting"]].concat());
+    assert_requests(
+        &world,
+        &[UNSENT, &["in-doubt", "in-flight", "waiting"]].concat(),
+    );
 }
 
 #[test]

@@ -1,9 +1,12 @@
-//! Files that release 0.5.0 wrote (see `fixtures/0.5.0/generate`): also jobs, unused input and the marks of reminders.
+//! Files that release 0.5.0 wrote (see `fixtures/0.5.0/generate`): also jobs, unused input and the
+//! marks of reminders.
 
 use serde_json::Value;
 
 use crate::fixture::{self, folder};
-use crate::from_0_4_0::{is_adopted_in_doubt, restore_off_site_snapshot, update_the_list, world_with_mirror};
+use crate::from_0_4_0::{
+    is_adopted_in_doubt, restore_off_site_snapshot, update_the_list, world_with_mirror,
+};
 use crate::inspect::{own_versions, query};
 use crate::support::World;
 use crate::{INBOX_VERSION, OUTBOX_VERSION};
@@ -15,15 +18,18 @@ fn world() -> World {
 }
 
 fn id_of(world: &World, key: &str) -> String {
-    world.rows("inbox", &format!("SELECT message_id FROM inbox WHERE dedup_key GLOB '{key}'"))
+    world.rows(
+        "inbox",
+        &format!("SELECT message_id FROM inbox WHERE dedup_key GLOB '{key}'"),
+    )
 }
 
 fn unused_keys(world: &World) -> String {
     let status = world.command(&["status"]).out;
     Vec::from_iter(["job-invalid", "refused"].into_iter().filter(|key| {
-        status
-            .lines()
-            .any(|line| line.split_whitespace().any(|word| word == *key) && line.contains("recipient"))
+        status.lines().any(|line| {
+            line.split_whitespace().any(|word| word == *key) && line.contains("recipient")
+        })
     }))
     .join(" ")
 }
@@ -51,7 +57,15 @@ fn every_row_survives_and_only_the_waiting_messages_are_sent() {
     let agent = world.start();
     let copy = id_of(&world, "failed#resend");
     let of_job = id_of(&world, "job-pending");
-    let waiting = ["new", "pending", "shop-pending", "clinic-new", "clinic-pending", &copy, &of_job];
+    let waiting = [
+        "new",
+        "pending",
+        "shop-pending",
+        "clinic-new",
+        "clinic-pending",
+        &copy,
+        &of_job,
+    ];
     waiting.iter().for_each(|id| world.ends(id, "SENT", 1));
     agent.stop();
     fixture::assert_requests(&world, &waiting);
@@ -61,14 +75,27 @@ fn every_row_survives_and_only_the_waiting_messages_are_sent() {
 fn its_jobs_go_on() {
     let world = world();
     let lines = folder(RELEASE).join("shipped.jsonl").display().to_string();
-    let run =
-        world.command(&["enqueue", "--job", "shipped", "--overdue", "1h", "--json", "--", "cat", &lines]);
+    let run = world.command(&[
+        "enqueue",
+        "--job",
+        "shipped",
+        "--overdue",
+        "1h",
+        "--json",
+        "--",
+        "cat",
+        &lines,
+    ]);
     let report: Value = serde_json::from_str(&run.out).unwrap();
     assert_eq!(
         ["new", "known", "conflicts", "invalid"].map(|count| report[count].as_u64().unwrap()),
         [0, 3, 0, 1]
     );
-    assert_eq!(report["errors"], serde_json::json!([]), "the invalid line was reported before");
+    assert_eq!(
+        report["errors"],
+        serde_json::json!([]),
+        "the invalid line was reported before"
+    );
     assert_eq!(unused_keys(&world), "job-invalid refused");
 
     world.exits(0, &["release", "--replace", "job-pending"]);
@@ -84,7 +111,13 @@ fn a_reminded_customer_who_returns_under_another_name_is_not_reminded_again() {
 
     let report = update_the_list(&world, "B7,Eva,010-2000-0006,2100-02-02 09:30\n");
     assert_eq!(report["new"], 0, "{report}");
-    assert_eq!(world.rows("inbox", "SELECT status FROM inbox WHERE recipient = '01020000006'"), "SENT");
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT status FROM inbox WHERE recipient = '01020000006'"
+        ),
+        "SENT"
+    );
 }
 
 #[test]
@@ -93,7 +126,10 @@ fn its_backup_is_restored_in_doubt() {
     world.lose_disk();
     world.exits(0, &["restore", world.path("backup").to_str().unwrap()]);
     is_adopted_in_doubt(&world);
-    assert_eq!(world.rows("inbox", "SELECT name FROM v_job ORDER BY 1"), "broken\nfresh\nshipped");
+    assert_eq!(
+        world.rows("inbox", "SELECT name FROM v_job ORDER BY 1"),
+        "broken\nfresh\nshipped"
+    );
 }
 
 #[test]

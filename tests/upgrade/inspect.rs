@@ -1,4 +1,5 @@
-//! Looks at SQLite files without checkpointing them: a leftover WAL is for the program under test to find.
+//! Looks at SQLite files without checkpointing them: a leftover WAL is for the program under test
+//! to find.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,9 +11,11 @@ use crate::support::{SOON, World, rows_as_text};
 
 #[track_caller]
 fn open(path: &Path) -> Connection {
-    let connection =
-        Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE).expect("the file opens");
-    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).expect("configured");
+    let connection = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE)
+        .expect("the file opens");
+    connection
+        .set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)
+        .expect("configured");
     connection.busy_timeout(SOON).expect("configured");
     connection
 }
@@ -29,17 +32,33 @@ pub fn query(path: &Path, sql: &str) -> String {
 }
 
 fn meta_table(path: &Path) -> &'static str {
-    if path.ends_with("inbox.db") { "meta" } else { "outbox_meta" }
+    if path.ends_with("inbox.db") {
+        "meta"
+    } else {
+        "outbox_meta"
+    }
 }
 
 pub fn version(path: &Path) -> u32 {
-    query(path, &format!("SELECT value FROM {} WHERE key = 'schema'", meta_table(path)))
-        .parse()
-        .expect("a number")
+    query(
+        path,
+        &format!(
+            "SELECT value FROM {} WHERE key = 'schema'",
+            meta_table(path)
+        ),
+    )
+    .parse()
+    .expect("a number")
 }
 
 pub fn set_version(path: &Path, version: u32) {
-    execute(path, &format!("UPDATE {} SET value = {version} WHERE key = 'schema'", meta_table(path)));
+    execute(
+        path,
+        &format!(
+            "UPDATE {} SET value = {version} WHERE key = 'schema'",
+            meta_table(path)
+        ),
+    );
 }
 
 /// The format versions of `inbox.db` and `outbox.db`.
@@ -47,15 +66,20 @@ pub fn own_versions(world: &World) -> [u32; 2] {
     ["inbox", "outbox"].map(|name| version(&world.database(name)))
 }
 
-/// The bytes of a database and its WAL. Closing a file drops this process's SQLite locks, so the test must have no connection to it.
+/// The bytes of a database and its WAL. Closing a file drops this process's SQLite locks, so the
+/// test must have no connection to it.
 pub fn bytes(path: &Path) -> Vec<u8> {
     let wal = std::fs::read(path.with_extension("db-wal")).unwrap_or_default();
     [std::fs::read(path).expect("the file exists"), wal].concat()
 }
 
-/// The definition of every table, index, trigger and view, without comments and without whitespace outside string literals.
+/// The definition of every table, index, trigger and view, without comments and without whitespace
+/// outside string literals.
 pub fn schema(path: &Path) -> Vec<String> {
-    let sql = query(path, "SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY name");
+    let sql = query(
+        path,
+        "SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY name",
+    );
     let (mut compact, mut in_literal) = (String::new(), false);
     for line in sql.lines() {
         for (offset, character) in line.char_indices() {
@@ -82,7 +106,12 @@ impl Snapshot {
                     || iif(t.name LIKE '%meta', ' WHERE key <> ''schema''', '')
                FROM sqlite_schema AS t, pragma_table_info(t.name) AS c WHERE t.type = 'table' GROUP BY t.name",
         );
-        Self(selects.lines().map(|select| (select.to_owned(), query(path, select))).collect())
+        Self(
+            selects
+                .lines()
+                .map(|select| (select.to_owned(), query(path, select)))
+                .collect(),
+        )
     }
 
     /// Every row is still there, unchanged. New tables, columns and rows are allowed.

@@ -20,15 +20,24 @@ const POINTS: [(&str, [u32; 2]); 4] = [
     ("migrate-after-commit:2", [INBOX_VERSION, OUTBOX_VERSION]),
 ];
 
-/// Interrupts a command, checks that each file is migrated completely or not at all, and then upgrades.
+/// Interrupts a command, checks that each file is migrated completely or not at all, and then
+/// upgrades.
 fn interrupt(command: &[&str], variable: &str, point: &str, versions: [u32; 2]) {
     println!("{command:?} with {variable}={point}");
     let world = fixture::world();
     let files = ["inbox", "outbox"].map(|name| world.database(name));
     let before = files.map(|file| (Snapshot::of(&file), schema(&file), file));
-    let status = Process::spawn(&world, Current.program(&world, command).env(variable, point)).wait_for_end();
+    let status = Process::spawn(
+        &world,
+        Current.program(&world, command).env(variable, point),
+    )
+    .wait_for_end();
     assert!(!status.success());
-    assert_eq!(status.code().is_none(), variable == "ONCEWARD_KILL_AT", "{status}");
+    assert_eq!(
+        status.code().is_none(),
+        variable == "ONCEWARD_KILL_AT",
+        "{status}"
+    );
     assert_eq!(own_versions(&world), versions);
     for ((rows, old_schema, file), version) in before.into_iter().zip(versions) {
         rows.assert_survives_in(&file);
@@ -70,15 +79,17 @@ fn a_long_migration_keeps_extending_the_start_timeout() {
         String::from_utf8_lossy(&buffer[..length]).into_owned()
     };
     let mut run = Current.program(&world, &["run"]);
-    run.env("NOTIFY_SOCKET", world.path("notify")).env("ONCEWARD_WAIT_AT", "migrate-before-commit:proceed");
+    run.env("NOTIFY_SOCKET", world.path("notify"))
+        .env("ONCEWARD_WAIT_AT", "migrate-before-commit:proceed");
     let agent = Process::spawn(&world, &mut run);
     let mut deadline = Instant::now() + SOON;
     for _ in 0..3 {
         let notification = receive();
         assert!(Instant::now() < deadline, "the previous extension ran out");
         assert!(!notification.contains("READY=1"));
-        let micros =
-            notification.lines().find_map(|line| line.strip_prefix("EXTEND_TIMEOUT_USEC=")?.parse().ok());
+        let micros = notification
+            .lines()
+            .find_map(|line| line.strip_prefix("EXTEND_TIMEOUT_USEC=")?.parse().ok());
         deadline = Instant::now() + Duration::from_micros(micros.expect(&notification));
     }
     assert_eq!(own_versions(&world), [1, 1]);
@@ -94,8 +105,12 @@ fn the_first_extension_is_sent_at_once() {
     let world = fixture::world();
     let systemd = UnixDatagram::bind(world.path("notify")).expect("a socket");
     systemd.set_read_timeout(Some(SOON)).expect("configured");
-    let _agent =
-        Process::spawn(&world, Current.program(&world, &["run"]).env("NOTIFY_SOCKET", world.path("notify")));
+    let _agent = Process::spawn(
+        &world,
+        Current
+            .program(&world, &["run"])
+            .env("NOTIFY_SOCKET", world.path("notify")),
+    );
     let mut buffer = [0; 4096];
     systemd.recv(&mut buffer).expect("a notification");
     assert!(String::from_utf8_lossy(&buffer).contains("EXTEND_TIMEOUT_USEC="));
@@ -123,7 +138,10 @@ impl Disk {
 
     /// Grows the disk beyond the reserve that the agent keeps free.
     fn make_room(&self) {
-        let status = Command::new("mount").args(["-o", "remount,size=1g"]).arg(&self.0).status();
+        let status = Command::new("mount")
+            .args(["-o", "remount,size=1g"])
+            .arg(&self.0)
+            .status();
         assert!(status.expect("mount runs").success());
     }
 }
@@ -168,5 +186,8 @@ fn a_full_disk_loses_nothing() {
         reached.push(versions);
         assert_upgrade_completes(&world);
     }
-    assert!(reached.contains(&[1, 1]) && reached.contains(&[INBOX_VERSION, OUTBOX_VERSION]), "{reached:?}");
+    assert!(
+        reached.contains(&[1, 1]) && reached.contains(&[INBOX_VERSION, OUTBOX_VERSION]),
+        "{reached:?}"
+    );
 }

@@ -1,7 +1,8 @@
-//! Upgrades from earlier releases, and the way back. Most tests start from files that 0.1.0 wrote (see `fixtures/0.1.0/generate`).
-//! Some run that release itself:
+//! Upgrades from earlier releases, and the way back. Most tests start from files that 0.1.0 wrote
+//! (see `fixtures/0.1.0/generate`). Some run that release itself:
 //!
-//! `ONCEWARD_0_1_0=$(tests/support/build-release 0.1.0) cargo test --test upgrade -- --include-ignored`
+//! `ONCEWARD_0_1_0=$(tests/support/build-release 0.1.0) cargo test --test upgrade --
+//! --include-ignored`
 
 #[cfg(feature = "postgres")]
 #[path = "../support/postgres.rs"]

@@ -1,4 +1,5 @@
-//! What the upgrade means for messages of 0.1.0: forgotten doubt, fingerprints, keys that are not UTF-8, and opt-outs.
+//! What the upgrade means for messages of 0.1.0: forgotten doubt, fingerprints, keys that are not
+//! UTF-8, and opt-outs.
 
 use std::collections::BTreeSet;
 
@@ -20,13 +21,26 @@ fn unfinished_messages_in_doubt_become_error_until_a_person_settles_them() {
         world.ends(id, "ERROR", 0);
     }
     world.ends("settled-not-sent", "SENT", 1);
-    Current.run(&world, &["settle", "doubt-held", "--not-sent", "--note", "not in the list"]);
+    Current.run(
+        &world,
+        &[
+            "settle",
+            "doubt-held",
+            "--not-sent",
+            "--note",
+            "not in the list",
+        ],
+    );
     world.ends("doubt-held", "SENT", 1);
 }
 
 #[test]
 fn a_command_before_the_first_start_cannot_clear_doubt() {
-    for command in [["release", "doubt-held"], ["cancel", "doubt-parked"], ["hold", "doubt-pending"]] {
+    for command in [
+        ["release", "doubt-held"],
+        ["cancel", "doubt-parked"],
+        ["hold", "doubt-pending"],
+    ] {
         let world = fixture::world();
         println!("{}", world.command(&command).text());
         fixture::assert_upgrade_completes(&world);
@@ -38,31 +52,55 @@ fn finished_messages_in_doubt_keep_their_status_and_show_the_doubt() {
     let world = fixture::world();
     fixture::assert_upgrade_completes(&world);
     for status in ["failed", "skipped", "expired", "cancelled"] {
-        for (id, in_doubt) in [(format!("doubt-{status}"), true), (status.to_owned(), false)] {
+        for (id, in_doubt) in [
+            (format!("doubt-{status}"), true),
+            (status.to_owned(), false),
+        ] {
             let shown = Current.run(&world, &["show", &id]);
             assert_eq!(shown.contains("may have been sent"), in_doubt, "{shown}");
         }
     }
-    assert!(!Current.run(&world, &["show", "doubt-sent"]).contains("may have been sent"));
+    assert!(
+        !Current
+            .run(&world, &["show", "doubt-sent"])
+            .contains("may have been sent")
+    );
 }
 
-/// Pins fingerprint version 3: a changed rule would hold a repeat, and an ignored fingerprint would absorb other content.
+/// Pins fingerprint version 3: a changed rule would hold a repeat, and an ignored fingerprint would
+/// absorb other content.
 #[test]
 fn wiped_events_are_absorbed_and_other_content_is_held() {
     let world = fixture::world();
-    let (inbox, outbox, events) =
-        (world.database("inbox"), world.database("outbox"), fixture::text("events.sql"));
+    let (inbox, outbox, events) = (
+        world.database("inbox"),
+        world.database("outbox"),
+        fixture::text("events.sql"),
+    );
     let insert = |sql: &str| {
         execute(&outbox, sql);
         wait_until_idle(&world);
-        query(&inbox, "SELECT dedup_key FROM inbox WHERE dedup_key GLOB 'wiped-*' AND status = 'HELD'")
+        query(
+            &inbox,
+            "SELECT dedup_key FROM inbox WHERE dedup_key GLOB 'wiped-*' AND status = 'HELD'",
+        )
     };
     let agent = Current.start(&world);
     assert_eq!(insert(&events), "");
-    assert_eq!(insert(&events.replace("'01000000001'", "'+82 10 0000 0001'").replace("'{}'", "'{ }'")), "");
+    assert_eq!(
+        insert(
+            &events
+                .replace("'01000000001'", "'+82 10 0000 0001'")
+                .replace("'{}'", "'{ }'")
+        ),
+        ""
+    );
     execute(&outbox, "DELETE FROM outbox WHERE dedup_key GLOB 'wiped-*'");
     assert_eq!(insert(&events), "");
-    assert_eq!(insert(&events.replace("'K'", "'OTHER'")).lines().count(), WIPED);
+    assert_eq!(
+        insert(&events.replace("'K'", "'OTHER'")).lines().count(),
+        WIPED
+    );
     agent.stop();
     assert_requests(&world, UNSENT);
 }
@@ -84,7 +122,10 @@ fn assert_key_is_recovered(outbox: &str, id: &str) {
         );
     wait_until_idle(&world);
     assert_eq!(
-        query(&world.database("inbox"), &format!("SELECT message_id FROM inbox WHERE kind = '{id}'")),
+        query(
+            &world.database("inbox"),
+            &format!("SELECT message_id FROM inbox WHERE kind = '{id}'")
+        ),
         id
     );
     wait_for_status(outbox, id, "SENT");
@@ -106,9 +147,17 @@ fn a_key_that_is_not_utf8_is_recovered_if_the_application_chose_the_message_id()
 fn opt_outs_still_apply() {
     let world = fixture::world();
     let _agent = Current.start(&world);
-    world.ends(&world.insert_with("all", &[("recipient", "'01000000002'")]), "SKIPPED", 0);
+    world.ends(
+        &world.insert_with("all", &[("recipient", "'01000000002'")]),
+        "SKIPPED",
+        0,
+    );
     let recipient = ("recipient", "'01000000003'");
-    world.ends(&world.insert_with("advert", &[recipient, ("class", "'ADVERTISING'")]), "SKIPPED", 0);
+    world.ends(
+        &world.insert_with("advert", &[recipient, ("class", "'ADVERTISING'")]),
+        "SKIPPED",
+        0,
+    );
     world.ends(&world.insert_with("order", &[recipient]), "SENT", 1);
 }
 

@@ -9,9 +9,16 @@ use crate::{INBOX_VERSION, OUTBOX_VERSION};
 #[track_caller]
 fn assert_equals_fresh(world: &World) {
     let fresh = World::new();
-    assert_eq!([own_versions(world), own_versions(&fresh)], [[INBOX_VERSION, OUTBOX_VERSION]; 2]);
+    assert_eq!(
+        [own_versions(world), own_versions(&fresh)],
+        [[INBOX_VERSION, OUTBOX_VERSION]; 2]
+    );
     for name in ["inbox", "outbox"] {
-        assert_eq!(schema(&world.database(name)), schema(&fresh.database(name)), "{name}");
+        assert_eq!(
+            schema(&world.database(name)),
+            schema(&fresh.database(name)),
+            "{name}"
+        );
     }
 }
 
@@ -26,7 +33,11 @@ fn run_migrates_to_the_schema_of_a_fresh_installation() {
 
 #[test]
 fn a_command_that_writes_migrates_and_sends_nothing() {
-    for command in [&["resume"][..], &["suppress", "add", "01000000009"], &["migrate"]] {
+    for command in [
+        &["resume"][..],
+        &["suppress", "add", "01000000009"],
+        &["migrate"],
+    ] {
         let world = fixture::world();
         Current.run(&world, command);
         assert_equals_fresh(&world);
@@ -39,7 +50,10 @@ fn a_command_that_writes_migrates_and_sends_nothing() {
 fn enqueue_works_before_the_first_start() {
     let world = fixture::world();
     Current.run(&world, crate::too_new::ENQUEUE);
-    let id = query(&world.database("outbox"), "SELECT message_id FROM outbox WHERE dedup_key = 'enqueued'");
+    let id = query(
+        &world.database("outbox"),
+        "SELECT message_id FROM outbox WHERE dedup_key = 'enqueued'",
+    );
     let _agent = Current.start(&world);
     world.ends(&id, "SENT", 1);
 }
@@ -47,7 +61,11 @@ fn enqueue_works_before_the_first_start() {
 #[test]
 fn read_only_commands_work_on_version_1_without_migrating() {
     let world = fixture::world();
-    let files = [world.database("inbox"), world.database("outbox"), world.path("shop.db")];
+    let files = [
+        world.database("inbox"),
+        world.database("outbox"),
+        world.path("shop.db"),
+    ];
     let before = files.map(|file| (Snapshot::of(&file), schema(&file), file));
     for (command, expected) in [
         (&["status"][..], "gateway"),
@@ -60,11 +78,22 @@ fn read_only_commands_work_on_version_1_without_migrating() {
     ] {
         // Exit code 1 reports that the agent is not running.
         let done = world.command(command);
-        assert!(matches!(done.code, 0 | 1) && done.out.contains(expected), "{command:?}: {}", done.text());
-        assert!(!done.text().contains("no such"), "{command:?}: {}", done.text());
+        assert!(
+            matches!(done.code, 0 | 1) && done.out.contains(expected),
+            "{command:?}: {}",
+            done.text()
+        );
+        assert!(
+            !done.text().contains("no such"),
+            "{command:?}: {}",
+            done.text()
+        );
     }
     Current.run(&world, &["backup", "copy"]);
-    assert_eq!(["copy/inbox.db", "copy/outbox.db"].map(|name| version(&world.path(name))), [1, 1]);
+    assert_eq!(
+        ["copy/inbox.db", "copy/outbox.db"].map(|name| version(&world.path(name))),
+        [1, 1]
+    );
     for (rows, old_schema, file) in before {
         assert_eq!((version(&file), schema(&file)), (1, old_schema));
         rows.assert_survives_in(&file);
@@ -81,7 +110,10 @@ fn restore_migrates_a_backup_and_recovers_its_doubt() {
     assert_equals_fresh(&world);
     assert!(backup() == before, "the backup has changed");
     let messages = "SELECT message_id, status, payload, fingerprint FROM inbox ORDER BY id";
-    assert_eq!(query(&world.database("inbox"), messages), query(&world.path("backup/inbox.db"), messages));
+    assert_eq!(
+        query(&world.database("inbox"), messages),
+        query(&world.path("backup/inbox.db"), messages)
+    );
 
     let agent = Current.start(&world);
     Current.run(&world, &["adopt"]);
@@ -96,9 +128,18 @@ fn restore_migrates_a_backup_and_recovers_its_doubt() {
     for id in UNFINISHED_IN_DOUBT {
         assert_eq!(world.status(id), "ERROR", "{id}");
     }
-    // "new" was inserted after the backup. Releasing "parked" gives it the destination of its route.
+    // "new" was inserted after the backup. Releasing "parked" gives it the destination of its
+    // route.
     assert_requests(
         &world,
-        &["held", "parked", "pending", "settled-not-sent", "shop-new", "shop-pending", "throttled"],
+        &[
+            "held",
+            "parked",
+            "pending",
+            "settled-not-sent",
+            "shop-new",
+            "shop-pending",
+            "throttled",
+        ],
     );
 }

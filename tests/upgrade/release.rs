@@ -22,16 +22,29 @@ impl Release {
             Self::Old => old_binary(),
             Self::Current => current.get_program().into(),
         });
-        command.envs(current.get_envs().filter_map(|(name, value)| Some((name, value?))));
-        command.args(current.get_args()).current_dir(world.folder.path()).stdin(Stdio::null());
+        command.envs(
+            current
+                .get_envs()
+                .filter_map(|(name, value)| Some((name, value?))),
+        );
+        command
+            .args(current.get_args())
+            .current_dir(world.folder.path())
+            .stdin(Stdio::null());
         command
     }
 
     /// Runs a command that must succeed, and returns its standard output.
     #[track_caller]
     pub fn run(self, world: &World, arguments: &[&str]) -> String {
-        let output = self.program(world, arguments).output().expect("the command starts");
-        assert!(output.status.success(), "{self:?} {arguments:?}: {output:?}");
+        let output = self
+            .program(world, arguments)
+            .output()
+            .expect("the command starts");
+        assert!(
+            output.status.success(),
+            "{self:?} {arguments:?}: {output:?}"
+        );
         String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
@@ -40,7 +53,10 @@ impl Release {
     pub fn refuses(self, world: &World, arguments: &[&str]) -> String {
         let mut process = Process::spawn(world, &mut self.program(world, arguments));
         let status = process.wait_for_end();
-        assert!(status.code().is_some_and(|code| code != 0), "{self:?} {arguments:?}: {status}");
+        assert!(
+            status.code().is_some_and(|code| code != 0),
+            "{self:?} {arguments:?}: {status}"
+        );
         process.log()
     }
 
@@ -49,7 +65,8 @@ impl Release {
         Process::spawn(world, &mut self.program(world, &["run"]))
     }
 
-    /// Unlike [`World::start`], this does not open the inbox first, which would checkpoint a leftover WAL.
+    /// Unlike [`World::start`], this does not open the inbox first, which would checkpoint a
+    /// leftover WAL.
     #[track_caller]
     pub fn start(self, world: &World) -> Process {
         let mut agent = self.launch(world);
@@ -73,21 +90,39 @@ pub struct Process {
 impl Process {
     pub fn spawn(world: &World, command: &mut Command) -> Self {
         let log = world.path("log");
-        let open = || File::options().create(true).append(true).open(&log).expect("the log opens");
+        let open = || {
+            File::options()
+                .create(true)
+                .append(true)
+                .open(&log)
+                .expect("the log opens")
+        };
         let log_offset = open().metadata().expect("the log's size").len() as usize;
-        let child = command.stdout(open()).stderr(open()).spawn().expect("the program starts");
-        Self { child, log, log_offset }
+        let child = command
+            .stdout(open())
+            .stderr(open())
+            .spawn()
+            .expect("the program starts");
+        Self {
+            child,
+            log,
+            log_offset,
+        }
     }
 
     pub fn log(&self) -> String {
-        String::from_utf8_lossy(&std::fs::read(&self.log).expect("the log")[self.log_offset..]).into_owned()
+        String::from_utf8_lossy(&std::fs::read(&self.log).expect("the log")[self.log_offset..])
+            .into_owned()
     }
 
     #[track_caller]
     pub fn wait_for_log(&mut self, text: &str) {
         wait(&format!("the log has {text:?}"), || {
             let (status, is_logged) = (self.ended(), self.log().contains(text));
-            assert!(is_logged || status.is_none(), "the process ended without logging {text:?}: {status:?}");
+            assert!(
+                is_logged || status.is_none(),
+                "the process ended without logging {text:?}: {status:?}"
+            );
             is_logged
         });
     }

@@ -1,8 +1,10 @@
-//! A rolling upgrade under load, with kills. Release 0.1.0 sets up two hosts, each with its own outbox and an application's file,
-//! and one PostgreSQL outbox for both. The vendor counts requests by `dedup_key`, so a duplicate shows even under a new message id.
+//! A rolling upgrade under load, with kills. Release 0.1.0 sets up two hosts, each with its own
+//! outbox and an application's file, and one PostgreSQL outbox for both. The vendor counts requests
+//! by `dedup_key`, so a duplicate shows even under a new message id.
 //!
-//! The long proof: `UPGRADE_MESSAGES=50000 UPGRADE_KILLS=200 cargo test --test upgrade rolling -- --ignored --nocapture`.
-//! Both numbers are minimums. `UPGRADE_SEED` repeats the random choices, though not the timing.
+//! The long proof: `UPGRADE_MESSAGES=50000 UPGRADE_KILLS=200 cargo test --test upgrade rolling --
+//! --ignored --nocapture`. Both numbers are minimums. `UPGRADE_SEED` repeats the random choices,
+//! though not the timing.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -47,7 +49,8 @@ impl Outbox<'_> {
     }
 }
 
-/// Inserts events until `stop` is disconnected, and returns their number. Each insert repeats the previous batch.
+/// Inserts events until `stop` is disconnected, and returns their number. Each insert repeats the
+/// previous batch.
 fn produce(outboxes: &[Outbox<'_>], ledger: &Ledger, kills: &AtomicU64, stop: Receiver<()>) -> u64 {
     let mut per_outbox = 0;
     let total = |per_outbox| per_outbox * outboxes.len() as u64;
@@ -57,9 +60,13 @@ fn produce(outboxes: &[Outbox<'_>], ledger: &Ledger, kills: &AtomicU64, stop: Re
         }
         for (index, outbox) in outboxes.iter().enumerate() {
             let row = |event| {
-                format!(r#"('{index}:{event}', 'K', '01000000001', '{{"reference":"{index}:{event}"}}')"#)
+                format!(
+                    r#"('{index}:{event}', 'K', '01000000001', '{{"reference":"{index}:{event}"}}')"#
+                )
             };
-            let rows: Vec<String> = (per_outbox.saturating_sub(BATCH)..per_outbox + BATCH).map(row).collect();
+            let rows: Vec<String> = (per_outbox.saturating_sub(BATCH)..per_outbox + BATCH)
+                .map(row)
+                .collect();
             outbox.query(&format!(
                 "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES {}",
                 rows.join(", ")
@@ -94,10 +101,16 @@ impl Fleet<'_> {
     /// Kills agents at random, then checks that each host still sends from each of its sources.
     fn run_stage(&mut self, name: &str) {
         let kills = variable("UPGRADE_KILLS", 20).div_ceil(STAGES).max(1);
-        let interval = variable("UPGRADE_MESSAGES", 3_000).div_ceil(STAGES * kills).max(1);
+        let interval = variable("UPGRADE_MESSAGES", 3_000)
+            .div_ceil(STAGES * kills)
+            .max(1);
         let first = self.ledger.totals().arrived;
-        let wait_for =
-            |requests| assert!(self.ledger.wait_for((first + requests) as usize, SOON), "{name}: stalled");
+        let wait_for = |requests| {
+            assert!(
+                self.ledger.wait_for((first + requests) as usize, SOON),
+                "{name}: stalled"
+            )
+        };
         for kill in 0..kills {
             wait_for(kill * interval + self.random.u64(..interval));
             let index = self.random.usize(..self.hosts.len());
@@ -110,14 +123,18 @@ impl Fleet<'_> {
             host.agent.wait_for_log(" is ready");
             let inbox = host.world.database("inbox");
             let last = query(&inbox, "SELECT coalesce(max(id), 0) FROM inbox");
-            let sources =
-                format!("SELECT count(DISTINCT source) FROM inbox WHERE id > {last} AND status = 'SENT'");
-            wait(&format!("{name}: all sources flow"), || query(&inbox, &sources) == "3");
+            let sources = format!(
+                "SELECT count(DISTINCT source) FROM inbox WHERE id > {last} AND status = 'SENT'"
+            );
+            wait(&format!("{name}: all sources flow"), || {
+                query(&inbox, &sources) == "3"
+            });
         }
         println!("{name}: {} requests", self.ledger.totals().arrived - first);
     }
 
-    /// Kills 0.1.0, and then the current release before and after the commit of each file's migration.
+    /// Kills 0.1.0, and then the current release before and after the commit of each file's
+    /// migration.
     fn upgrade(&mut self, index: usize) {
         self.kill(index);
         let world = self.hosts[index].world;
@@ -126,7 +143,11 @@ impl Fleet<'_> {
             world.dies_at(point);
         }
         assert_eq!(own_versions(world), [INBOX_VERSION, OUTBOX_VERSION]);
-        self.hosts[index] = Host { world, release: Current, agent: Current.launch(world) };
+        self.hosts[index] = Host {
+            world,
+            release: Current,
+            agent: Current.launch(world),
+        };
     }
 
     fn migrate(&self, index: usize) {
@@ -139,14 +160,22 @@ impl Fleet<'_> {
 
 fn old_host(server: &Server, vendor: &World, journal_mode: &str) -> World {
     let source = source_settings(server);
-    let world =
-        old_world(&format!("threads = {THREADS}\nreference_header = ''\nclose_after_unknown = 0\n{source}"));
+    let world = old_world(&format!(
+        "threads = {THREADS}\nreference_header = ''\nclose_after_unknown = 0\n{source}"
+    ));
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("the settings");
-    let [own_url, shared_url] = [&world, vendor].map(|world| format!("http://{}/", world.vendor.address()));
+    let [own_url, shared_url] =
+        [&world, vendor].map(|world| format!("http://{}/", world.vendor.address()));
     world.write("onceward.toml", &settings.replace(&own_url, &shared_url));
     world.write("app.db", "");
-    query(&world.path("app.db"), &format!("PRAGMA journal_mode = {journal_mode}"));
-    execute(&world.path("app.db"), "CREATE TABLE orders (id INTEGER PRIMARY KEY)");
+    query(
+        &world.path("app.db"),
+        &format!("PRAGMA journal_mode = {journal_mode}"),
+    );
+    execute(
+        &world.path("app.db"),
+        "CREATE TABLE orders (id INTEGER PRIMARY KEY)",
+    );
     Old.run(&world, &["source", "add", "app", "app.db"]);
     world
 }
@@ -160,11 +189,25 @@ fn every_message_is_sent_once_or_visible_as_error() {
     vendor.faults(&[&format!("every={LOST_RESPONSE_EVERY},reset"), "delay=5ms"]);
     let server = server_with(&Old.run(&vendor, &["schema", "--postgres"]));
     let worlds = ["WAL", "DELETE"].map(|journal_mode| old_host(&server, &vendor, journal_mode));
-    let files = worlds.iter().flat_map(|world| [world.database("outbox"), world.path("app.db")]);
-    let outboxes: Vec<Outbox<'_>> = files.map(Outbox::File).chain([Outbox::Postgres(&server)]).collect();
+    let files = worlds
+        .iter()
+        .flat_map(|world| [world.database("outbox"), world.path("app.db")]);
+    let outboxes: Vec<Outbox<'_>> = files
+        .map(Outbox::File)
+        .chain([Outbox::Postgres(&server)])
+        .collect();
     let (ledger, kills) = (vendor.vendor.ledger(), AtomicU64::new(0));
-    let hosts = worlds.each_ref().map(|world| Host { world, release: Old, agent: Old.start(world) });
-    let mut fleet = Fleet { hosts, ledger, kills: &kills, random: fastrand::Rng::with_seed(seed) };
+    let hosts = worlds.each_ref().map(|world| Host {
+        world,
+        release: Old,
+        agent: Old.start(world),
+    });
+    let mut fleet = Fleet {
+        hosts,
+        ledger,
+        kills: &kills,
+        random: fastrand::Rng::with_seed(seed),
+    };
 
     let inserted = std::thread::scope(|scope| {
         let (producing, stop) = channel();
@@ -172,9 +215,15 @@ fn every_message_is_sent_once_or_visible_as_error() {
         fleet.run_stage("both hosts on 0.1.0");
         fleet.upgrade(0);
         fleet.run_stage("one host upgraded");
-        assert_eq!(server.sql("SELECT to_regclass('onceward.schema_version')"), "");
+        assert_eq!(
+            server.sql("SELECT to_regclass('onceward.schema_version')"),
+            ""
+        );
         fleet.migrate(0);
-        assert_eq!(server.sql("SELECT version FROM onceward.schema_version"), POSTGRES_VERSION.to_string());
+        assert_eq!(
+            server.sql("SELECT version FROM onceward.schema_version"),
+            POSTGRES_VERSION.to_string()
+        );
         fleet.run_stage("PostgreSQL migrated");
         fleet.upgrade(1);
         fleet.run_stage("both hosts upgraded");
@@ -186,7 +235,9 @@ fn every_message_is_sent_once_or_visible_as_error() {
     });
     for outbox in &outboxes {
         let unfinished = "SELECT count(*) FROM outbox WHERE status NOT IN ('SENT', 'ERROR')";
-        wait("every message is SENT or ERROR", || outbox.query(unfinished) == "0");
+        wait("every message is SENT or ERROR", || {
+            outbox.query(unfinished) == "0"
+        });
     }
     fleet.hosts.into_iter().for_each(|host| host.agent.stop());
 
@@ -201,12 +252,25 @@ fn every_message_is_sent_once_or_visible_as_error() {
         totals.repeated,
         begun.elapsed().as_secs()
     );
-    assert!(errors <= lost_responses + THREADS * kills, "kills and lost responses do not explain all ERRORs");
+    assert!(
+        errors <= lost_responses + THREADS * kills,
+        "kills and lost responses do not explain all ERRORs"
+    );
 }
 
 /// Checks every row against the vendor's count, and returns the number of ERRORs.
-fn compare_with_vendor(outboxes: &[Outbox<'_>], worlds: &[World], ledger: &Ledger, inserted: u64) -> u64 {
-    let list = |world| Current.run(world, &["queue", "--trouble", "--json", "--limit", "100000"]);
+fn compare_with_vendor(
+    outboxes: &[Outbox<'_>],
+    worlds: &[World],
+    ledger: &Ledger,
+    inserted: u64,
+) -> u64 {
+    let list = |world| {
+        Current.run(
+            world,
+            &["queue", "--trouble", "--json", "--limit", "100000"],
+        )
+    };
     let trouble: String = worlds.iter().map(list).collect();
     let (mut rows, mut requests, mut errors) = (0, 0, 0);
     for outbox in outboxes {
@@ -215,7 +279,10 @@ fn compare_with_vendor(outboxes: &[Outbox<'_>], worlds: &[World], ledger: &Ledge
             let counts = ledger.counts(key);
             assert!(counts.arrived <= 1, "{key} was sent twice: {counts:?}");
             if status == "ERROR" {
-                assert!(trouble.contains(&format!("\"{key}\"")), "no agent lists the ERROR {key}");
+                assert!(
+                    trouble.contains(&format!("\"{key}\"")),
+                    "no agent lists the ERROR {key}"
+                );
                 errors += 1;
             } else {
                 assert_eq!((status, counts.accepted), ("SENT", 1), "{key}");

@@ -1,4 +1,5 @@
-//! A PostgreSQL outbox keeps working at version 1, changes only through `migrate`, and can be shared with 0.1.0 agents.
+//! A PostgreSQL outbox keeps working at version 1, changes only through `migrate`, and can be
+//! shared with 0.1.0 agents.
 
 use std::process::Command;
 
@@ -49,22 +50,40 @@ pub fn old_world(settings: &str) -> World {
 /// The schema with its owners and privileges.
 fn schema(server: &Server) -> Vec<String> {
     let mut pg_dump = Command::new(programs::postgres("pg_dump"));
-    pg_dump.args(["-h", "127.0.0.1", "-p", &server.port.to_string(), "-U", "postgres", "--schema-only"]);
+    pg_dump.args([
+        "-h",
+        "127.0.0.1",
+        "-p",
+        &server.port.to_string(),
+        "-U",
+        "postgres",
+        "--schema-only",
+    ]);
     let output = pg_dump.output().expect("pg_dump runs");
     assert!(output.status.success(), "{output:?}");
-    // The \restrict lines carry a random key. Comments in function bodies may be reworded without a migration.
+    // The \restrict lines carry a random key. Comments in function bodies may be reworded without a
+    // migration.
     String::from_utf8_lossy(&output.stdout)
         .lines()
         .filter(|line| !line.starts_with('\\'))
-        .map(|line| line.split_once("-- ").map_or(line, |(code, _comment)| code).trim_end())
+        .map(|line| {
+            line.split_once("-- ")
+                .map_or(line, |(code, _comment)| code)
+                .trim_end()
+        })
         .filter(|line| !line.is_empty())
         .map(str::to_owned)
         .collect()
 }
 
 fn rows(server: &Server) -> [String; 4] {
-    ["outbox", "outbox_key", "suppress", "agent WHERE id LIKE 'fixture:%'"]
-        .map(|table| server.sql(&format!("SELECT * FROM onceward.{table} ORDER BY 1")))
+    [
+        "outbox",
+        "outbox_key",
+        "suppress",
+        "agent WHERE id LIKE 'fixture:%'",
+    ]
+    .map(|table| server.sql(&format!("SELECT * FROM onceward.{table} ORDER BY 1")))
 }
 
 #[track_caller]
@@ -84,7 +103,9 @@ fn insert(server: &Server, id: &str) {
 }
 
 fn status(server: &Server, id: &str) -> String {
-    server.sql(&format!("SELECT status FROM onceward.outbox WHERE message_id = '{id}'"))
+    server.sql(&format!(
+        "SELECT status FROM onceward.outbox WHERE message_id = '{id}'"
+    ))
 }
 
 /// Inserts a message unless it exists, and waits until an agent has sent it.
@@ -174,23 +195,32 @@ fn a_future_version_stops_only_that_source() {
     let agent = Current.start(&world);
     send(&server, "before");
     server.sql("UPDATE onceward.schema_version SET version = 99");
-    wait("the running agent notices", || names_both_versions(&agent.log(), POSTGRES_VERSION));
+    wait("the running agent notices", || {
+        names_both_versions(&agent.log(), POSTGRES_VERSION)
+    });
     insert(&server, "after");
     agent.stop();
     assert_eq!(status(&server, "after"), "PENDING");
 
     let before = server.dump();
     let agent = Current.start(&world);
-    wait("the restarted agent notices", || names_both_versions(&agent.log(), POSTGRES_VERSION));
+    wait("the restarted agent notices", || {
+        names_both_versions(&agent.log(), POSTGRES_VERSION)
+    });
     world.ends(&world.insert("own"), "SENT", 1);
     for command in [&["check"][..], &["migrate"], &["migrate", "shop", "--sql"]] {
         let output = Current.refuses(&world, command);
-        assert!(names_both_versions(&output, POSTGRES_VERSION), "{command:?}: {output}");
+        assert!(
+            names_both_versions(&output, POSTGRES_VERSION),
+            "{command:?}: {output}"
+        );
     }
     world.command(&["cancel", "after"]);
     world.command(&["suppress", "add", "01000000009"]);
     assert_eq!(server.dump(), before);
-    server.sql(&format!("UPDATE onceward.schema_version SET version = {POSTGRES_VERSION}"));
+    server.sql(&format!(
+        "UPDATE onceward.schema_version SET version = {POSTGRES_VERSION}"
+    ));
     send(&server, "after");
 }
 
@@ -200,7 +230,10 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
     const REFUSE: &[&str] = &["migrate", "shop", "--refuse-old-agents"];
     let server = fixture_server();
     let oldest_agent = || server.sql("SELECT oldest_agent FROM onceward.schema_version");
-    let (old, current) = (old_world(&source_settings(&server)), World::with(&source_settings(&server)));
+    let (old, current) = (
+        old_world(&source_settings(&server)),
+        World::with(&source_settings(&server)),
+    );
     let agent = Old.start(&old);
     send(&server, "new");
     Current.run(&current, &["migrate", "shop"]);
@@ -211,7 +244,10 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
 
     let old_id = server.sql("SELECT claimed_by FROM onceward.outbox WHERE message_id = 'new'");
     let refusal = Current.refuses(&current, REFUSE);
-    assert!(refusal.contains(&old_id) && refusal.contains("fixture:"), "{refusal}");
+    assert!(
+        refusal.contains(&old_id) && refusal.contains("fixture:"),
+        "{refusal}"
+    );
     send(&server, "after-refusal");
     agent.stop();
 
@@ -219,7 +255,10 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
     let agent = Current.start(&old);
     send(&server, "after-upgrade");
     let refusal = Current.refuses(&current, REFUSE);
-    assert!(!refusal.contains(&old_id) && refusal.contains("fixture:"), "{refusal}");
+    assert!(
+        !refusal.contains(&old_id) && refusal.contains("fixture:"),
+        "{refusal}"
+    );
     assert_eq!(oldest_agent(), "0.1.0");
     Current.run(&old, &["source", "reassign", "shop", "--from", "fixture"]);
     Current.run(&old, REFUSE);
@@ -236,7 +275,14 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
     assert_requests(&latecomer, &[]);
     assert_requests(
         &old,
-        &["new", "after-migrate", "after-restart", "after-refusal", "after-upgrade", "last"],
+        &[
+            "new",
+            "after-migrate",
+            "after-restart",
+            "after-refusal",
+            "after-upgrade",
+            "last",
+        ],
     );
 }
 
@@ -244,7 +290,10 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
 #[ignore = "needs PostgreSQL and release 0.1.0"]
 fn a_retired_old_agent_that_returns_claims_nothing() {
     let server = fixture_server();
-    let (old, current) = (old_world(&source_settings(&server)), World::with(&source_settings(&server)));
+    let (old, current) = (
+        old_world(&source_settings(&server)),
+        World::with(&source_settings(&server)),
+    );
     let agent = Old.start(&old);
     send(&server, "new");
     agent.stop();

@@ -5,7 +5,8 @@ use std::time::Duration;
 use crate::support::{Agent, World, wait};
 use crate::support::{reason, run};
 
-const SETTINGS: &str = "idempotency_header = 'Idempotency-Key'\n[retry]\nquick = { times = 2, every = '1m' }";
+const SETTINGS: &str =
+    "idempotency_header = 'Idempotency-Key'\n[retry]\nquick = { times = 2, every = '1m' }";
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// A message whose response was lost. Sending is paused before its retry.
@@ -17,8 +18,13 @@ fn in_doubt_with(settings: &str) -> (World, Agent, String) {
     let world = World::with(settings);
     world.faults(&["once,reset,accepted=no"]);
     let agent = world.start();
-    let id = world.insert_with("order", &[("expires_at_ms", &(world.now_ms() + 3_600_000).to_string())]);
-    wait("the outcome is recorded", || world.ask("inbox", "SELECT count(*) FROM attempt") == Some(1));
+    let id = world.insert_with(
+        "order",
+        &[("expires_at_ms", &(world.now_ms() + 3_600_000).to_string())],
+    );
+    wait("the outcome is recorded", || {
+        world.ask("inbox", "SELECT count(*) FROM attempt") == Some(1)
+    });
     run(&world, &["pause"]);
     assert_eq!(world.status(&id), "PENDING");
     (world, agent, id)
@@ -125,7 +131,11 @@ fn a_lookup_resends_neither_at_another_account_nor_after_a_cancel() {
                      never_received = {{ status = [404] }}, never_received_after = '1m' }}\n{SETTINGS}"
     );
     let in_body = r#"body = '{"account": "other", "to": {{ recipient }}}'"#;
-    for other_account in [Some("headers = { X-Account = 'other' }"), Some(in_body), None] {
+    for other_account in [
+        Some("headers = { X-Account = 'other' }"),
+        Some(in_body),
+        None,
+    ] {
         let (world, agent, id) = in_doubt_with(&settings);
         agent.stop();
         match other_account {
@@ -140,7 +150,10 @@ fn a_lookup_resends_neither_at_another_account_nor_after_a_cancel() {
                 world.ask("inbox", "SELECT due_ms FROM inbox") > Some(world.now_ms())
                     || world.status(&id) != "ERROR"
             });
-            assert_eq!((world.status(&id).as_str(), world.requests(&id)), ("ERROR", 1));
+            assert_eq!(
+                (world.status(&id).as_str(), world.requests(&id)),
+                ("ERROR", 1)
+            );
         }
     }
 }

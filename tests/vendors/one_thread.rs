@@ -1,4 +1,5 @@
-//! A Rust caller with its own `Vendor` can alternate `Dispatcher::turn` and `Worker::work` on one thread.
+//! A Rust caller with its own `Vendor` can alternate `Dispatcher::turn` and `Worker::work` on one
+//! thread.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,7 +57,11 @@ impl ReportSource for Knows {
     }
 
     fn fetch(&self) -> Result<Fetched, NoReports> {
-        Ok(Fetched { reports: Vec::new(), receipts: Vec::new(), more: false })
+        Ok(Fetched {
+            reports: Vec::new(),
+            receipts: Vec::new(),
+            more: false,
+        })
     }
 
     fn confirm(&self, _: &[String]) -> Result<(), NoReports> {
@@ -70,16 +75,34 @@ fn poll_and_look_up(world: &World, vendor: Knows) {
     let settings = Settings::load(&world.path("onceward.toml")).expect("valid");
     let (inbox, outbox) = (world.database("inbox"), world.database("outbox"));
     let caller = std::thread::spawn(move || {
-        let (policy, opt_outs) = (Arc::new(Policy::new(&settings)), Arc::new(OptOutList::new(&outbox)));
+        let (policy, opt_outs) = (
+            Arc::new(Policy::new(&settings)),
+            Arc::new(OptOutList::new(&outbox)),
+        );
         let (vendor, (sender, jobs)): (Arc<dyn Vendor>, _) = (Arc::new(vendor), unbounded());
-        let rules =
-            Rules { policy: policy.clone(), opt_outs: opt_outs.clone(), retry: settings.retry.clone() };
-        let workers = vec![Workers { vendor: vendor.clone(), jobs: Some(sender) }];
+        let rules = Rules {
+            policy: policy.clone(),
+            opt_outs: opt_outs.clone(),
+            retry: settings.retry.clone(),
+        };
+        let workers = vec![Workers {
+            vendor: vendor.clone(),
+            jobs: Some(sender),
+        }];
         let inbox = Inbox::open(&inbox).expect("opened");
         let (mut dispatcher, handle) =
-            Dispatcher::start(inbox, &settings, rules, workers, true, Wakers::default()).expect("started");
+            Dispatcher::start(inbox, &settings, rules, workers, true, Wakers::default())
+                .expect("started");
         let reports = Arc::new(Fetcher::new("gateway"));
-        let worker = Worker { destination: 0, vendor, jobs, dispatcher: handle, policy, opt_outs, reports };
+        let worker = Worker {
+            destination: 0,
+            vendor,
+            jobs,
+            dispatcher: handle,
+            policy,
+            opt_outs,
+            reports,
+        };
         worker.work(Job::FetchReports);
         let mut has_looked_up = false;
         while !has_looked_up {
@@ -110,21 +133,33 @@ fn a_lookup_settles_an_unknown_outcome() {
 #[test]
 fn a_lookup_finds_a_copy_that_a_restore_has_lost() {
     let world = World::with("rejected = { status = [400] }");
-    let (id, backup) = (world.insert("order"), world.path("backup").display().to_string());
+    let (id, backup) = (
+        world.insert("order"),
+        world.path("backup").display().to_string(),
+    );
     world.exits(0, &["backup", &backup]);
     world.faults(&["first=1,status=400"]);
     let agent = world.start();
     wait("it is rejected", || world.status(&id) == "FAILED");
     world.exits(0, &["resend", "order"]);
-    let copy: String =
-        world.ask("inbox", "SELECT message_id FROM inbox WHERE dedup_key = 'order#resend'").expect("a copy");
+    let copy: String = world
+        .ask(
+            "inbox",
+            "SELECT message_id FROM inbox WHERE dedup_key = 'order#resend'",
+        )
+        .expect("a copy");
     world.ends(&copy, "SENT", 1);
     agent.stop();
     world.lose_disk();
     world.exits(0, &["restore", &backup]);
     world.exits(0, &["adopt"]);
 
-    let reports = || world.ask("inbox", &format!("SELECT count(*) FROM report WHERE message_id = '{copy}'"));
+    let reports = || {
+        world.ask(
+            "inbox",
+            &format!("SELECT count(*) FROM report WHERE message_id = '{copy}'"),
+        )
+    };
     assert_eq!(reports(), Some(0));
     poll_and_look_up(&world, Knows(copy.clone()));
     assert_eq!(reports(), Some(1));

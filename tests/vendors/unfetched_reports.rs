@@ -28,7 +28,11 @@ fn settle_not_sent_fetches_reports_first() {
         agent.stop();
         world.configure(&settings("{ poll = '10m' }"));
         let _agent = is_running.then(|| world.start());
-        let settle = || world.command(&["settle", &id, "--not-sent", "--note", "asked"]).code;
+        let settle = || {
+            world
+                .command(&["settle", &id, "--not-sent", "--note", "asked"])
+                .code
+        };
         assert_eq!((settle(), world.status(&id).as_str()), (1, "ERROR"));
         world.faults(&[]);
         assert_eq!(settle(), 1);
@@ -47,7 +51,13 @@ fn release_after_a_restore_fetches_reports_first() {
     world.configure(&settings("{ poll = '10m' }"));
     run(&world, &["restore", &backup]);
     run(&world, &["adopt"]);
-    assert_eq!((world.command(&["release", &id]).code, world.status(&id).as_str()), (1, "SENT"));
+    assert_eq!(
+        (
+            world.command(&["release", &id]).code,
+            world.status(&id).as_str()
+        ),
+        (1, "SENT")
+    );
 }
 
 #[test]
@@ -58,6 +68,11 @@ fn any_report_rules_out_a_resend_even_after_the_destination_is_renamed() {
     world.ends(&id, "ERROR", 1);
     agent.stop();
     world.configure(&settings("{ poll = '10m' }").replace("'biz'", "'renamed'"));
-    assert_eq!(world.command(&["settle", &id, "--not-sent", "--note", "asked"]).code, 1);
+    assert_eq!(
+        world
+            .command(&["settle", &id, "--not-sent", "--note", "asked"])
+            .code,
+        1
+    );
     world.ends(&id, "SENT", 1);
 }

@@ -18,7 +18,8 @@ use tokio::time::timeout;
 
 use crate::tls::Tls;
 
-/// Timeout of one operation. Connecting and publishing together stay below the agent's timeout of 15 s.
+/// Timeout of one operation. Connecting and publishing together stay below the agent's timeout of
+/// 15 s.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The broker's connection settings.
@@ -57,8 +58,15 @@ impl Broker {
             AMQPScheme::AMQPS => Some(Tls::new(&address.authority.host, ca_file)?),
             AMQPScheme::AMQP => None,
         };
-        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
-        Ok(Self { address, tls, runtime: runtime.map_err(|error| error.to_string())? })
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build();
+        Ok(Self {
+            address,
+            tls,
+            runtime: runtime.map_err(|error| error.to_string())?,
+        })
     }
 
     /// The virtual host in the broker's URL.
@@ -79,8 +87,14 @@ impl Broker {
                 }
             };
             let channel = connection.create_channel().await?;
-            channel.confirm_select(ConfirmSelectOptions::default()).await?;
-            Ok(Link { connection, channel, is_spent: false })
+            channel
+                .confirm_select(ConfirmSelectOptions::default())
+                .await?;
+            Ok(Link {
+                connection,
+                channel,
+                is_spent: false,
+            })
         })
         .map_err(|error| format!("cannot connect to RabbitMQ: {error}").into())
     }
@@ -96,11 +110,17 @@ impl Broker {
         for (name, value) in arguments.unwrap_or_default() {
             table.insert((*name).into(), value.clone());
         }
-        table.insert("x-queue-type".into(), AMQPValue::LongString("quorum".into()));
+        table.insert(
+            "x-queue-type".into(),
+            AMQPValue::LongString("quorum".into()),
+        );
         self.wait(async {
             let channel = link.connection.create_channel().await?; // a refusal ends its channel
-            let options =
-                QueueDeclareOptions { passive: arguments.is_none(), durable: true, ..Default::default() };
+            let options = QueueDeclareOptions {
+                passive: arguments.is_none(),
+                durable: true,
+                ..Default::default()
+            };
             channel.queue_declare(queue.clone(), options, table).await?;
             channel.close(200, "".into()).await
         })
@@ -109,7 +129,8 @@ impl Broker {
     /// Runs an operation with a timeout.
     pub fn wait<T>(&self, answer: impl Future<Output = lapin::Result<T>>) -> Result<T> {
         let answer = self.block_on(async { timeout(TIMEOUT, answer).await });
-        Ok(answer.map_err(|_| format!("RabbitMQ did not respond within {} s", TIMEOUT.as_secs()))??)
+        Ok(answer
+            .map_err(|_| format!("RabbitMQ did not respond within {} s", TIMEOUT.as_secs()))??)
     }
 
     /// Runs a future without a timeout.
@@ -128,18 +149,26 @@ impl Broker {
     ) -> Published {
         const PERSISTENT: u8 = 2;
         let confirmation = self.wait(async {
-            let options = BasicPublishOptions { mandatory: true, ..Default::default() };
+            let options = BasicPublishOptions {
+                mandatory: true,
+                ..Default::default()
+            };
             let properties = properties.with_delivery_mode(PERSISTENT);
             let (exchange, routing_key) = (exchange.clone(), routing_key.clone());
-            link.channel.basic_publish(exchange, routing_key, options, body, properties).await?.await
+            link.channel
+                .basic_publish(exchange, routing_key, options, body, properties)
+                .await?
+                .await
         });
-        // One message at a time: with two in flight, lapin may take the return of one for that of the other.
+        // One message at a time: with two in flight, lapin may take the return of one for that of
+        // the other.
         link.is_spent = confirmation.is_err();
         let why = match confirmation {
             Ok(Confirmation::Ack(None)) => return Published::Confirmed,
             Ok(Confirmation::Ack(Some(_))) => {
-                let why =
-                    format!("no queue is bound to exchange '{exchange}' with routing key '{routing_key}'");
+                let why = format!(
+                    "no queue is bound to exchange '{exchange}' with routing key '{routing_key}'"
+                );
                 return Published::Refused(why);
             }
             // With several queues behind an exchange, one refusal is enough for this answer.

@@ -1,9 +1,10 @@
-//! `onceward-bridge` carries messages between RabbitMQ and Onceward: from a queue to its receiver (`take.rs`), and from the agent
-//! to a queue (`publish.rs`). It is a program of its own: most agents have no broker.
+//! `onceward-bridge` carries messages between RabbitMQ and Onceward: from a queue to its receiver
+//! (`take.rs`), and from the agent to a queue (`publish.rs`). It is a program of its own: most
+//! agents have no broker.
 //!
-//! The receiver is the agent on this machine, or an outbox in PostgreSQL that several agents share. Either has a message on disk
-//! before it answers, drops what comes twice, and says what is wrong with a bad one. While it is down, messages are safe in
-//! their queue.
+//! The receiver is the agent on this machine, or an outbox in PostgreSQL that several agents share.
+//! Either has a message on disk before it answers, drops what comes twice, and says what is wrong
+//! with a bad one. While it is down, messages are safe in their queue.
 //!
 //! The bridge remembers nothing and can be killed at any time.
 
@@ -30,19 +31,23 @@ use crate::broker::Broker;
 #[command(version, arg_required_else_help = true)]
 #[command(group(ArgGroup::new("direction").required(true).multiple(true).args(["take", "listen"])))]
 struct Settings {
-    /// Location of the secret broker URL: credential:NAME (systemd), file:PATH or env:NAME. The URL has the form
-    /// amqps://USER:PASSWORD@HOST/%2f
+    /// Location of the secret broker URL: credential:NAME (systemd), file:PATH or env:NAME. The URL
+    /// has the form amqps://USER:PASSWORD@HOST/%2f
     #[arg(long, value_name = "PLACE", value_parser = Secret::read)]
     broker: Secret,
     /// Consume this queue and pass its messages to the local agent
     #[arg(long, value_name = "QUEUE")]
     take: Option<String>,
-    /// Insert consumed messages into a shared PostgreSQL outbox instead. PLACE is the location of a secret URL of the form
-    /// postgres://USER:PASSWORD@HOST/DATABASE?sslmode=require
+    /// Insert consumed messages into a shared PostgreSQL outbox instead. PLACE is the location of a
+    /// secret URL of the form postgres://USER:PASSWORD@HOST/DATABASE?sslmode=require
     #[arg(long, value_name = "PLACE", value_parser = Secret::read, requires = "take")]
     outbox: Option<Secret>,
     /// The agent's socket
-    #[arg(long, value_name = "PATH", default_value = "/run/onceward/onceward.sock")]
+    #[arg(
+        long,
+        value_name = "PATH",
+        default_value = "/run/onceward/onceward.sock"
+    )]
     socket: PathBuf,
     /// CA certificates to trust instead of the system's, for both the broker and the database
     #[arg(long, value_name = "PATH")]
@@ -61,10 +66,21 @@ struct Settings {
 fn main() {
     let settings = Settings::parse();
     onceward_bridge::print_warnings();
-    let wrong = |text: String| -> ! { Settings::command().error(ErrorKind::ValueValidation, text).exit() };
-    let broker =
-        Broker::new(&settings.broker, settings.broker_ca_file.as_deref().or(settings.ca_file.as_deref()));
-    let broker: &Broker = Box::leak(Box::new(broker.unwrap_or_else(|why| wrong(format!("--broker: {why}")))));
+    let wrong = |text: String| -> ! {
+        Settings::command()
+            .error(ErrorKind::ValueValidation, text)
+            .exit()
+    };
+    let broker = Broker::new(
+        &settings.broker,
+        settings
+            .broker_ca_file
+            .as_deref()
+            .or(settings.ca_file.as_deref()),
+    );
+    let broker: &Broker = Box::leak(Box::new(
+        broker.unwrap_or_else(|why| wrong(format!("--broker: {why}"))),
+    ));
     // A thread that has died must not be missed: systemd starts all anew.
     let tell = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -77,17 +93,21 @@ fn main() {
         if !address.ip().is_loopback() {
             wrong("--listen: must be a loopback address, like 127.0.0.1:7781".into());
         }
-        let listener = TcpListener::bind(address).unwrap_or_else(|why| wrong(format!("--listen: {why}")));
+        let listener =
+            TcpListener::bind(address).unwrap_or_else(|why| wrong(format!("--listen: {why}")));
         std::thread::spawn(move || publish::serve(broker, &listener));
     }
     if let Some(queue) = settings.take {
         let mut receiver = match settings.outbox {
             None => Receiver::Agent(settings.socket),
-            Some(address) => Receiver::postgres(&address, settings.outbox_ca_file.or(settings.ca_file)),
+            Some(address) => {
+                Receiver::postgres(&address, settings.outbox_ca_file.or(settings.ca_file))
+            }
         };
         std::thread::spawn(move || take::run(broker, &mut receiver, &queue));
     }
     signals.forever().next();
-    // Taking may end anywhere: what is not acknowledged comes again. But the agent waits for answers.
+    // Taking may end anywhere: what is not acknowledged comes again. But the agent waits for
+    // answers.
     publish::finish();
 }

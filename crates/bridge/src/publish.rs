@@ -1,4 +1,5 @@
-//! From the agent to a queue: an HTTP server for a destination of `type = "http"`, whose default rules fit these answers.
+//! From the agent to a queue: an HTTP server for a destination of `type = "http"`, whose default
+//! rules fit these answers.
 //!
 //! | status | |
 //! |---|---|
@@ -28,7 +29,8 @@ pub fn serve(broker: &'static Broker, listener: &TcpListener) {
     for stream in listener.incoming() {
         match stream {
             Ok(stream) => drop(std::thread::spawn(move || answer_all(broker, stream))),
-            Err(_) => std::thread::sleep(Duration::from_millis(100)), // no file descriptors left, most likely
+            // no file descriptors left, most likely
+            Err(_) => std::thread::sleep(Duration::from_millis(100)),
         }
     }
 }
@@ -37,14 +39,19 @@ pub fn serve(broker: &'static Broker, listener: &TcpListener) {
 pub fn finish() {
     STOPPING.store(true, Ordering::SeqCst);
     let begun = Instant::now();
-    std::thread::sleep(Duration::from_millis(500)); // requests on keep-alive connections still get a 429
+    // requests on keep-alive connections still get a 429
+    std::thread::sleep(Duration::from_millis(500));
     while IN_FLIGHT.load(Ordering::SeqCst) > 0 && begun.elapsed() < IO_TIMEOUT {
         std::thread::sleep(Duration::from_millis(10));
     }
 }
 
 fn answer_all(broker: &Broker, stream: TcpStream) {
-    if stream.set_nodelay(true).and(stream.set_write_timeout(Some(IO_TIMEOUT))).is_err() {
+    if stream
+        .set_nodelay(true)
+        .and(stream.set_write_timeout(Some(IO_TIMEOUT)))
+        .is_err()
+    {
         return;
     }
     let mut connection = Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT);
@@ -56,7 +63,9 @@ fn answer_all(broker: &Broker, stream: TcpStream) {
             Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
         };
         IN_FLIGHT.fetch_add(1, Ordering::SeqCst);
-        let answer = connection.body(&head).map(|body| answer(broker, &mut link, &head, body));
+        let answer = connection
+            .body(&head)
+            .map(|body| answer(broker, &mut link, &head, body));
         let told = answer.and_then(|answer| connection.answer(&answer, head.keep_alive));
         IN_FLIGHT.fetch_sub(1, Ordering::SeqCst);
         if told.is_err() || !head.keep_alive {
@@ -77,7 +86,12 @@ fn answer(broker: &Broker, link: &mut Option<Link>, head: &Head, body: &[u8]) ->
 }
 
 /// An error guarantees that the message was not sent to the broker.
-fn publish(broker: &Broker, link: &mut Option<Link>, head: &Head, body: &[u8]) -> Result<Published, String> {
+fn publish(
+    broker: &Broker,
+    link: &mut Option<Link>,
+    head: &Head,
+    body: &[u8],
+) -> Result<Published, String> {
     let name = |name: &str| {
         let value = head.parameter(name).unwrap_or_default();
         ShortString::try_new(value).map_err(|error| format!("{name}: {error}"))
@@ -100,7 +114,10 @@ fn publish(broker: &Broker, link: &mut Option<Link>, head: &Head, body: &[u8]) -
         _ => link.insert(broker.connect().map_err(|error| error.to_string())?),
     };
     let mut properties = BasicProperties::default().with_message_id(id);
-    if let Some(content_type) = head.header("Content-Type").and_then(|text| ShortString::try_new(text).ok()) {
+    if let Some(content_type) = head
+        .header("Content-Type")
+        .and_then(|text| ShortString::try_new(text).ok())
+    {
         properties = properties.with_content_type(content_type);
     }
     Ok(broker.publish(link, &exchange, &routing_key, properties, body))

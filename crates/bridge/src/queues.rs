@@ -9,8 +9,9 @@ use onceward_bridge::receiver::Identity;
 
 use crate::broker::{Broker, Link, refusal};
 
-/// Effectively unlimited. Inspecting a message counts as a delivery, and RabbitMQ 4 drops it after 20 redeliveries by default.
-/// The value -1 disables the limit on RabbitMQ 4, but makes RabbitMQ 3 drop a message on its first requeue.
+/// Effectively unlimited. Inspecting a message counts as a delivery, and RabbitMQ 4 drops it after
+/// 20 redeliveries by default. The value -1 disables the limit on RabbitMQ 4, but makes RabbitMQ 3
+/// drop a message on its first requeue.
 const PARKED_DELIVERY_LIMIT: i32 = i32::MAX;
 
 /// The names of the declared queues.
@@ -27,7 +28,8 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver: &Identity) ->
     let (queue, parked) = (name("")?, name(".parked")?);
     reserve_for_receiver(broker, link, receiver, &name(".agent")?)?;
     declare_parked(broker, link, &parked)?;
-    // A message is also parked after 100 redeliveries. At-least-once dead-lettering survives the failure of a broker node.
+    // A message is also parked after 100 redeliveries. At-least-once dead-lettering survives the
+    // failure of a broker node.
     let limits = [
         ("x-delivery-limit", AMQPValue::LongInt(100)),
         ("x-dead-letter-exchange", text("")),
@@ -41,17 +43,25 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver: &Identity) ->
 
 /// Declares the queue for parked messages, and warns if an existing one may drop them.
 ///
-/// AMQP can neither change a queue's arguments nor read its policy. Replacing the queue could lose messages, because a quorum queue
-/// cannot be deleted on condition that it is empty.
+/// AMQP can neither change a queue's arguments nor read its policy. Replacing the queue could lose
+/// messages, because a quorum queue cannot be deleted on condition that it is empty.
 fn declare_parked(broker: &Broker, link: &Link, parked: &ShortString) -> Result<()> {
     static WARNING: Once = Once::new();
-    let arguments = [("x-delivery-limit", AMQPValue::LongInt(PARKED_DELIVERY_LIMIT))];
-    let Err(error) = broker.declare(link, parked, Some(&arguments)) else { return Ok(()) };
+    let arguments = [(
+        "x-delivery-limit",
+        AMQPValue::LongInt(PARKED_DELIVERY_LIMIT),
+    )];
+    let Err(error) = broker.declare(link, parked, Some(&arguments)) else {
+        return Ok(());
+    };
     if refusal(&*error).is_none() || broker.declare(link, parked, None).is_err() {
         return Err(error);
     }
     // Only quorum queues have a delivery limit.
-    if !error.to_string().contains("inequivalent arg 'x-queue-type'") {
+    if !error
+        .to_string()
+        .contains("inequivalent arg 'x-queue-type'")
+    {
         WARNING.call_once(|| {
             eprintln!(
                 "warning: the existing queue {parked} may have a delivery limit. By default, RabbitMQ 4 deletes a message that is \
@@ -67,9 +77,12 @@ fn declare_parked(broker: &Broker, link: &Link, parked: &ShortString) -> Result<
 fn policy_command(virtual_host: &str, queue: &str) -> String {
     let pattern = format!(r"^\Q{queue}\E$");
     let definition = format!(r#"{{"delivery-limit":{PARKED_DELIVERY_LIMIT}}}"#);
-    let quoted =
-        [virtual_host, queue, &pattern, &definition].map(|word| format!("'{}'", word.replace('\'', r"'\''")));
-    format!("rabbitmqctl set_policy --apply-to queues --priority 100 --vhost {}", quoted.join(" "))
+    let quoted = [virtual_host, queue, &pattern, &definition]
+        .map(|word| format!("'{}'", word.replace('\'', r"'\''")));
+    format!(
+        "rabbitmqctl set_policy --apply-to queues --priority 100 --vhost {}",
+        quoted.join(" ")
+    )
 }
 
 fn text(text: &str) -> AMQPValue {
@@ -83,14 +96,25 @@ fn declare_if_missing(
     name: &ShortString,
     arguments: &[(&str, AMQPValue)],
 ) -> Result<()> {
-    broker.declare(link, name, None).or_else(|_| broker.declare(link, name, Some(arguments)))
+    broker
+        .declare(link, name, None)
+        .or_else(|_| broker.declare(link, name, Some(arguments)))
 }
 
-/// Only the receiver that stored a message can deduplicate its redelivery; another receiver would send it again. So a queue
-/// belongs to one receiver: its id is an argument of a queue that stays empty, and nobody can declare that one with another id.
-fn reserve_for_receiver(broker: &Broker, link: &Link, receiver: &Identity, mark: &ShortString) -> Result<()> {
+/// Only the receiver that stored a message can deduplicate its redelivery; another receiver would
+/// send it again. So a queue belongs to one receiver: its id is an argument of a queue that stays
+/// empty, and nobody can declare that one with another id.
+fn reserve_for_receiver(
+    broker: &Broker,
+    link: &Link,
+    receiver: &Identity,
+    mark: &ShortString,
+) -> Result<()> {
     let Identity { id, changes_when } = receiver;
-    let arguments = [("x-dead-letter-exchange", text("")), ("x-dead-letter-routing-key", text(id))];
+    let arguments = [
+        ("x-dead-letter-exchange", text("")),
+        ("x-dead-letter-routing-key", text(id)),
+    ];
     broker.declare(link, mark, Some(&arguments)).map_err(|error| match refusal(&*error) {
         Some(AMQPSoftError::PRECONDITIONFAILED) => format!(
             "the queue is reserved for an outbox with a different identity than this one ({id}). {changes_when}. If this outbox \

@@ -14,7 +14,8 @@ use serde_json::value::to_raw_value;
 use crate::Result;
 use crate::body::Parsed;
 
-/// Distinguishes one outbox from another. Only the outbox that stored a message can deduplicate its redelivery.
+/// Distinguishes one outbox from another. Only the outbox that stored a message can deduplicate its
+/// redelivery.
 #[derive(Clone)]
 pub struct Identity {
     /// Stored in brokers, so its format must not change.
@@ -43,7 +44,8 @@ impl IdentityCache {
         Ok(identity)
     }
 
-    /// Must follow every failure: the next attempt may reach another outbox, which cannot deduplicate what the first one has stored.
+    /// Must follow every failure: the next attempt may reach another outbox, which cannot
+    /// deduplicate what the first one has stored.
     pub fn clear(&mut self) {
         self.0 = None;
     }
@@ -61,7 +63,12 @@ impl Receiver {
     /// Does not connect yet.
     pub fn postgres(address: &Secret, ca_file: Option<PathBuf>) -> Self {
         let url = address.reveal().to_owned();
-        let settings = SourceSettings { name: String::new(), url, password: None, ca_file };
+        let settings = SourceSettings {
+            name: String::new(),
+            url,
+            password: None,
+            ca_file,
+        };
         Self::Postgres(Box::new(Server::new(&settings)))
     }
 
@@ -79,9 +86,12 @@ impl Receiver {
         })
     }
 
-    /// Stores the valid messages durably. Returns, for each entry of `batch`, the reason if it can never be sent.
+    /// Stores the valid messages durably. Returns, for each entry of `batch`, the reason if it can
+    /// never be sent.
     pub fn store(&mut self, batch: &[Parsed]) -> Result<Vec<Option<String>>> {
-        let valid = Enqueue { messages: batch.iter().flatten().cloned().collect() };
+        let valid = Enqueue {
+            messages: batch.iter().flatten().cloned().collect(),
+        };
         let mut rejections = self.put(&valid)?.into_iter();
         let rejection = |parsed: &Parsed| match parsed {
             Ok(_) => rejections.next().expect("one for each message"),
@@ -102,8 +112,11 @@ impl Receiver {
             Self::Postgres(server) => {
                 let row = |message: &NewMessage| {
                     let payload = to_raw_value(&message.payload_text()).expect("text is JSON");
-                    serde_json::to_string(&NewMessage { payload, ..message.clone() })
-                        .expect("JSON stays JSON")
+                    serde_json::to_string(&NewMessage {
+                        payload,
+                        ..message.clone()
+                    })
+                    .expect("JSON stays JSON")
                 };
                 let rows: Vec<String> = new.messages.iter().map(row).collect();
                 Ok(server.insert(&rows).map_err(in_words)?)

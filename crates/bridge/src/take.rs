@@ -1,5 +1,6 @@
-//! From a queue to its receiver. A message is acknowledged once it is on disk there, or once it is parked: a message that can never be
-//! sent goes to QUEUE.parked, with the reason in a header, and keeps no other back.
+//! From a queue to its receiver. A message is acknowledged once it is on disk there, or once it is
+//! parked: a message that can never be sent goes to QUEUE.parked, with the reason in a header, and
+//! keeps no other back.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -26,28 +27,41 @@ pub fn run(broker: &Broker, receiver: &mut Receiver, queue: &str) {
         let Err(error) = take(broker, receiver, queue);
         let error = error.to_string();
         if error != last {
-            eprintln!("{queue}: {error}. Messages stay in the queue; retrying every {} s", PAUSE.as_secs());
+            eprintln!(
+                "{queue}: {error}. Messages stay in the queue; retrying every {} s",
+                PAUSE.as_secs()
+            );
         }
         last = error;
         std::thread::sleep(PAUSE);
     }
 }
 
-/// Takes until the connection breaks. What was not acknowledged then comes again, and the receiver knows it.
+/// Takes until the connection breaks. What was not acknowledged then comes again, and the receiver
+/// knows it.
 fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infallible> {
     let mut cache = IdentityCache::default();
     let identity = cache.get(receiver)?;
     let mut link = broker.connect()?;
     let Queues { queue, parked } = queues::set_up(broker, &link, queue, &identity)?;
-    broker.wait(link.channel.basic_qos(MESSAGES_MAX, BasicQosOptions::default()))?;
+    broker.wait(
+        link.channel
+            .basic_qos(MESSAGES_MAX, BasicQosOptions::default()),
+    )?;
     let (options, none) = (BasicConsumeOptions::default(), FieldTable::default());
     let mut messages =
-        broker.wait(link.channel.basic_consume(queue.clone(), "onceward".into(), options, none))?;
+        broker.wait(
+            link.channel
+                .basic_consume(queue.clone(), "onceward".into(), options, none),
+        )?;
     eprintln!("{queue}: taking its messages");
     loop {
         let batch = broker.block_on(next_batch(&mut messages))?;
         let parsed: Vec<_> = batch.iter().map(parse).collect();
-        for (message, rejection) in batch.iter().zip(hand_over(receiver, &mut cache, &identity, &parsed)?) {
+        for (message, rejection) in batch
+            .iter()
+            .zip(hand_over(receiver, &mut cache, &identity, &parsed)?)
+        {
             if let Some(why) = rejection {
                 park(broker, &mut link, &parked, message, &why)?;
             }
@@ -68,18 +82,32 @@ async fn next_batch(messages: &mut Consumer) -> Result<Vec<Delivery>> {
         if batch.len() >= MESSAGES_MAX.into() || bytes >= BYTES_MAX {
             break;
         }
-        let Ok(arrived) = timeout(Duration::ZERO, messages.next()).await else { break };
+        let Ok(arrived) = timeout(Duration::ZERO, messages.next()).await else {
+            break;
+        };
         next = arrived;
     }
-    if batch.is_empty() { Err("RabbitMQ cancelled the consumer".into()) } else { Ok(batch) }
+    if batch.is_empty() {
+        Err("RabbitMQ cancelled the consumer".into())
+    } else {
+        Ok(batch)
+    }
 }
 
 fn parse(message: &Delivery) -> Parsed {
-    body::parse_with_id(&message.data, message.properties.message_id().as_ref().map(ShortString::as_str))
+    body::parse_with_id(
+        &message.data,
+        message
+            .properties
+            .message_id()
+            .as_ref()
+            .map(ShortString::as_str),
+    )
 }
 
-/// Tries until the messages are there. They stay with us meanwhile: a queue counts how often it gives one out, and drops or
-/// parks it in the end. Fails only if the receiver is no longer the one for which the queue is `reserved`.
+/// Tries until the messages are there. They stay with us meanwhile: a queue counts how often it
+/// gives one out, and drops or parks it in the end. Fails only if the receiver is no longer the one
+/// for which the queue is `reserved`.
 fn hand_over(
     receiver: &mut Receiver,
     cache: &mut IdentityCache,
@@ -89,7 +117,9 @@ fn hand_over(
     let mut failures = 0;
     loop {
         let stored = match cache.get(receiver) {
-            Ok(current) if current.id != reserved.id => return Err("the outbox has a new identity".into()),
+            Ok(current) if current.id != reserved.id => {
+                return Err("the outbox has a new identity".into());
+            }
             Ok(_) => receiver.store(batch),
             Err(error) => Err(error),
         };
@@ -100,14 +130,24 @@ fn hand_over(
             continue; // a connection may die while nobody uses it
         }
         if failures == 2 {
-            eprintln!("{error}. Messages stay unacknowledged; retrying every {} s", PAUSE.as_secs());
+            eprintln!(
+                "{error}. Messages stay unacknowledged; retrying every {} s",
+                PAUSE.as_secs()
+            );
         }
         std::thread::sleep(PAUSE);
     }
 }
 
-/// Puts a message aside for a person. (Its other properties stay behind: some would make the broker drop or refuse the copy.)
-fn park(broker: &Broker, link: &mut Link, parked: &ShortString, message: &Delivery, why: &str) -> Result<()> {
+/// Puts a message aside for a person. (Its other properties stay behind: some would make the broker
+/// drop or refuse the copy.)
+fn park(
+    broker: &Broker,
+    link: &mut Link,
+    parked: &ShortString,
+    message: &Delivery,
+    why: &str,
+) -> Result<()> {
     let mut headers = FieldTable::default();
     headers.insert("x-failure-reason".into(), AMQPValue::LongString(why.into()));
     let mut properties = BasicProperties::default().with_headers(headers);

@@ -31,7 +31,11 @@ impl Tls {
     /// For a broker of this name.
     pub fn new(host: &str, ca_file: Option<&Path>) -> Result<Self, String> {
         let host = ServerName::try_from(host.to_owned()).map_err(|error| error.to_string())?;
-        Ok(Self { tokio: Tokio::default(), config: Arc::new(tls::config(ca_file)?), host })
+        Ok(Self {
+            tokio: Tokio::default(),
+            config: Arc::new(tls::config(ca_file)?),
+            host,
+        })
     }
 }
 
@@ -44,7 +48,13 @@ impl Reactor for Tls {
         address: SocketAddr,
     ) -> impl Future<Output = io::Result<Self::TcpStream>> + Send + 'static {
         let (connector, host) = (TlsConnector::from(self.config.clone()), self.host.clone());
-        async move { Ok(Compat::new(connector.connect(host, TcpStream::connect(address).await?).await?)) }
+        async move {
+            Ok(Compat::new(
+                connector
+                    .connect(host, TcpStream::connect(address).await?)
+                    .await?,
+            ))
+        }
     }
 
     fn register<H: Read + Write + AsFd + AsRawFd + Send + 'static>(

@@ -1,5 +1,5 @@
-//! Points accounts in an application's own file. Takes events from a broker that may deliver them more than once, and sends
-//! each customer a message.
+//! Points accounts in an application's own file. Takes events from a broker that may deliver them
+//! more than once, and sends each customer a message.
 //!
 //! ```sh
 //! echo '{"id": "E-1", "phone": "01000000001", "points": 50}' | cargo run --example points -- points.db
@@ -21,7 +21,9 @@ struct Event {
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let file = std::env::args().nth(1).ok_or("usage: points FILE < EVENTS")?;
+    let file = std::env::args()
+        .nth(1)
+        .ok_or("usage: points FILE < EVENTS")?;
     work(&file, std::io::stdin().lock(), std::io::stdout().lock())
 }
 
@@ -39,9 +41,13 @@ pub fn work(
     for line in events.lines() {
         let event: Event = serde_json::from_str(&line?)?;
         let content = format!("{} {}", event.phone, event.points);
-        match once(&mut connection, "points", &event.id, &content, |tx| book(tx, &event)) {
-            Ok(points) => writeln!(answers, "{} done: {points} points", event.id)?, // the broker may forget it
-            Err(error) => writeln!(answers, "{} failed: {error}", event.id)?,       // it should come again
+        match once(&mut connection, "points", &event.id, &content, |tx| {
+            book(tx, &event)
+        }) {
+            // the broker may forget it
+            Ok(points) => writeln!(answers, "{} done: {points} points", event.id)?,
+            // it should come again
+            Err(error) => writeln!(answers, "{} failed: {error}", event.id)?,
         }
     }
     Ok(())
@@ -56,6 +62,14 @@ fn book(tx: &Transaction<'_>, event: &Event) -> rusqlite::Result<i64> {
     )?;
     let text = format!("You have {points} points now.");
     let payload = json!({"text": text});
-    Outbox::enqueue(tx, &Message::new(format!("POINTS:{}", event.id), "POINTS", &event.phone, payload))?;
+    Outbox::enqueue(
+        tx,
+        &Message::new(
+            format!("POINTS:{}", event.id),
+            "POINTS",
+            &event.phone,
+            payload,
+        ),
+    )?;
     Ok(points)
 }

@@ -7,14 +7,17 @@ use rusqlite::{Connection, Transaction, params_from_iter};
 
 use crate::outbox::{Class, Message, PRIORITY, milliseconds};
 
-/// The table `onceward_log`, which the agent only reads. It needs no write access to your database, and adds no triggers.
+/// The table `onceward_log`, which the agent only reads. It needs no write access to your database,
+/// and adds no triggers.
 ///
-/// The agent judges each row after the commit: a repeated key sends nothing, and an invalid message is PARKED.
+/// The agent judges each row after the commit: a repeated key sends nothing, and an invalid message
+/// is PARKED.
 #[non_exhaustive]
 pub struct Log;
 
 impl Log {
-    /// Creates the table if it is missing. The agent follows it after `onceward source add NAME FILE --follow`.
+    /// Creates the table if it is missing. The agent follows it after
+    /// `onceward source add NAME FILE --follow`.
     pub fn install(connection: &Connection) -> rusqlite::Result<()> {
         let schema = include_str!("../schema.follow.sql");
         connection.execute_batch(&schema.replace("CREATE TABLE", "CREATE TABLE IF NOT EXISTS"))
@@ -34,7 +37,12 @@ impl Log {
                 ("class", class.into()),
                 ("destination", message.destination.into()),
                 ("ordering_key", message.ordering_key.into()),
-                ("priority", (message.priority != PRIORITY).then_some(message.priority).into()),
+                (
+                    "priority",
+                    (message.priority != PRIORITY)
+                        .then_some(message.priority)
+                        .into(),
+                ),
                 ("not_before_ms", message.not_before.map(milliseconds).into()),
                 ("expires_at_ms", message.expires_at.map(milliseconds).into()),
                 ("traceparent", message.traceparent.into()),
@@ -48,22 +56,39 @@ impl Log {
     }
 
     /// Like [`Log::cancel`], but moves the message to an earlier or later time.
-    pub fn reschedule(tx: &Transaction<'_>, dedup_key: &str, not_before: SystemTime) -> rusqlite::Result<()> {
+    pub fn reschedule(
+        tx: &Transaction<'_>,
+        dedup_key: &str,
+        not_before: SystemTime,
+    ) -> rusqlite::Result<()> {
         request(tx, dedup_key, "reschedule", Some(milliseconds(not_before)))
     }
 }
 
 fn request(tx: &Connection, key: &str, action: &str, time_ms: Option<i64>) -> rusqlite::Result<()> {
     let [key, action] = [key, action].map(|text| Value::Text(text.to_owned()));
-    insert(tx, &[("dedup_key", key), ("action", action), ("not_before_ms", time_ms.into())])
+    insert(
+        tx,
+        &[
+            ("dedup_key", key),
+            ("action", action),
+            ("not_before_ms", time_ms.into()),
+        ],
+    )
 }
 
 /// Names only the columns that have a value, because a table may omit the optional ones.
 fn insert(tx: &Connection, row: &[(&str, Value)]) -> rusqlite::Result<()> {
     let given = row.iter().filter(|(_, value)| *value != Value::Null);
-    let (columns, values): (Vec<&str>, Vec<&Value>) = given.map(|(column, value)| (*column, value)).unzip();
+    let (columns, values): (Vec<&str>, Vec<&Value>) =
+        given.map(|(column, value)| (*column, value)).unzip();
 
     let places = vec!["?"; columns.len()].join(", ");
-    let sql = format!("INSERT INTO onceward_log ({}) VALUES ({places})", columns.join(", "));
-    tx.prepare_cached(&sql)?.execute(params_from_iter(values)).map(drop)
+    let sql = format!(
+        "INSERT INTO onceward_log ({}) VALUES ({places})",
+        columns.join(", ")
+    );
+    tx.prepare_cached(&sql)?
+        .execute(params_from_iter(values))
+        .map(drop)
 }

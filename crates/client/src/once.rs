@@ -4,14 +4,15 @@ use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Why an event has no result. Nothing of its effect was kept, unless a commit failed and landed nevertheless: the next
-/// delivery finds out.
+/// Why an event has no result. Nothing of its effect was kept, unless a commit failed and landed
+/// nevertheless: the next delivery finds out.
 #[derive(Debug, thiserror::Error)]
 pub enum OnceError<E> {
     /// The effect's own error.
     #[error("the effect failed: {0}")]
     Effect(E),
-    /// This event id stands for other content. Delivering it again will not help: somebody must look at it.
+    /// This event id stands for other content. Delivering it again will not help: somebody must
+    /// look at it.
     #[error("the event ID was already used with different content")]
     OtherContent,
     /// The database is locked, full or broken. Have the event delivered again.
@@ -22,19 +23,20 @@ pub enum OnceError<E> {
     Result(#[from] serde_json::Error),
 }
 
-/// Runs the effect of an event, unless it has run before; then returns the result of that time. Acknowledge the event when
-/// this returns `Ok`: effect and result are on the disk.
+/// Runs the effect of an event, unless it has run before; then returns the result of that time.
+/// Acknowledge the event when this returns `Ok`: effect and result are on the disk.
 ///
 /// - `consumer` says who takes the event in. Two consumers of one event each have their own effect.
 /// - `event_id` names the event, not the delivery, and not the order that it is about.
-/// - `fingerprint` is whatever makes this event this event: a few fields as text, or a hash of them. The same id with another
-///   fingerprint is refused.
+/// - `fingerprint` is whatever makes this event this event: a few fields as text, or a hash of
+///   them. The same id with another fingerprint is refused.
 ///
-/// The effect runs in a transaction that holds the write lock, so it can read what it changes. Calls to other systems do not
-/// belong in it: put a message into the [`Outbox`](crate::Outbox) instead.
+/// The effect runs in a transaction that holds the write lock, so it can read what it changes.
+/// Calls to other systems do not belong in it: put a message into the [`Outbox`](crate::Outbox)
+/// instead.
 ///
-/// The table `once` grows by a row for each event. Delete old rows when their events cannot come again:
-/// `DELETE FROM once WHERE done_at_ms < ...`.
+/// The table `once` grows by a row for each event. Delete old rows when their events cannot come
+/// again: `DELETE FROM once WHERE done_at_ms < ...`.
 pub fn once<R, E>(
     connection: &mut Connection,
     consumer: &str,
@@ -64,7 +66,9 @@ where
     let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
     tx.prepare_cached(include_str!("once.sql"))?.execute([])?;
     let known: Option<(String, String)> = tx
-        .prepare_cached("SELECT fingerprint, result FROM once WHERE consumer = ?1 AND event_id = ?2")?
+        .prepare_cached(
+            "SELECT fingerprint, result FROM once WHERE consumer = ?1 AND event_id = ?2",
+        )?
         .query_row([consumer, event_id], |row| Ok((row.get(0)?, row.get(1)?)))
         .optional()?;
     match known {
@@ -74,10 +78,18 @@ where
     }
     tx.execute_batch("SAVEPOINT effect")?;
     let result = effect(&tx).map_err(OnceError::Effect)?;
-    // Fails if the transaction has ended meanwhile. SQLite rolls back by itself when the disk is full, for example.
+    // Fails if the transaction has ended meanwhile. SQLite rolls back by itself when the disk is
+    // full, for example.
     tx.execute_batch("RELEASE effect")?;
-    tx.prepare_cached("INSERT INTO once (consumer, event_id, fingerprint, result) VALUES (?1, ?2, ?3, ?4)")?
-        .execute([consumer, event_id, fingerprint, &serde_json::to_string(&result)?])?;
+    tx.prepare_cached(
+        "INSERT INTO once (consumer, event_id, fingerprint, result) VALUES (?1, ?2, ?3, ?4)",
+    )?
+    .execute([
+        consumer,
+        event_id,
+        fingerprint,
+        &serde_json::to_string(&result)?,
+    ])?;
     tx.commit()?;
     Ok(result)
 }
@@ -97,7 +109,11 @@ mod tests {
     }
 
     fn add_five(tx: &Transaction<'_>) -> rusqlite::Result<i64> {
-        tx.query_row("UPDATE account SET points = points + 5 RETURNING points", [], |row| row.get(0))
+        tx.query_row(
+            "UPDATE account SET points = points + 5 RETURNING points",
+            [],
+            |row| row.get(0),
+        )
     }
 
     #[test]
@@ -121,12 +137,15 @@ mod tests {
             |tx| add_five(tx).and(Err(rusqlite::Error::QueryReturnedNoRows)),
             |tx| panic!("{:?}", add_five(tx)),
             |tx| add_five(tx).and_then(|points| tx.execute_batch("ROLLBACK").map(|()| points)),
-            |tx| add_five(tx).and_then(|points| tx.execute_batch("ROLLBACK; BEGIN").map(|()| points)),
+            |tx| {
+                add_five(tx).and_then(|points| tx.execute_batch("ROLLBACK; BEGIN").map(|()| points))
+            },
         ];
         for (number, fail) in fail.into_iter().enumerate() {
             let mut connection = open();
-            let result =
-                catch_unwind(AssertUnwindSafe(|| once(&mut connection, "points", "E-1", "+5", fail)));
+            let result = catch_unwind(AssertUnwindSafe(|| {
+                once(&mut connection, "points", "E-1", "+5", fail)
+            }));
             assert!(!matches!(result, Ok(Ok(_))), "{number}");
             let again = once(&mut connection, "points", "E-1", "+5", add_five);
             assert_eq!(again.expect("runs"), 15, "{number}");
@@ -137,11 +156,16 @@ mod tests {
     fn its_commit_is_synced_even_if_the_application_s_are_not() {
         let dir = tempfile::tempdir().expect("a folder");
         let mut connection = Connection::open(dir.path().join("app.db")).expect("opened");
-        connection.pragma_update(None, "synchronous", "OFF").expect("set");
+        connection
+            .pragma_update(None, "synchronous", "OFF")
+            .expect("set");
         let level = |connection: &Connection| {
             connection.pragma_query_value(None, "synchronous", |row| row.get::<_, i64>(0))
         };
-        assert_eq!(once(&mut connection, "c", "E-1", "", |tx| level(tx)).expect("runs"), 3);
+        assert_eq!(
+            once(&mut connection, "c", "E-1", "", |tx| level(tx)).expect("runs"),
+            3
+        );
         assert_eq!(level(&connection), Ok(0));
     }
 }

@@ -15,15 +15,16 @@ pub(crate) const PRIORITY: u8 = 5;
 pub struct Outbox;
 
 impl Outbox {
-    /// Makes the outbox tables if they are missing, and changes nothing else. The agent serves them after
-    /// `onceward source add NAME FILE`.
+    /// Makes the outbox tables if they are missing, and changes nothing else. The agent serves them
+    /// after `onceward source add NAME FILE`.
     pub fn install(connection: &mut Connection) -> rusqlite::Result<()> {
         let table = TableName::find(connection)?.unwrap_or_default();
         Self::install_as(connection, &table)
     }
 
-    /// Like [`Self::install`], for an application that has a table of its own called `outbox`. The other functions and the agent
-    /// find the name in the database. Fails if the database has an outbox under another name.
+    /// Like [`Self::install`], for an application that has a table of its own called `outbox`. The
+    /// other functions and the agent find the name in the database. Fails if the database has an
+    /// outbox under another name.
     pub fn install_as(connection: &mut Connection, table: &TableName) -> rusqlite::Result<()> {
         let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         // A query reloads the cached schema, which another program may have changed.
@@ -32,18 +33,23 @@ impl Outbox {
             None => tx.execute_batch(&table.schema())?,
             Some(found) if found == *table => {}
             Some(found) => {
-                let text = format!("onceward: this database already has an outbox in the table {found}");
-                return Err(rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_ERROR), Some(text)));
+                let text =
+                    format!("onceward: this database already has an outbox in the table {found}");
+                return Err(rusqlite::Error::SqliteFailure(
+                    ffi::Error::new(ffi::SQLITE_ERROR),
+                    Some(text),
+                ));
             }
         }
         tx.commit()
     }
 
-    /// Adds a message to the transaction. Once that is committed, the agent sends the message; if it is rolled back, nothing
-    /// is sent. After an error, roll back: the message cannot be sent (the error says why), or the database is not well.
+    /// Adds a message to the transaction. Once that is committed, the agent sends the message; if
+    /// it is rolled back, nothing is sent. After an error, roll back: the message cannot be sent
+    /// (the error says why), or the database is not well.
     ///
-    /// With `synchronous = NORMAL` in WAL mode, a power cut can undo the last commits, with their messages. Use FULL if that
-    /// matters.
+    /// With `synchronous = NORMAL` in WAL mode, a power cut can undo the last commits, with their
+    /// messages. Use FULL if that matters.
     pub fn enqueue(tx: &Transaction<'_>, message: &Message) -> rusqlite::Result<Enqueued> {
         let added = prepare(tx,
                 "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, ordering_key, priority,
@@ -66,24 +72,29 @@ impl Outbox {
                 message.expires_at.map(milliseconds),
                 message.traceparent,
             ])?;
-        prepare(tx, "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
-            .query_row([&message.dedup_key], |row| {
-                let message_id = row.get(0)?;
-                let (kind, recipient, payload): (String, String, String) =
-                    (row.get(1)?, row.get(2)?, row.get(3)?);
-                let is_same = match serde_json::from_str::<Value>(&payload) {
-                    Ok(payload) => {
-                        kind == message.kind && recipient == message.recipient && payload == message.payload
-                    }
-                    // Only the fingerprint is left of an old message. The agent compares.
-                    Err(_) => true,
-                };
-                Ok(match added {
-                    1 => Enqueued::New { message_id },
-                    _ if is_same => Enqueued::Again { message_id },
-                    _ => Enqueued::OtherContent,
-                })
+        prepare(
+            tx,
+            "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1",
+        )?
+        .query_row([&message.dedup_key], |row| {
+            let message_id = row.get(0)?;
+            let (kind, recipient, payload): (String, String, String) =
+                (row.get(1)?, row.get(2)?, row.get(3)?);
+            let is_same = match serde_json::from_str::<Value>(&payload) {
+                Ok(payload) => {
+                    kind == message.kind
+                        && recipient == message.recipient
+                        && payload == message.payload
+                }
+                // Only the fingerprint is left of an old message. The agent compares.
+                Err(_) => true,
+            };
+            Ok(match added {
+                1 => Enqueued::New { message_id },
+                _ if is_same => Enqueued::Again { message_id },
+                _ => Enqueued::OtherContent,
             })
+        })
     }
 }
 
@@ -95,13 +106,15 @@ pub enum Enqueued {
         /// The message's id, also at the vendor.
         message_id: String,
     },
-    /// The same message is there already: nothing was added. (What is not content may differ: the priority, say.)
+    /// The same message is there already: nothing was added. (What is not content may differ: the
+    /// priority, say.)
     Again {
         /// The id of the first.
         message_id: String,
     },
-    /// Its `dedup_key` stands for a message with other content, which stays as it is. This one is held until a person decides,
-    /// unless the agent takes it for a repeat because its route has `on_conflict = "keep_first"`.
+    /// Its `dedup_key` stands for a message with other content, which stays as it is. This one is
+    /// held until a person decides, unless the agent takes it for a repeat because its route has
+    /// `on_conflict = "keep_first"`.
     OtherContent,
 }
 
@@ -115,7 +128,8 @@ pub enum Class {
     Advertising,
 }
 
-/// A message to a customer. `Message { priority: 1, ..Message::new(...) }` sets more than the content.
+/// A message to a customer. `Message { priority: 1, ..Message::new(...) }` sets more than the
+/// content.
 #[derive(Clone, PartialEq)]
 pub struct Message {
     /// One event is one message: made of business keys, like `ORDER_PAID:1842`.
@@ -177,7 +191,8 @@ impl fmt::Debug for Message {
 }
 
 pub(crate) fn milliseconds(time: SystemTime) -> i64 {
-    time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64)
+    time.duration_since(UNIX_EPOCH)
+        .map_or(0, |since| since.as_millis() as i64)
 }
 
 #[cfg(test)]
@@ -189,7 +204,12 @@ mod tests {
     use super::*;
 
     fn message() -> Message {
-        Message::new("ORDER:1", "ORDER", "01000000001", json!({"text": "Hello", "left": 3}))
+        Message::new(
+            "ORDER:1",
+            "ORDER",
+            "01000000001",
+            json!({"text": "Hello", "left": 3}),
+        )
     }
 
     fn open() -> Connection {
@@ -203,20 +223,51 @@ mod tests {
     fn a_message_is_new_or_there_already_or_has_other_content() {
         let mut connection = open();
         let tx = connection.transaction().expect("begun");
-        let Ok(Enqueued::New { message_id }) = Outbox::enqueue(&tx, &message()) else { panic!("it is new") };
+        let Ok(Enqueued::New { message_id }) = Outbox::enqueue(&tx, &message()) else {
+            panic!("it is new")
+        };
         let again = Enqueued::Again { message_id };
         for (second, answer) in [
             (message(), &again),
-            (Message { priority: 1, class: Class::Advertising, ..message() }, &again),
-            (Message { recipient: "01000000002".into(), ..message() }, &Enqueued::OtherContent),
-            (Message { payload: json!({"text": "Hello", "left": 4}), ..message() }, &Enqueued::OtherContent),
+            (
+                Message {
+                    priority: 1,
+                    class: Class::Advertising,
+                    ..message()
+                },
+                &again,
+            ),
+            (
+                Message {
+                    recipient: "01000000002".into(),
+                    ..message()
+                },
+                &Enqueued::OtherContent,
+            ),
+            (
+                Message {
+                    payload: json!({"text": "Hello", "left": 4}),
+                    ..message()
+                },
+                &Enqueued::OtherContent,
+            ),
         ] {
-            assert_eq!(Outbox::enqueue(&tx, &second).as_ref(), Ok(answer), "{:?}", second.payload);
+            assert_eq!(
+                Outbox::enqueue(&tx, &second).as_ref(),
+                Ok(answer),
+                "{:?}",
+                second.payload
+            );
         }
         // As another program may have written it, and what is left of an old message.
         for payload in [r#"{ "left": 3, "text": "Hello" }"#, "3:5feceb66"] {
-            tx.execute("UPDATE outbox SET payload = ?1", [payload]).expect("written");
-            assert_eq!(Outbox::enqueue(&tx, &message()).as_ref(), Ok(&again), "{payload}");
+            tx.execute("UPDATE outbox SET payload = ?1", [payload])
+                .expect("written");
+            assert_eq!(
+                Outbox::enqueue(&tx, &message()).as_ref(),
+                Ok(&again),
+                "{payload}"
+            );
         }
     }
 
@@ -242,8 +293,21 @@ mod tests {
                 |row| row.get(0),
             )
             .expect("read");
-        assert_eq!(row, "TRANSACTIONAL gateway customer 7 5 1800000000000 1800003600000 00-1-2-01 PENDING");
-        let error = Outbox::enqueue(&tx, &Message { dedup_key: "ORDER:2".into(), priority: 12, ..message() });
-        assert_eq!(error.expect_err("refused").to_string(), "onceward: priority must be 0 to 9");
+        assert_eq!(
+            row,
+            "TRANSACTIONAL gateway customer 7 5 1800000000000 1800003600000 00-1-2-01 PENDING"
+        );
+        let error = Outbox::enqueue(
+            &tx,
+            &Message {
+                dedup_key: "ORDER:2".into(),
+                priority: 12,
+                ..message()
+            },
+        );
+        assert_eq!(
+            error.expect_err("refused").to_string(),
+            "onceward: priority must be 0 to 9"
+        );
     }
 }

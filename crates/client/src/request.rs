@@ -26,15 +26,16 @@ pub enum RequestResult {
 }
 
 impl Outbox {
-    /// Cancels a message when the transaction commits. A commit before the message's `not_before` is always in time. The key stays
-    /// used, so a replacement needs a new one.
+    /// Cancels a message when the transaction commits. A commit before the message's `not_before`
+    /// is always in time. The key stays used, so a replacement needs a new one.
     ///
     /// An outbox that release 0.1.0 created needs `onceward migrate` first.
     pub fn cancel(tx: &Transaction<'_>, dedup_key: &str) -> rusqlite::Result<RequestId> {
         insert(tx, dedup_key, "cancel", None)
     }
 
-    /// Like [`Outbox::cancel`], but moves the message to an earlier or later time. Its content and `expires_at` stay the same.
+    /// Like [`Outbox::cancel`], but moves the message to an earlier or later time. Its content and
+    /// `expires_at` stay the same.
     pub fn reschedule(
         tx: &Transaction<'_>,
         dedup_key: &str,
@@ -48,19 +49,26 @@ impl Outbox {
         connection: &Connection,
         request: RequestId,
     ) -> rusqlite::Result<Option<RequestResult>> {
-        crate::table::prepare(connection, "SELECT result, reason FROM outbox_request WHERE id = ?1")?
-            .query_row([request.0], |row| {
-                let parse = |result: String| match result.as_str() {
-                    "APPLIED" => Ok(RequestResult::Applied),
-                    "TOO_LATE" => row.get("reason").map(RequestResult::TooLate),
-                    "REFUSED" => row.get("reason").map(RequestResult::Refused),
-                    "UNKNOWN_KEY" => Ok(RequestResult::UnknownKey),
-                    _ => {
-                        Err(Error::FromSqlConversionFailure(0, Type::Text, FromSqlError::InvalidType.into()))
-                    }
-                };
-                row.get::<_, Option<String>>("result")?.map(parse).transpose()
-            })
+        crate::table::prepare(
+            connection,
+            "SELECT result, reason FROM outbox_request WHERE id = ?1",
+        )?
+        .query_row([request.0], |row| {
+            let parse = |result: String| match result.as_str() {
+                "APPLIED" => Ok(RequestResult::Applied),
+                "TOO_LATE" => row.get("reason").map(RequestResult::TooLate),
+                "REFUSED" => row.get("reason").map(RequestResult::Refused),
+                "UNKNOWN_KEY" => Ok(RequestResult::UnknownKey),
+                _ => Err(Error::FromSqlConversionFailure(
+                    0,
+                    Type::Text,
+                    FromSqlError::InvalidType.into(),
+                )),
+            };
+            row.get::<_, Option<String>>("result")?
+                .map(parse)
+                .transpose()
+        })
     }
 }
 

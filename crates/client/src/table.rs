@@ -1,4 +1,5 @@
-//! The name of the outbox table. All SQL is written for the name `outbox`, and renamed just before it runs.
+//! The name of the outbox table. All SQL is written for the name `outbox`, and renamed just before
+//! it runs.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -8,7 +9,8 @@ use rusqlite::{CachedStatement, Connection};
 
 const DEFAULT: &str = "outbox";
 
-/// The name is not stored in a row, because schema dumps lose rows. The second query covers a dropped conflict table.
+/// The name is not stored in a row, because schema dumps lose rows. The second query covers a
+/// dropped conflict table.
 const FIND: &str = "
     SELECT substr(name, 1, length(name) - length('_conflict')) FROM sqlite_master
      WHERE type = 'table' AND name GLOB '*_conflict' AND sql LIKE '%dedup_key%' AND sql LIKE '%not_before_ms%'
@@ -17,8 +19,8 @@ const FIND: &str = "
      WHERE type = 'table' AND sql LIKE '%dedup_key%' AND sql LIKE '%not_before_ms%'
        AND name || '_meta' IN (SELECT name FROM sqlite_master)";
 
-/// The name of the outbox table in a SQLite database, `outbox` by default. It is also the prefix of the other tables, indexes and
-/// triggers, as in `NAME_meta`. A database has one outbox.
+/// The name of the outbox table in a SQLite database, `outbox` by default. It is also the prefix of
+/// the other tables, indexes and triggers, as in `NAME_meta`. A database has one outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TableName(Cow<'static, str>);
 
@@ -30,24 +32,37 @@ pub struct TableName(Cow<'static, str>);
 pub struct InvalidTableName(String);
 
 impl TableName {
-    /// The name of the outbox in a database, if it has one. An application's own table called `outbox` does not count.
+    /// The name of the outbox in a database, if it has one. An application's own table called
+    /// `outbox` does not count.
     pub fn find(connection: &Connection) -> rusqlite::Result<Option<Self>> {
-        if connection.column_exists(None, "outbox_conflict", "not_before_ms").unwrap_or(false) {
+        if connection
+            .column_exists(None, "outbox_conflict", "not_before_ms")
+            .unwrap_or(false)
+        {
             return Ok(Some(Self::default()));
         }
-        let names: Vec<String> =
-            connection.prepare_cached(FIND)?.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
-        Ok(names.into_iter().find(|name| is_identifier(name)).map(|name| Self(name.into())))
+        let names: Vec<String> = connection
+            .prepare_cached(FIND)?
+            .query_map([], |row| row.get(0))?
+            .collect::<Result<_, _>>()?;
+        Ok(names
+            .into_iter()
+            .find(|name| is_identifier(name))
+            .map(|name| Self(name.into())))
     }
 
-    /// Replaces `outbox` with this name in the words `outbox` and `outbox_*`, including those in string literals.
+    /// Replaces `outbox` with this name in the words `outbox` and `outbox_*`, including those in
+    /// string literals.
     pub fn rename<'a>(&self, sql: &'a str) -> Cow<'a, str> {
         if self.0 == DEFAULT {
             return sql.into();
         }
         let mut renamed = String::with_capacity(sql.len());
         for word in sql.split_inclusive(|c: char| !c.is_alphanumeric() && c != '_') {
-            match word.strip_prefix(DEFAULT).filter(|rest| !rest.starts_with(char::is_alphanumeric)) {
+            match word
+                .strip_prefix(DEFAULT)
+                .filter(|rest| !rest.starts_with(char::is_alphanumeric))
+            {
                 Some(rest) => renamed.extend([&self.0, rest]),
                 None => renamed.push_str(word),
             }
@@ -57,8 +72,9 @@ impl TableName {
 
     /// The SQL that creates an outbox with this name.
     pub fn schema(&self) -> String {
-        let part =
-            include_str!("../schema.sql").split("-- part: ").find_map(|part| part.strip_prefix("outbox\n"));
+        let part = include_str!("../schema.sql")
+            .split("-- part: ")
+            .find_map(|part| part.strip_prefix("outbox\n"));
         self.rename(part.unwrap_or_default()).into_owned()
     }
 }
@@ -85,19 +101,30 @@ impl FromStr for TableName {
         );
         let is_valid = is_identifier(name)
             && !matches!(name, "new" | "old" | "excluded" | "json_each")
-            && Connection::open_in_memory().and_then(|memory| memory.execute_batch(&trial)).is_ok();
-        if is_valid { Ok(Self(name.to_owned().into())) } else { Err(InvalidTableName(name.to_owned())) }
+            && Connection::open_in_memory()
+                .and_then(|memory| memory.execute_batch(&trial))
+                .is_ok();
+        if is_valid {
+            Ok(Self(name.to_owned().into()))
+        } else {
+            Err(InvalidTableName(name.to_owned()))
+        }
     }
 }
 
 fn is_identifier(name: &str) -> bool {
     name.len() <= 40
         && name.starts_with(|c: char| c.is_ascii_lowercase())
-        && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
+        && name
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
 }
 
 /// Prepares a statement for the outbox of this database, whatever its name.
-pub(crate) fn prepare<'a>(connection: &'a Connection, sql: &str) -> rusqlite::Result<CachedStatement<'a>> {
+pub(crate) fn prepare<'a>(
+    connection: &'a Connection,
+    sql: &str,
+) -> rusqlite::Result<CachedStatement<'a>> {
     connection.prepare_cached(&TableName::find(connection)?.unwrap_or_default().rename(sql))
 }
 
@@ -108,7 +135,18 @@ mod tests {
 
     #[test]
     fn only_plain_identifiers_are_names() {
-        for name in ["", "order", "new", "sqlite", "Sms", "1st", "a b", "a;--", "문자", &"a".repeat(41)] {
+        for name in [
+            "",
+            "order",
+            "new",
+            "sqlite",
+            "Sms",
+            "1st",
+            "a b",
+            "a;--",
+            "문자",
+            &"a".repeat(41),
+        ] {
             assert!(name.parse::<TableName>().is_err(), "{name}");
         }
     }
@@ -128,7 +166,9 @@ mod tests {
             let count = |sql: &str| tx.query_row(sql, [], |row| row.get::<_, i64>(0));
             assert_eq!(count(&format!("SELECT count(*) FROM {name}")), Ok(1));
             assert_eq!(
-                count(&format!("SELECT count(*) FROM sqlite_master WHERE name NOT GLOB '*{name}*'")),
+                count(&format!(
+                    "SELECT count(*) FROM sqlite_master WHERE name NOT GLOB '*{name}*'"
+                )),
                 Ok(2)
             );
         }

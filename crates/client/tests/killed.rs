@@ -1,4 +1,5 @@
-//! A broker that delivers each event until it is acknowledged, to consumers that are killed at any moment.
+//! A broker that delivers each event until it is acknowledged, to consumers that are killed at any
+//! moment.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -30,7 +31,9 @@ fn start(file: &Path) -> Child {
 /// Delivers all events to a consumer, which is killed now and then. Returns how often.
 fn deliver(file: &Path, mut random: u64) -> usize {
     let mut below = |end: u64| {
-        random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        random = random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
         (random >> 33) % end
     };
     let (mut consumer, mut kills) = (start(file), 0);
@@ -48,7 +51,10 @@ fn deliver(file: &Path, mut random: u64) -> usize {
                 continue; // its answer, if there was one, is lost
             }
             let answers = BufReader::with_capacity(1, consumer.stdout.as_mut().expect("piped"));
-            let answer = answers.lines().map(|line| line.expect("read")).find(|line| line.starts_with("E-"));
+            let answer = answers
+                .lines()
+                .map(|line| line.expect("read"))
+                .find(|line| line.starts_with("E-"));
             if answer.expect("an answer").starts_with(&done) {
                 break;
             }
@@ -77,7 +83,9 @@ fn deliver_and_count() {
     for journal in ["WAL", "DELETE"] {
         let file = dir.path().join(journal);
         let connection = Connection::open(&file).expect("opened");
-        connection.pragma_update(None, "journal_mode", journal).expect("set");
+        connection
+            .pragma_update(None, "journal_mode", journal)
+            .expect("set");
         // Two at a time, and both get every event.
         let kills = std::thread::scope(|scope| {
             let other = scope.spawn(|| deliver(&file, 1));

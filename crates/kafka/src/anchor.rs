@@ -1,10 +1,12 @@
 //! Detects a partition that has lost its end, and has grown again.
 //!
-//! Kafka does not sync its log, so a broker's power cut can drop records that the group has consumed. New records then reuse their
-//! offsets. Once they pass the committed offset, it is in range again, and continuing there would skip them.
+//! Kafka does not sync its log, so a broker's power cut can drop records that the group has
+//! consumed. New records then reuse their offsets. Once they pass the committed offset, it is in
+//! range again, and continuing there would skip them.
 //!
-//! Each commit therefore names the last record that was consumed. The partition was rewritten if another record has that offset later, or if
-//! a committed record lies between it and the committed offset, where there were only aborted records and transaction markers.
+//! Each commit therefore names the last record that was consumed. The partition was rewritten if
+//! another record has that offset later, or if a committed record lies between it and the committed
+//! offset, where there were only aborted records and transaction markers.
 
 use std::collections::BTreeMap;
 
@@ -23,12 +25,17 @@ pub struct Anchor {
 
 impl Anchor {
     pub fn of(record: &impl Message) -> Self {
-        // FNV-1a. With the record's time, so that the same event differs when it is published again.
+        // FNV-1a. With the record's time, so that the same event differs when it is published
+        // again.
         let time = record.timestamp().to_millis().unwrap_or(0).to_be_bytes();
         let bytes = time.iter().chain(record.payload().unwrap_or_default());
-        let digest =
-            bytes.fold(0x811c_9dc5_u32, |digest, byte| (digest ^ u32::from(*byte)).wrapping_mul(0x0100_0193));
-        Self { offset: record.offset(), digest }
+        let digest = bytes.fold(0x811c_9dc5_u32, |digest, byte| {
+            (digest ^ u32::from(*byte)).wrapping_mul(0x0100_0193)
+        });
+        Self {
+            offset: record.offset(),
+            digest,
+        }
     }
 }
 
@@ -40,7 +47,8 @@ pub struct Consumed {
 }
 
 impl Consumed {
-    /// `found` is a committed record at the anchor or after it. A missing anchor proves nothing, because compaction leaves such gaps.
+    /// `found` is a committed record at the anchor or after it. A missing anchor proves nothing,
+    /// because compaction leaves such gaps.
     pub fn is_contradicted_by(self, found: Anchor) -> bool {
         found.offset < self.next && found != self.last
     }

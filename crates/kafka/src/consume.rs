@@ -1,7 +1,8 @@
-//! From a topic to the outbox: verify the group, store a batch, park its invalid records, and only then commit.
+//! From a topic to the outbox: verify the group, store a batch, park its invalid records, and only
+//! then commit.
 //!
-//! Failures and rebalances have one remedy. The batch is dropped, the partitions pause, and consuming resumes at the committed
-//! offsets. The outbox deduplicates what it has already stored.
+//! Failures and rebalances have one remedy. The batch is dropped, the partitions pause, and
+//! consuming resumes at the committed offsets. The outbox deduplicates what it has already stored.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,7 +21,8 @@ use crate::park::Parker;
 use crate::record;
 use crate::settings::{ConsumeSettings, Settings};
 
-/// No broker returns from a power cut this fast. After a longer silence, one may have, without an error reaching this member.
+/// No broker returns from a power cut this fast. After a longer silence, one may have, without an
+/// error reaching this member.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
 
 pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) -> Result<()> {
@@ -40,7 +42,10 @@ pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) ->
         outage: OutageLog::new(&consume.topic),
     };
     // A misconfigured member stops here, before it causes a rebalance.
-    member.starting_offsets().map(drop).or_else(|error| member.pause(error))?;
+    member
+        .starting_offsets()
+        .map(drop)
+        .or_else(|error| member.pause(error))?;
     eprintln!("{}: joining the group {}", consume.topic, consume.group);
     member.group.join()?;
     while !stop.load(Ordering::Relaxed) {
@@ -92,20 +97,26 @@ struct Batch {
 impl Member<'_> {
     fn step(&mut self) -> Result<()> {
         let mut batch = self.next_batch()?;
-        let has_stalled = std::mem::replace(&mut self.last_polled, Instant::now()).elapsed() > SILENCE_MAX;
+        let has_stalled =
+            std::mem::replace(&mut self.last_polled, Instant::now()).elapsed() > SILENCE_MAX;
 
         match self.state {
             // What was fetched meanwhile may be from both sides of a power cut.
             State::Fetching { .. } if has_stalled => {
-                self.state = State::Paused { until: Instant::now() };
+                self.state = State::Paused {
+                    until: Instant::now(),
+                };
                 self.group.pause()
             }
             State::Fetching { since } => {
-                batch.next.retain(|partition, next| self.committed.get(partition) != Some(next));
+                batch
+                    .next
+                    .retain(|partition, next| self.committed.get(partition) != Some(next));
                 if !batch.next.is_empty() {
                     self.deliver(&batch)?;
                 } else if since.elapsed() > RETRY_INTERVAL {
-                    self.outage.succeeded(); // an idle topic has no delivery that would end the outage
+                    // an idle topic has no delivery that would end the outage
+                    self.outage.succeeded();
                 }
                 batch.failure.map_or(Ok(()), Err)
             }
@@ -115,22 +126,39 @@ impl Member<'_> {
     }
 
     fn deliver(&mut self, batch: &Batch) -> Result<()> {
-        // Checked for each batch, because a commit would conceal that the offsets were deleted along with the topic.
-        let binding = self.group.commits(self.partition_count)?.verify(&self.identity()?)?;
+        // Checked for each batch, because a commit would conceal that the offsets were deleted
+        // along with the topic.
+        let binding = self
+            .group
+            .commits(self.partition_count)?
+            .verify(&self.identity()?)?;
         self.check_silent_partitions(batch, &binding)?;
 
         let parsed: Vec<_> = batch.records.iter().map(record::parse).collect();
-        let rejections = self.receiver.store(&parsed).map_err(cannot("use the outbox"))?;
+        let rejections = self
+            .receiver
+            .store(&parsed)
+            .map_err(cannot("use the outbox"))?;
         for (record, rejection) in batch.records.iter().zip(rejections) {
             if let Some(reason) = rejection {
                 self.parker.park(record, &reason)?;
             }
         }
 
-        self.anchors.extend(batch.records.iter().map(|record| (record.partition(), Anchor::of(record))));
+        self.anchors.extend(
+            batch
+                .records
+                .iter()
+                .map(|record| (record.partition(), Anchor::of(record))),
+        );
         self.group.commit(&batch.next, &binding, &self.anchors)?;
         self.committed.extend(&batch.next);
-        self.last_heard.extend(batch.next.keys().map(|partition| (*partition, self.last_polled)));
+        self.last_heard.extend(
+            batch
+                .next
+                .keys()
+                .map(|partition| (*partition, self.last_polled)),
+        );
 
         self.parker.forget_before(&batch.next);
         self.outage.succeeded();
@@ -140,8 +168,10 @@ impl Member<'_> {
     fn check_silent_partitions(&self, batch: &Batch, binding: &Binding) -> Result<()> {
         let mut silent = self.committed.clone();
         silent.retain(|partition, _| {
-            let is_recent =
-                self.last_heard.get(partition).is_some_and(|heard| heard.elapsed() <= SILENCE_MAX);
+            let is_recent = self
+                .last_heard
+                .get(partition)
+                .is_some_and(|heard| heard.elapsed() <= SILENCE_MAX);
             batch.next.contains_key(partition) && !is_recent
         });
         self.check_anchors(&silent, binding)
@@ -150,10 +180,22 @@ impl Member<'_> {
     /// Stops the group for good if one of these partitions was rewritten.
     fn check_anchors(&self, committed: &Offsets, binding: &Binding) -> Result<()> {
         let rewritten = self.group.rewritten(committed, &self.anchors)?;
-        let Some(first) = rewritten.first() else { return Ok(()) };
+        let Some(first) = rewritten.first() else {
+            return Ok(());
+        };
 
-        let offsets = rewritten.iter().map(|partition| (*partition, committed[partition])).collect();
-        self.group.commit(&offsets, &Binding { truncated: true, ..binding.clone() }, &self.anchors)?;
+        let offsets = rewritten
+            .iter()
+            .map(|partition| (*partition, committed[partition]))
+            .collect();
+        self.group.commit(
+            &offsets,
+            &Binding {
+                truncated: true,
+                ..binding.clone()
+            },
+            &self.anchors,
+        )?;
         Err(offsets::rewritten(*first))
     }
 
@@ -161,14 +203,19 @@ impl Member<'_> {
     fn next_batch(&mut self) -> Result<Batch> {
         let mut batch = Batch::default();
         while batch.records.len() < MESSAGES_MAX.into() && batch.bytes < BYTES_MAX {
-            match self.group.poll(if batch.next.is_empty() { POLL_TIMEOUT } else { Duration::ZERO })? {
+            match self.group.poll(if batch.next.is_empty() {
+                POLL_TIMEOUT
+            } else {
+                Duration::ZERO
+            })? {
                 Polled::Nothing => break,
                 Polled::Record(record) => {
                     batch.next.insert(record.partition(), record.offset() + 1);
                     batch.bytes += record.payload().map_or(0, <[u8]>::len);
                     batch.records.push(record);
                 }
-                // An offset before a transaction marker would be out of range once retention deletes the marker.
+                // An offset before a transaction marker would be out of range once retention
+                // deletes the marker.
                 Polled::End { partition, offset } => {
                     batch.next.insert(partition, offset);
                 }
@@ -184,7 +231,9 @@ impl Member<'_> {
                 Polled::Assigned(partitions) => {
                     eprintln!("{}: assigned partitions {partitions:?}", self.topic);
                     self.owned = partitions;
-                    self.state = State::Paused { until: Instant::now() };
+                    self.state = State::Paused {
+                        until: Instant::now(),
+                    };
                     return Ok(Batch::default());
                 }
                 Polled::Revoked => {
@@ -196,7 +245,8 @@ impl Member<'_> {
         Ok(batch)
     }
 
-    /// librdkafka does not name the partition, so this looks for it, which also records a truncation.
+    /// librdkafka does not name the partition, so this looks for it, which also records a
+    /// truncation.
     fn out_of_range(&mut self) -> Error {
         match self.starting_offsets() {
             Err(fatal @ Error::Fatal(_)) => fatal,
@@ -209,24 +259,34 @@ impl Member<'_> {
 
     /// Pauses after a transient error, and returns a fatal one.
     fn pause(&mut self, error: Error) -> Result<()> {
-        let Error::Transient(cause) = error else { return Err(error) };
+        let Error::Transient(cause) = error else {
+            return Err(error);
+        };
         self.outage.failed(cause);
         self.identity.clear();
         if matches!(self.state, State::Idle) {
             return Ok(());
         }
-        self.state = State::Paused { until: Instant::now() + RETRY_INTERVAL };
+        self.state = State::Paused {
+            until: Instant::now() + RETRY_INTERVAL,
+        };
         self.group.pause()
     }
 
     fn resume(&mut self) -> Result<()> {
         let began = Instant::now();
         self.committed = self.starting_offsets()?;
-        self.last_heard = self.committed.keys().map(|partition| (*partition, began)).collect();
+        self.last_heard = self
+            .committed
+            .keys()
+            .map(|partition| (*partition, began))
+            .collect();
 
         self.group.fetch_from(&self.committed)?;
         self.last_polled = Instant::now();
-        self.state = State::Fetching { since: Instant::now() };
+        self.state = State::Fetching {
+            since: Instant::now(),
+        };
         Ok(())
     }
 
@@ -244,12 +304,17 @@ impl Member<'_> {
         }
         let truncated: Offsets = ranges
             .iter()
-            .filter_map(|(partition, range)| Some((*partition, commits.beyond_end(*partition, range)?)))
+            .filter_map(|(partition, range)| {
+                Some((*partition, commits.beyond_end(*partition, range)?))
+            })
             .collect();
         if !truncated.is_empty() {
             self.group.commit(
                 &truncated,
-                &Binding { truncated: true, ..binding.clone() },
+                &Binding {
+                    truncated: true,
+                    ..binding.clone()
+                },
                 &Anchors::new(),
             )?;
         }
@@ -265,6 +330,8 @@ impl Member<'_> {
     }
 
     fn identity(&mut self) -> Result<Identity> {
-        self.identity.get(&mut self.receiver).map_err(cannot("use the outbox"))
+        self.identity
+            .get(&mut self.receiver)
+            .map_err(cannot("use the outbox"))
     }
 }

@@ -20,7 +20,10 @@ pub struct CursorFile {
 impl CursorFile {
     pub fn open(settings: &ResultSettings) -> Result<Self> {
         Self::read(settings).map_err(|error| {
-            Error::Fatal(format!("[results] state_dir {}: {error}", settings.state_dir.display()))
+            Error::Fatal(format!(
+                "[results] state_dir {}: {error}",
+                settings.state_dir.display()
+            ))
         })
     }
 
@@ -28,17 +31,27 @@ impl CursorFile {
         fs::create_dir_all(&settings.state_dir)?;
         let directory = File::open(&settings.state_dir)?;
         directory.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => io::Error::other("another onceward-kafka is using this directory"),
+            TryLockError::WouldBlock => {
+                io::Error::other("another onceward-kafka is using this directory")
+            }
             TryLockError::Error(error) => error,
         })?;
-        let path = settings.state_dir.join(format!("{}.cursor", settings.topic));
+        let path = settings
+            .state_dir
+            .join(format!("{}.cursor", settings.topic));
         let mut bytes = Vec::new();
-        let value = match File::open(&path).and_then(|file| file.take(BYTES_MAX).read_to_end(&mut bytes)) {
-            Ok(_) => Some(String::from_utf8_lossy(&bytes).trim().to_owned()), // the agent rejects a damaged cursor
-            Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(error) => return Err(error),
-        };
-        Ok(Self { path, directory, value })
+        let value =
+            match File::open(&path).and_then(|file| file.take(BYTES_MAX).read_to_end(&mut bytes)) {
+                // the agent rejects a damaged cursor
+                Ok(_) => Some(String::from_utf8_lossy(&bytes).trim().to_owned()),
+                Err(error) if error.kind() == ErrorKind::NotFound => None,
+                Err(error) => return Err(error),
+            };
+        Ok(Self {
+            path,
+            directory,
+            value,
+        })
     }
 
     pub fn get(&self) -> Option<&str> {
@@ -48,7 +61,8 @@ impl CursorFile {
     /// Replaces the file atomically and durably.
     pub fn save(&mut self, cursor: &str) -> Result<()> {
         if self.get() != Some(cursor) {
-            self.write(cursor).map_err(cannot(format!("write {}", self.path.display())))?;
+            self.write(cursor)
+                .map_err(cannot(format!("write {}", self.path.display())))?;
             self.value = Some(cursor.to_owned());
         }
         Ok(())

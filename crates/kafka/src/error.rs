@@ -42,7 +42,10 @@ pub struct OutageLog {
 
 impl OutageLog {
     pub fn new(topic: &str) -> Self {
-        Self { topic: topic.to_owned(), last_logged: None }
+        Self {
+            topic: topic.to_owned(),
+            last_logged: None,
+        }
     }
 
     pub fn failed(&mut self, cause: String) {
@@ -51,7 +54,11 @@ impl OutageLog {
             .as_ref()
             .is_none_or(|(last, at)| *last != cause || at.elapsed() > REMINDER_INTERVAL)
         {
-            eprintln!("{}: {cause}. Paused; retrying every {} s", self.topic, RETRY_INTERVAL.as_secs());
+            eprintln!(
+                "{}: {cause}. Paused; retrying every {} s",
+                self.topic,
+                RETRY_INTERVAL.as_secs()
+            );
             self.last_logged = Some((cause, Instant::now()));
         }
     }

@@ -1,7 +1,7 @@
 //! Membership in a consumer group, and the requests about its offsets.
 //!
-//! Owning a partition and fetching it are separate. A rebalance leaves every partition paused until [`Group::fetch_from`] names its
-//! offset, so librdkafka never chooses one.
+//! Owning a partition and fetching it are separate. A rebalance leaves every partition paused until
+//! [`Group::fetch_from`] names its offset, so librdkafka never chooses one.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -10,8 +10,12 @@ use std::time::Duration;
 
 use rdkafka::client::NativeClient;
 use rdkafka::config::RDKafkaLogLevel;
-use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, DefaultConsumerContext};
-use rdkafka::error::RDKafkaErrorCode::{AutoOffsetReset, BadCompression, BadMessage, NotImplemented};
+use rdkafka::consumer::{
+    BaseConsumer, CommitMode, Consumer, ConsumerContext, DefaultConsumerContext,
+};
+use rdkafka::error::RDKafkaErrorCode::{
+    AutoOffsetReset, BadCompression, BadMessage, NotImplemented,
+};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::OwnedMessage;
 use rdkafka::types::RDKafkaRespErr;
@@ -30,7 +34,8 @@ pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub struct Group {
     consumer: BaseConsumer<Rebalances>,
-    /// Only asks for offsets. For `consumer`, which reads committed records, a partition would end at its oldest open transaction.
+    /// Only asks for offsets. For `consumer`, which reads committed records, a partition would end
+    /// at its oldest open transaction.
     watermarks: BaseConsumer<Rebalances>,
     rereader: Rereader,
     topic: String,
@@ -39,7 +44,8 @@ pub struct Group {
 pub enum Polled {
     Nothing,
     Record(OwnedMessage),
-    /// The partition has no more records for now. `offset` is also past any trailing transaction markers.
+    /// The partition has no more records for now. `offset` is also past any trailing transaction
+    /// markers.
     End {
         partition: i32,
         offset: i64,
@@ -57,7 +63,9 @@ pub enum Polled {
 impl Group {
     /// Does not join the group yet.
     pub fn new(properties: &Properties, settings: &ConsumeSettings) -> Result<Self> {
-        let consumer = properties.consumer(&settings.group).create_with_context(Rebalances::default());
+        let consumer = properties
+            .consumer(&settings.group)
+            .create_with_context(Rebalances::default());
         let watermarks = properties
             .consumer(&settings.group)
             .set("isolation.level", "read_uncommitted")
@@ -71,13 +79,22 @@ impl Group {
     }
 
     pub fn join(&self) -> Result<()> {
-        self.consumer.subscribe(&[&self.topic]).map_err(cannot("join the group"))
+        self.consumer
+            .subscribe(&[&self.topic])
+            .map_err(cannot("join the group"))
     }
 
     /// Must be called while paused too, or the member loses its partitions.
     pub fn poll(&self, timeout: Duration) -> Result<Polled> {
         let polled = self.consumer.poll(timeout);
-        if let Some(rebalance) = self.consumer.context().latest.lock().expect("not poisoned").take() {
+        if let Some(rebalance) = self
+            .consumer
+            .context()
+            .latest
+            .lock()
+            .expect("not poisoned")
+            .take()
+        {
             return Ok(rebalance);
         }
         match polled {
@@ -93,15 +110,25 @@ impl Group {
     }
 
     fn end_of(&self, partition: i32) -> Result<Polled> {
-        let positions = self.consumer.position().map_err(cannot("read the consumer's position"))?;
-        Ok(match positions.find_partition(&self.topic, partition).map(|entry| entry.offset()) {
-            Some(Offset::Offset(offset)) => Polled::End { partition, offset },
-            _ => Polled::Nothing,
-        })
+        let positions = self
+            .consumer
+            .position()
+            .map_err(cannot("read the consumer's position"))?;
+        Ok(
+            match positions
+                .find_partition(&self.topic, partition)
+                .map(|entry| entry.offset())
+            {
+                Some(Offset::Offset(offset)) => Polled::End { partition, offset },
+                _ => Polled::Nothing,
+            },
+        )
     }
 
     pub fn fetch_from(&self, offsets: &Offsets) -> Result<()> {
-        self.consumer.assign(&self.list(offsets)).map_err(cannot("assign partitions"))
+        self.consumer
+            .assign(&self.list(offsets))
+            .map_err(cannot("assign partitions"))
     }
 
     /// Stops fetching, and discards prefetched records. The member keeps its partitions.
@@ -114,7 +141,11 @@ impl Group {
             .consumer
             .fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT)
             .map_err(cannot("reach Kafka"))?;
-        let error = match metadata.topics().first().map(|topic| (topic.error(), topic.partitions().len())) {
+        let error = match metadata
+            .topics()
+            .first()
+            .map(|topic| (topic.error(), topic.partitions().len()))
+        {
             Some((None, count @ 1..)) => return Ok(count as i32),
             Some((Some(error), _)) => error.into(),
             _ => RDKafkaErrorCode::UnknownTopic,
@@ -122,31 +153,44 @@ impl Group {
         Err(cannot(format!("read the topic {}", self.topic))(error))
     }
 
-    /// The end of a partition, or the start of its oldest open transaction, whose records may still be committed.
+    /// The end of a partition, or the start of its oldest open transaction, whose records may still
+    /// be committed.
     pub fn first_undecided(&self, partition: i32) -> Result<i64> {
-        let watermarks = self.consumer.fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
-        watermarks.map(|(_, end)| end).map_err(cannot(format!("read the offsets of partition {partition}")))
+        let watermarks = self
+            .consumer
+            .fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
+        watermarks
+            .map(|(_, end)| end)
+            .map_err(cannot(format!("read the offsets of partition {partition}")))
     }
 
     /// The offsets at which consuming can start: from the oldest record to the high watermark.
     pub fn available(&self, partition: i32) -> Result<RangeInclusive<i64>> {
-        while self.watermarks.poll(Duration::ZERO).is_some() {} // drops its errors, which `consumer` reports too
+        // drops its errors, which `consumer` reports too
+        while self.watermarks.poll(Duration::ZERO).is_some() {}
 
         // Before 2.3.0, librdkafka would keep asking a former leader, for minutes.
-        self.watermarks.fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT).map_err(cannot("reach Kafka"))?;
+        self.watermarks
+            .fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT)
+            .map_err(cannot("reach Kafka"))?;
 
-        let watermarks = self.watermarks.fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
+        let watermarks = self
+            .watermarks
+            .fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
         let (first, end) =
             watermarks.map_err(cannot(format!("read the offsets of partition {partition}")))?;
         Ok(first..=end)
     }
 
-    /// Those of these partitions that have lost records which the group has consumed. `next` is where each continues.
+    /// Those of these partitions that have lost records which the group has consumed. `next` is
+    /// where each continues.
     pub fn rewritten(&self, next: &Offsets, anchors: &Anchors) -> Result<Vec<i32>> {
         let mut rewritten = Vec::new();
         let mut to_compare = Vec::new();
         for (&partition, &next) in next {
-            let Some(&last) = anchors.get(&partition) else { continue };
+            let Some(&last) = anchors.get(&partition) else {
+                continue;
+            };
 
             let available = self.available(partition)?;
             if last.offset >= *available.end() {
@@ -166,10 +210,14 @@ impl Group {
         let mut partitions = TopicPartitionList::new();
         partitions.add_partition_range(&self.topic, 0, partition_count - 1);
 
-        // librdkafka keeps looking for the coordinator of a group that the user may not read, until the time is up.
+        // librdkafka keeps looking for the coordinator of a group that the user may not read, until
+        // the time is up.
         let committed = match self.consumer.committed_offsets(partitions, REQUEST_TIMEOUT) {
             Err(error @ KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut)) => {
-                let text = format!("{}. Check that the Kafka user has Read on the group", failed(error));
+                let text = format!(
+                    "{}. Check that the Kafka user has Read on the group",
+                    failed(error)
+                );
                 return Err(Error::Transient(text));
             }
             outcome => outcome.map_err(&failed)?,
@@ -194,10 +242,15 @@ impl Group {
     pub fn commit(&self, offsets: &Offsets, binding: &Binding, anchors: &Anchors) -> Result<()> {
         let list = self.list(offsets);
         for mut entry in list.elements() {
-            let own = Binding { last: anchors.get(&entry.partition()).copied(), ..binding.clone() };
+            let own = Binding {
+                last: anchors.get(&entry.partition()).copied(),
+                ..binding.clone()
+            };
             entry.set_metadata(serde_json::to_string(&own).expect("a binding is JSON"));
         }
-        self.consumer.commit(&list, CommitMode::Sync).map_err(cannot("commit offsets"))
+        self.consumer
+            .commit(&list, CommitMode::Sync)
+            .map_err(cannot("commit offsets"))
     }
 
     fn list(&self, offsets: &Offsets) -> TopicPartitionList {
@@ -223,10 +276,19 @@ impl ClientContext for Rebalances {
 }
 
 impl ConsumerContext for Rebalances {
-    fn rebalance(&self, client: &NativeClient, kind: RDKafkaRespErr, partitions: &mut TopicPartitionList) {
+    fn rebalance(
+        &self,
+        client: &NativeClient,
+        kind: RDKafkaRespErr,
+        partitions: &mut TopicPartitionList,
+    ) {
         let change = if kind == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
             // `elements` must not be called on an empty list, whose pointer can be null.
-            let entries = if partitions.count() == 0 { Vec::new() } else { partitions.elements() };
+            let entries = if partitions.count() == 0 {
+                Vec::new()
+            } else {
+                partitions.elements()
+            };
             Polled::Assigned(entries.iter().map(|entry| entry.partition()).collect())
         } else {
             Polled::Revoked

@@ -1,7 +1,9 @@
-//! `onceward-kafka` stores the records of a topic in an outbox (`consume.rs`), and publishes the local agent's result events to
-//! another topic (`results.rs`). It is a separate program because it links librdkafka and OpenSSL.
+//! `onceward-kafka` stores the records of a topic in an outbox (`consume.rs`), and publishes the
+//! local agent's result events to another topic (`results.rs`). It is a separate program because it
+//! links librdkafka and OpenSSL.
 //!
-//! Each direction saves its position only after the other side has confirmed, so the program can be killed at any time.
+//! Each direction saves its position only after the other side has confirmed, so the program can be
+//! killed at any time.
 
 mod anchor;
 mod consume;
@@ -42,7 +44,12 @@ const TICK: Duration = Duration::from_millis(100);
 #[command(version)]
 struct Arguments {
     /// The settings file
-    #[arg(long, global = true, value_name = "PATH", default_value = "/etc/onceward/kafka.toml")]
+    #[arg(
+        long,
+        global = true,
+        value_name = "PATH",
+        default_value = "/etc/onceward/kafka.toml"
+    )]
     config: PathBuf,
     #[command(subcommand)]
     command: Command,
@@ -58,7 +65,8 @@ enum Command {
     },
     /// Consume messages and publish results until stopped
     Run,
-    /// Bind an existing group to the outbox, keeping its valid offsets. Stop all its consumers first
+    /// Bind an existing group to the outbox, keeping its valid offsets. Stop all its consumers
+    /// first
     Adopt {
         /// Where to continue in partitions whose offset is missing or out of range
         #[arg(long)]
@@ -77,7 +85,9 @@ fn main() -> ExitCode {
             Command::Adopt { from } => setup::adopt(&settings, from),
         }
     });
-    let Err(error) = outcome else { return ExitCode::SUCCESS };
+    let Err(error) = outcome else {
+        return ExitCode::SUCCESS;
+    };
     eprintln!("error: {error}");
     error.exit_code()
 }
@@ -91,12 +101,16 @@ fn run(settings: &'static Settings) -> Result<()> {
     let mut threads = Vec::new();
     if let Some(section) = &settings.consume {
         let stop = stop.clone();
-        threads.push(thread::spawn(move || consume::run(settings, section, &stop)));
+        threads.push(thread::spawn(move || {
+            consume::run(settings, section, &stop)
+        }));
         thread::spawn(move || topics::watch(&settings.kafka, section));
     }
     if let Some(section) = &settings.results {
         let stop = stop.clone();
-        threads.push(thread::spawn(move || results::run(settings, section, &stop)));
+        threads.push(thread::spawn(move || {
+            results::run(settings, section, &stop)
+        }));
     }
     while !stop.load(Ordering::Relaxed) && !threads.iter().any(JoinHandle::is_finished) {
         thread::sleep(TICK);
@@ -110,12 +124,17 @@ fn join(threads: Vec<JoinHandle<Result<()>>>) -> Result<()> {
     while !threads.iter().all(JoinHandle::is_finished) && Instant::now() < deadline {
         thread::sleep(TICK);
     }
-    let (finished, stuck): (Vec<_>, Vec<_>) = threads.into_iter().partition(JoinHandle::is_finished);
+    let (finished, stuck): (Vec<_>, Vec<_>) =
+        threads.into_iter().partition(JoinHandle::is_finished);
     for thread in finished {
-        thread.join().map_err(|_| Error::Transient("a thread panicked".into()))??;
+        thread
+            .join()
+            .map_err(|_| Error::Transient("a thread panicked".into()))??;
     }
     if stuck.is_empty() {
         return Ok(());
     }
-    Err(Error::Transient("the shutdown timed out. The last batch is repeated at the next start".into()))
+    Err(Error::Transient(
+        "the shutdown timed out. The last batch is repeated at the next start".into(),
+    ))
 }

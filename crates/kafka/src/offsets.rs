@@ -1,6 +1,7 @@
 //! Decides from a group's committed offsets where each partition continues, or why it must not.
 //!
-//! Every offset carries a [`Binding`] as its metadata, so all members see the same state and need no files.
+//! Every offset carries a [`Binding`] as its metadata, so all members see the same state and need
+//! no files.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -25,17 +26,21 @@ pub fn rewritten(partition: i32) -> Error {
     ))
 }
 
-/// The metadata of a committed offset. Brokers store it, so later releases must be able to read this format.
+/// The metadata of a committed offset. Brokers store it, so later releases must be able to read
+/// this format.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Binding {
     /// The id of the only outbox that the group may feed.
     pub outbox: String,
-    /// All partitions below this number have had an offset. This distinguishes a new partition from a lost offset.
+    /// All partitions below this number have had an offset. This distinguishes a new partition from
+    /// a lost offset.
     pub partitions: i32,
-    /// The partition has lost records before this offset. New ones may have brought it back into range, but it would skip them.
+    /// The partition has lost records before this offset. New ones may have brought it back into
+    /// range, but it would skip them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub truncated: bool,
-    /// The last record before this offset. `None` if there was none, or if a release before 0.6.0 has committed the offset.
+    /// The last record before this offset. `None` if there was none, or if a release before 0.6.0
+    /// has committed the offset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<Anchor>,
 }
@@ -50,7 +55,8 @@ pub struct Commit {
 pub struct Commits(pub BTreeMap<i32, Commit>);
 
 impl Commits {
-    /// Checks that the group may feed `outbox` and has lost no offset. Returns the binding for the next commit.
+    /// Checks that the group may feed `outbox` and has lost no offset. Returns the binding for the
+    /// next commit.
     pub fn verify(&self, outbox: &Identity) -> Result<Binding> {
         if self.0.is_empty() {
             return Err(Error::Fatal(
@@ -62,9 +68,16 @@ impl Commits {
         for (&partition, commit) in &self.0 {
             commit.verify(partition, outbox)?;
         }
-        let first_gap = (0..i32::MAX).find(|partition| !self.0.contains_key(partition)).unwrap_or(i32::MAX);
+        let first_gap = (0..i32::MAX)
+            .find(|partition| !self.0.contains_key(partition))
+            .unwrap_or(i32::MAX);
         self.next_offset(first_gap)?;
-        Ok(Binding { outbox: outbox.id.clone(), partitions: first_gap, truncated: false, last: None })
+        Ok(Binding {
+            outbox: outbox.id.clone(),
+            partitions: first_gap,
+            truncated: false,
+            last: None,
+        })
     }
 
     /// Where `partition` continues, given the offsets at which the broker can serve it.
@@ -85,7 +98,10 @@ impl Commits {
         }
         let (first, end) = (*available.start(), *available.end());
         let cause = if offset < first {
-            format!("up to {} records were deleted before they were consumed", first - offset)
+            format!(
+                "up to {} records were deleted before they were consumed",
+                first - offset
+            )
         } else {
             "the topic was truncated or re-created".to_owned()
         };
@@ -96,7 +112,10 @@ impl Commits {
 
     /// The committed offset of `partition`, if it is beyond the end.
     pub fn beyond_end(&self, partition: i32, available: &RangeInclusive<i64>) -> Option<i64> {
-        self.0.get(&partition).map(|commit| commit.offset).filter(|offset| offset > available.end())
+        self.0
+            .get(&partition)
+            .map(|commit| commit.offset)
+            .filter(|offset| offset > available.end())
     }
 
     pub fn anchors(&self) -> Anchors {
@@ -108,18 +127,27 @@ impl Commits {
 
     /// The highest partition count in any binding.
     pub fn known_partitions(&self) -> Option<i32> {
-        self.0.values().filter_map(|commit| Some(commit.binding.as_ref()?.partitions)).max()
+        self.0
+            .values()
+            .filter_map(|commit| Some(commit.binding.as_ref()?.partitions))
+            .max()
     }
 
-    /// A partition that was added later has only records from after the group's start, so it is read from its beginning.
+    /// A partition that was added later has only records from after the group's start, so it is
+    /// read from its beginning.
     fn next_offset(&self, partition: i32) -> Result<i64> {
         if let Some(commit) = self.0.get(&partition) {
             return Ok(commit.offset);
         }
-        if self.known_partitions().is_some_and(|known| partition >= known) {
+        if self
+            .known_partitions()
+            .is_some_and(|known| partition >= known)
+        {
             return Ok(0);
         }
-        Err(Error::Fatal(format!("the group's offset for partition {partition} is missing. {CHOOSE_AGAIN}")))
+        Err(Error::Fatal(format!(
+            "the group's offset for partition {partition} is missing. {CHOOSE_AGAIN}"
+        )))
     }
 }
 

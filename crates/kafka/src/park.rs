@@ -1,4 +1,5 @@
-//! Copies records that can never be sent to TOPIC.parked, with the reason and their origin in headers.
+//! Copies records that can never be sent to TOPIC.parked, with the reason and their origin in
+//! headers.
 
 use std::collections::BTreeSet;
 
@@ -17,16 +18,21 @@ const EXCERPT_BYTES: usize = 1024;
 
 pub struct Parker {
     publisher: Publisher,
-    /// Partition and offset of records that are parked but not committed, so that retries of a batch do not park them again.
+    /// Partition and offset of records that are parked but not committed, so that retries of a
+    /// batch do not park them again.
     uncommitted: BTreeSet<(i32, i64)>,
 }
 
 impl Parker {
     pub fn new(properties: &Properties, topic: String) -> Self {
-        Self { publisher: Publisher::new(properties, topic), uncommitted: BTreeSet::new() }
+        Self {
+            publisher: Publisher::new(properties, topic),
+            uncommitted: BTreeSet::new(),
+        }
     }
 
-    /// Returns once the broker has acknowledged the copy. Records go one at a time, because a broker rejects a batch as a whole.
+    /// Returns once the broker has acknowledged the copy. Records go one at a time, because a
+    /// broker rejects a batch as a whole.
     pub fn park(&mut self, record: &OwnedMessage, reason: &str) -> Result<()> {
         let (partition, offset) = (record.partition(), record.offset());
         if self.uncommitted.contains(&(partition, offset)) {
@@ -41,25 +47,36 @@ impl Parker {
         };
         let topic = &self.publisher.topic;
         outcome.map_err(cannot(format!("write an invalid record to {topic}")))?;
-        eprintln!("{topic}: parked offset {offset} of partition {partition}: {}", reason.escape_debug());
+        eprintln!(
+            "{topic}: parked offset {offset} of partition {partition}: {}",
+            reason.escape_debug()
+        );
         self.uncommitted.insert((partition, offset));
         Ok(())
     }
 
     pub fn forget_before(&mut self, committed: &Offsets) {
-        self.uncommitted
-            .retain(|(partition, offset)| committed.get(partition).is_none_or(|next| offset >= next));
+        self.uncommitted.retain(|(partition, offset)| {
+            committed.get(partition).is_none_or(|next| offset >= next)
+        });
     }
 }
 
 fn whole<'a>(record: &'a OwnedMessage, reason: &str) -> Outgoing<'a> {
     let headers = record.headers().cloned().unwrap_or_default();
-    Outgoing { key: record.key(), value: record.payload(), headers: annotate(headers, record, reason) }
+    Outgoing {
+        key: record.key(),
+        value: record.payload(),
+        headers: annotate(headers, record, reason),
+    }
 }
 
 fn truncated<'a>(record: &'a OwnedMessage, reason: &str) -> Outgoing<'a> {
     let excerpt = |bytes: &'a [u8]| &bytes[..bytes.len().min(EXCERPT_BYTES)];
-    let headers = OwnedHeaders::new().insert(Header { key: "x-truncated", value: Some("true") });
+    let headers = OwnedHeaders::new().insert(Header {
+        key: "x-truncated",
+        value: Some("true"),
+    });
     Outgoing {
         key: record.key().map(excerpt),
         value: record.payload().map(excerpt),
@@ -69,7 +86,16 @@ fn truncated<'a>(record: &'a OwnedMessage, reason: &str) -> Outgoing<'a> {
 
 fn annotate(headers: OwnedHeaders, record: &OwnedMessage, reason: &str) -> OwnedHeaders {
     headers
-        .insert(Header { key: "x-original-partition", value: Some(&record.partition().to_string()) })
-        .insert(Header { key: "x-original-offset", value: Some(&record.offset().to_string()) })
-        .insert(Header { key: "x-failure-reason", value: Some(reason) })
+        .insert(Header {
+            key: "x-original-partition",
+            value: Some(&record.partition().to_string()),
+        })
+        .insert(Header {
+            key: "x-original-offset",
+            value: Some(&record.offset().to_string()),
+        })
+        .insert(Header {
+            key: "x-failure-reason",
+            value: Some(reason),
+        })
 }

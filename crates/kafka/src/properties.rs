@@ -1,6 +1,8 @@
-//! librdkafka's configuration: the properties that an operator may set, and those that the guarantees depend on.
+//! librdkafka's configuration: the properties that an operator may set, and those that the
+//! guarantees depend on.
 //!
-//! Operators' properties are checked against an allowlist, because librdkafka has aliases and gains properties with each release.
+//! Operators' properties are checked against an allowlist, because librdkafka has aliases and gains
+//! properties with each release.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +14,14 @@ use toml::{Table, Value};
 
 use crate::error::Error;
 
-const ALLOWED_PREFIXES: &[&str] = &["ssl.", "sasl.", "https.", "socket.", "reconnect.", "broker.address."];
+const ALLOWED_PREFIXES: &[&str] = &[
+    "ssl.",
+    "sasl.",
+    "https.",
+    "socket.",
+    "reconnect.",
+    "broker.address.",
+];
 const ALLOWED_FOR_BOTH: &[&str] = &[
     "bootstrap.servers",
     "security.protocol",
@@ -25,8 +34,12 @@ const ALLOWED_FOR_BOTH: &[&str] = &[
     "topic.metadata.refresh.interval.ms",
     "debug",
 ];
-const ALLOWED_FOR_CONSUMER: &[&str] =
-    &["session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms", "fetch.wait.max.ms"];
+const ALLOWED_FOR_CONSUMER: &[&str] = &[
+    "session.timeout.ms",
+    "heartbeat.interval.ms",
+    "max.poll.interval.ms",
+    "fetch.wait.max.ms",
+];
 const ALLOWED_FOR_PRODUCER: &[&str] = &["compression.type"];
 
 /// The validated `[kafka]` section.
@@ -71,7 +84,8 @@ impl Properties {
             .set("partitioner", "murmur2_random") // the same partition for a key as in Java clients
             .set("linger.ms", "1")
             .set("message.timeout.ms", "20000")
-            .set("topic.metadata.propagation.max.ms", "10000"); // reports a missing topic instead of a timeout
+            // reports a missing topic instead of a timeout
+            .set("topic.metadata.propagation.max.ms", "10000");
         config
     }
 
@@ -82,14 +96,21 @@ impl Properties {
         config
     }
 
-    /// Older releases of librdkafka send a wrong nonce, which newer brokers take for a wrong password.
+    /// Older releases of librdkafka send a wrong nonce, which newer brokers take for a wrong
+    /// password.
     pub fn warn_of_old_scram(&self) {
         const FIRST_CORRECT: u32 = 0x02_06_01;
 
-        let mut mechanisms = self.0.iter().filter(|(name, _)| name.starts_with("sasl.mechanism"));
+        let mut mechanisms = self
+            .0
+            .iter()
+            .filter(|(name, _)| name.starts_with("sasl.mechanism"));
         let uses_scram = mechanisms.any(|(_, value)| value.to_uppercase().starts_with("SCRAM"));
         let (_, version) = rdkafka::util::get_rdkafka_version();
-        let numbers = version.split(['.', '-']).take(3).map(|number| number.parse::<u32>().unwrap_or(0));
+        let numbers = version
+            .split(['.', '-'])
+            .take(3)
+            .map(|number| number.parse::<u32>().unwrap_or(0));
 
         if uses_scram && numbers.fold(0, |all, number| all << 8 | number) < FIRST_CORRECT {
             eprintln!(
@@ -103,7 +124,11 @@ impl Properties {
         let mut config = ClientConfig::new();
         let is_debugging = self.0.contains_key("debug");
         config
-            .set_log_level(if is_debugging { RDKafkaLogLevel::Debug } else { RDKafkaLogLevel::Warning })
+            .set_log_level(if is_debugging {
+                RDKafkaLogLevel::Debug
+            } else {
+                RDKafkaLogLevel::Warning
+            })
             .set("client.id", "onceward-kafka")
             .set("socket.keepalive.enable", "true")
             .set("socket.nagle.disable", "true")
@@ -112,7 +137,12 @@ impl Properties {
         if is_supported("enable.metrics.push", "false") {
             config.set("enable.metrics.push", "false");
         }
-        config.extend(self.0.clone().into_iter().filter(|(name, _)| !excluded.contains(&name.as_str())));
+        config.extend(
+            self.0
+                .clone()
+                .into_iter()
+                .filter(|(name, _)| !excluded.contains(&name.as_str())),
+        );
         config
     }
 
@@ -133,7 +163,11 @@ impl Properties {
 
     fn set(&mut self, name: &str, value: String) -> Result<(), String> {
         let allowed = [ALLOWED_FOR_BOTH, ALLOWED_FOR_CONSUMER, ALLOWED_FOR_PRODUCER].concat();
-        if !allowed.contains(&name) && !ALLOWED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+        if !allowed.contains(&name)
+            && !ALLOWED_PREFIXES
+                .iter()
+                .any(|prefix| name.starts_with(prefix))
+        {
             return Err(format!(
                 "{name} cannot be set. To keep the delivery guarantees, only these properties are passed on: {}*, {}",
                 ALLOWED_PREFIXES.join("*, "),
@@ -141,9 +175,14 @@ impl Properties {
             ));
         }
         // librdkafka would print its configuration, and does not redact the OAuth client secret.
-        if name == "debug" && ["conf", "all"].iter().any(|context| value.to_lowercase().contains(context)) {
+        if name == "debug"
+            && ["conf", "all"]
+                .iter()
+                .any(|context| value.to_lowercase().contains(context))
+        {
             return Err(
-                "debug cannot include conf or all, which log secrets. Try \"broker,security,cgrp\"".into()
+                "debug cannot include conf or all, which log secrets. Try \"broker,security,cgrp\""
+                    .into(),
             );
         }
         if !is_supported(name, &value) {
@@ -158,17 +197,31 @@ impl Properties {
         }
     }
 
-    /// librdkafka ignores TLS and SASL properties that the protocol does not use, and would connect without them.
+    /// librdkafka ignores TLS and SASL properties that the protocol does not use, and would connect
+    /// without them.
     fn check_connection(&self) -> Result<(), String> {
-        if self.0.get("bootstrap.servers").is_none_or(|servers| servers.trim().is_empty()) {
+        if self
+            .0
+            .get("bootstrap.servers")
+            .is_none_or(|servers| servers.trim().is_empty())
+        {
             return Err("bootstrap.servers is required".into());
         }
-        let protocol = self.0.get("security.protocol").map(|name| name.to_lowercase()).unwrap_or_default();
-        for (layer, protocols) in [("ssl", "SSL or SASL_SSL"), ("sasl", "SASL_SSL or SASL_PLAINTEXT")] {
+        let protocol = self
+            .0
+            .get("security.protocol")
+            .map(|name| name.to_lowercase())
+            .unwrap_or_default();
+        for (layer, protocols) in [
+            ("ssl", "SSL or SASL_SSL"),
+            ("sasl", "SASL_SSL or SASL_PLAINTEXT"),
+        ] {
             if let Some(name) = self.0.keys().find(|name| name.starts_with(layer))
                 && !protocol.contains(layer)
             {
-                return Err(format!("{name} has no effect unless security.protocol is {protocols}"));
+                return Err(format!(
+                    "{name} has no effect unless security.protocol is {protocols}"
+                ));
             }
         }
         Ok(())
@@ -177,7 +230,10 @@ impl Properties {
 
 /// Discards librdkafka's error, which quotes the value.
 fn is_supported(name: &str, value: &str) -> bool {
-    ClientConfig::new().set(name, value).create_native_config().is_ok()
+    ClientConfig::new()
+        .set(name, value)
+        .create_native_config()
+        .is_ok()
 }
 
 /// The error for a client that cannot be created, for example because a certificate is unreadable.

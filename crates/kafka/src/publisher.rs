@@ -20,13 +20,18 @@ pub struct Outgoing<'a> {
 pub struct Publisher {
     pub topic: String,
     config: ClientConfig,
-    /// Created on demand, and again after a failure, since some errors disable an idempotent producer for good.
+    /// Created on demand, and again after a failure, since some errors disable an idempotent
+    /// producer for good.
     producer: Option<BaseProducer<Acknowledgements>>,
 }
 
 impl Publisher {
     pub fn new(properties: &Properties, topic: String) -> Self {
-        Self { topic, config: properties.producer(), producer: None }
+        Self {
+            topic,
+            config: properties.producer(),
+            producer: None,
+        }
     }
 
     /// Creates the producer now, to find unusable settings before the first record.
@@ -35,17 +40,36 @@ impl Publisher {
     }
 
     /// After an error, any of the records may have been written.
-    pub fn publish<'a>(&mut self, records: impl IntoIterator<Item = Outgoing<'a>>) -> KafkaResult<()> {
+    pub fn publish<'a>(
+        &mut self,
+        records: impl IntoIterator<Item = Outgoing<'a>>,
+    ) -> KafkaResult<()> {
         let producer = match self.producer.take() {
             Some(producer) => producer,
             None => self.config.create_with_context(Acknowledgements)?,
         };
         let (sender, outcomes) = channel();
-        let queued = records.into_iter().try_fold(0, |count, Outgoing { key, value, headers }| {
-            let empty = BaseRecord::with_opaque_to(&self.topic, Box::new(sender.clone()));
-            let record = BaseRecord { key, payload: value, headers: Some(headers), ..empty };
-            producer.send(record).map(|()| count + 1).map_err(|(error, _)| error)
-        });
+        let queued = records.into_iter().try_fold(
+            0,
+            |count,
+             Outgoing {
+                 key,
+                 value,
+                 headers,
+             }| {
+                let empty = BaseRecord::with_opaque_to(&self.topic, Box::new(sender.clone()));
+                let record = BaseRecord {
+                    key,
+                    payload: value,
+                    headers: Some(headers),
+                    ..empty
+                };
+                producer
+                    .send(record)
+                    .map(|()| count + 1)
+                    .map_err(|(error, _)| error)
+            },
+        );
         producer.flush(Timeout::Never)?; // bounded by message.timeout.ms
         for _ in 0..queued? {
             outcomes.try_recv().map_err(|_| KafkaError::Canceled)??;
@@ -68,6 +92,11 @@ impl ProducerContext for Acknowledgements {
 
     fn delivery(&self, result: &DeliveryResult<'_>, outcomes: Self::DeliveryOpaque) {
         // Nobody listens if `publish` has already failed.
-        let _ = outcomes.send(result.as_ref().map(|_| ()).map_err(|(error, _)| error.clone()));
+        let _ = outcomes.send(
+            result
+                .as_ref()
+                .map(|_| ())
+                .map_err(|(error, _)| error.clone()),
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Reads the last consumed records again, to compare them with their anchors. `anchor.rs` explains why.
+//! Reads the last consumed records again, to compare them with their anchors. `anchor.rs` explains
+//! why.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -27,12 +28,18 @@ pub struct Rereader {
 impl Rereader {
     pub fn new(properties: &Properties, settings: &ConsumeSettings) -> Result<Self> {
         let mut config = properties.consumer(&settings.group);
-        config.set("fetch.wait.max.ms", "10").set("max.partition.fetch.bytes", "65536");
+        config
+            .set("fetch.wait.max.ms", "10")
+            .set("max.partition.fetch.bytes", "65536");
         config.set_log_level(RDKafkaLogLevel::Emerg); // the member reports the same errors
-        Ok(Self { consumer: config.create().map_err(properties::unusable)?, topic: settings.topic.clone() })
+        Ok(Self {
+            consumer: config.create().map_err(properties::unusable)?,
+            topic: settings.topic.clone(),
+        })
     }
 
-    /// The partitions whose records contradict what was consumed. Each anchor's offset must be in range.
+    /// The partitions whose records contradict what was consumed. Each anchor's offset must be in
+    /// range.
     pub fn contradicting(&self, partitions: &[(i32, Consumed)]) -> Result<Vec<i32>> {
         let mut found = Vec::new();
         for round in partitions.chunks(PARTITIONS_PER_ROUND) {
@@ -48,9 +55,12 @@ impl Rereader {
         let mut list = TopicPartitionList::new();
         for (partition, consumed) in partitions {
             let offset = Offset::Offset(consumed.last.offset);
-            list.add_partition_offset(&self.topic, *partition, offset).expect("an offset is not negative");
+            list.add_partition_offset(&self.topic, *partition, offset)
+                .expect("an offset is not negative");
         }
-        self.consumer.assign(&list).map_err(cannot("assign partitions"))
+        self.consumer
+            .assign(&list)
+            .map_err(cannot("assign partitions"))
     }
 
     fn compare(&self, mut open: BTreeMap<i32, Consumed>) -> Result<Vec<i32>> {
@@ -59,12 +69,16 @@ impl Rereader {
 
         while !open.is_empty() {
             if Instant::now() > deadline {
-                return Err(Error::Transient("cannot read the last consumed records again".into()));
+                return Err(Error::Transient(
+                    "cannot read the last consumed records again".into(),
+                ));
             }
 
             match self.consumer.poll(POLL_TIMEOUT) {
                 Some(Ok(record)) => {
-                    let Some(consumed) = open.get(&record.partition()).copied() else { continue };
+                    let Some(consumed) = open.get(&record.partition()).copied() else {
+                        continue;
+                    };
                     let found = Anchor::of(&record);
 
                     let is_contradicted = consumed.is_contradicted_by(found);

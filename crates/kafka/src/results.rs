@@ -1,5 +1,5 @@
-//! From the local agent's event feed to a topic. The cursor advances only after the broker's acknowledgement, so each event is
-//! published at least once.
+//! From the local agent's event feed to a topic. The cursor advances only after the broker's
+//! acknowledgement, so each event is published at least once.
 
 use std::collections::HashSet;
 use std::os::unix::net::UnixStream;
@@ -25,7 +25,8 @@ const AGENT_TIMEOUT: Duration = Duration::from_secs(20);
 const PAGE_SIZE: u32 = 500;
 /// Minimum interval between pages that are not full, which limits the syncs of the cursor file.
 const LINGER: Duration = Duration::from_millis(50);
-/// Outboxes accept a `traceparent` of any length, and an event that is too large for the broker would block all later ones.
+/// Outboxes accept a `traceparent` of any length, and an event that is too large for the broker
+/// would block all later ones.
 const TRACEPARENT_BYTES_MAX: usize = 512;
 
 #[derive(Deserialize)]
@@ -56,7 +57,11 @@ pub fn run(settings: &Settings, results: &ResultSettings, stop: &AtomicBool) -> 
     let mut cursor = CursorFile::open(results)?;
     let mut publisher = Publisher::new(&settings.kafka, results.topic.clone());
     publisher.start().map_err(properties::unusable)?;
-    let start = if cursor.get().is_some() { "the saved cursor" } else { "the oldest retained event" };
+    let start = if cursor.get().is_some() {
+        "the saved cursor"
+    } else {
+        "the oldest retained event"
+    };
     eprintln!("{}: publishing results from {start}", results.topic);
     let mut outage = OutageLog::new(&results.topic);
     let mut has_checked_topic = false;
@@ -82,14 +87,19 @@ pub fn run(settings: &Settings, results: &ResultSettings, stop: &AtomicBool) -> 
 fn forward_page(socket: &Path, cursor: &mut CursorFile, publisher: &mut Publisher) -> Result<()> {
     let mut page = read_page(socket, cursor)?;
     for event in &mut page.events {
-        event.data.traceparent.take_if(|text| text.len() > TRACEPARENT_BYTES_MAX);
+        event
+            .data
+            .traceparent
+            .take_if(|text| text.len() > TRACEPARENT_BYTES_MAX);
     }
     let mut pending: Vec<&Event> = page.events.iter().collect();
     while !pending.is_empty() {
-        // With one event per key in flight, a partial failure cannot reorder the results of a message.
+        // With one event per key in flight, a partial failure cannot reorder the results of a
+        // message.
         let mut keys = HashSet::new();
-        let (first, later): (Vec<_>, _) =
-            pending.into_iter().partition(|&event| keys.insert(&event.data.dedup_key));
+        let (first, later): (Vec<_>, _) = pending
+            .into_iter()
+            .partition(|&event| keys.insert(&event.data.dedup_key));
         publish(publisher, &first)?;
         pending = later;
     }
@@ -101,38 +111,67 @@ fn forward_page(socket: &Path, cursor: &mut CursorFile, publisher: &mut Publishe
 }
 
 fn publish(publisher: &mut Publisher, events: &[&Event]) -> Result<()> {
-    let values: Vec<_> =
-        events.iter().map(|event| serde_json::to_vec(event).expect("JSON stays JSON")).collect();
+    let values: Vec<_> = events
+        .iter()
+        .map(|event| serde_json::to_vec(event).expect("JSON stays JSON"))
+        .collect();
     let records = events.iter().zip(&values).map(|(event, value)| {
         let mut headers = OwnedHeaders::new();
-        if let Some(traceparent) = event.data.traceparent.as_deref().filter(|text| is_traceparent(text)) {
-            headers = headers.insert(Header { key: TRACEPARENT, value: Some(traceparent) });
+        if let Some(traceparent) = event
+            .data
+            .traceparent
+            .as_deref()
+            .filter(|text| is_traceparent(text))
+        {
+            headers = headers.insert(Header {
+                key: TRACEPARENT,
+                value: Some(traceparent),
+            });
         }
-        Outgoing { key: Some(event.data.dedup_key.as_bytes()), value: Some(value), headers }
+        Outgoing {
+            key: Some(event.data.dedup_key.as_bytes()),
+            value: Some(value),
+            headers,
+        }
     });
-    publisher.publish(records).map_err(cannot("publish results"))
+    publisher
+        .publish(records)
+        .map_err(cannot("publish results"))
 }
 
 fn read_page(socket: &Path, cursor: &CursorFile) -> Result<Page> {
     let action = format!("read events from the agent at {}", socket.display());
     match request_page(socket, cursor.get()).map_err(cannot(&action))? {
         Ok(page) => Ok(page),
-        Err(Refusal { kind: kind @ (Kind::Conflict | Kind::Usage), text, .. }) => Err(Error::Fatal(format!(
+        Err(Refusal {
+            kind: kind @ (Kind::Conflict | Kind::Usage),
+            text,
+            ..
+        }) => Err(Error::Fatal(format!(
             "{}: {}. Some results may never be published. To continue with the oldest retained event, delete this file and restart",
             cursor.path.display(),
-            if kind == Kind::Conflict { &text } else { "the cursor is damaged" }
+            if kind == Kind::Conflict {
+                &text
+            } else {
+                "the cursor is damaged"
+            }
         ))),
         Err(refusal) => Err(cannot(&action)(refusal)),
     }
 }
 
 /// The same request as `onceward events`.
-fn request_page(socket: &Path, after: Option<&str>) -> std::io::Result<std::result::Result<Page, Refusal>> {
+fn request_page(
+    socket: &Path,
+    after: Option<&str>,
+) -> std::io::Result<std::result::Result<Page, Refusal>> {
     let stream = UnixStream::connect(socket)?;
     stream.set_read_timeout(Some(AGENT_TIMEOUT))?;
     let request = json!({"after": after, "wait": LONG_POLL, "limit": PAGE_SIZE}).to_string();
-    Ok(match onceward_wire::post(stream, "/v1/ask/events", &[], request.as_bytes())? {
-        (200, body) => Ok(serde_json::from_slice(&body)?),
-        (_, body) => Err(serde_json::from_slice(&body)?),
-    })
+    Ok(
+        match onceward_wire::post(stream, "/v1/ask/events", &[], request.as_bytes())? {
+            (200, body) => Ok(serde_json::from_slice(&body)?),
+            (_, body) => Err(serde_json::from_slice(&body)?),
+        },
+    )
 }

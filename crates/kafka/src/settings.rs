@@ -72,7 +72,11 @@ impl Settings {
         }
         let settings: Self = toml::from_str(&text).map_err(|error| {
             let before = text.bytes().take(error.span().map_or(0, |span| span.start));
-            format!("line {}: {}", before.filter(|&byte| byte == b'\n').count() + 1, error.message())
+            format!(
+                "line {}: {}",
+                before.filter(|&byte| byte == b'\n').count() + 1,
+                error.message()
+            )
         })?;
         settings.validate()?;
         Ok(settings)
@@ -93,7 +97,10 @@ impl Settings {
             (Some(consume), Some(results))
                 if [&consume.topic, &consume.parked_topic()].contains(&&results.topic) =>
             {
-                Err("[results] topic must differ from the consumed topic and its parked topic".into())
+                Err(
+                    "[results] topic must differ from the consumed topic and its parked topic"
+                        .into(),
+                )
             }
             _ => Ok(()),
         }
@@ -117,9 +124,14 @@ impl ConsumeSettings {
         validate_name("[consume] group", &self.group)?;
         match &self.outbox {
             Some(url) if !url.starts_with("postgres://") && !url.starts_with("postgresql://") => {
-                Err("[consume] outbox must have the form postgres://USER:PASSWORD@HOST/DATABASE".into())
+                Err(
+                    "[consume] outbox must have the form postgres://USER:PASSWORD@HOST/DATABASE"
+                        .into(),
+                )
             }
-            None if self.outbox_ca_file.is_some() => Err("[consume] outbox_ca_file requires outbox".into()),
+            None if self.outbox_ca_file.is_some() => {
+                Err("[consume] outbox_ca_file requires outbox".into())
+            }
             _ => Ok(()),
         }
     }

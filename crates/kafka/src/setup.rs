@@ -1,5 +1,5 @@
-//! `init` and `adopt`: the only code that chooses offsets. They are commands rather than settings, so that a choice made once is not
-//! applied again when offsets are lost.
+//! `init` and `adopt`: the only code that chooses offsets. They are commands rather than settings,
+//! so that a choice made once is not applied again when offsets are lost.
 
 use std::time::{Duration, Instant};
 
@@ -46,16 +46,24 @@ fn bind(
         ));
     };
     let group = Group::new(&settings.kafka, consume)?;
-    let outbox = consume.receiver(&settings.socket).identity().map_err(cannot("use the outbox"))?;
+    let outbox = consume
+        .receiver(&settings.socket)
+        .identity()
+        .map_err(cannot("use the outbox"))?;
     let partitions = group.partition_count()?;
-    precondition(&group.commits(partitions)?)?; // before joining, which would interrupt running members
+    // before joining, which would interrupt running members
+    precondition(&group.commits(partitions)?)?;
     own_all(&group, partitions)?;
     let commits = group.commits(partitions)?;
     precondition(&commits)?;
 
     let (mut offsets, mut report) = (Offsets::new(), String::new());
     let mut anchors = commits.anchors();
-    let committed = commits.0.iter().map(|(partition, commit)| (*partition, commit.offset)).collect();
+    let committed = commits
+        .0
+        .iter()
+        .map(|(partition, commit)| (*partition, commit.offset))
+        .collect();
     let rewritten = group.rewritten(&committed, &anchors)?;
     for partition in 0..partitions {
         let available = group.available(partition)?;
@@ -81,7 +89,12 @@ fn bind(
         );
     }
 
-    let binding = Binding { outbox: outbox.id.clone(), partitions, truncated: false, last: None };
+    let binding = Binding {
+        outbox: outbox.id.clone(),
+        partitions,
+        truncated: false,
+        last: None,
+    };
     group.commit(&offsets, &binding, &anchors)?;
     group.commits(partitions)?.verify(&outbox)?; // a commit can fail for some partitions only
     println!(
@@ -99,10 +112,15 @@ fn own_all(group: &Group, partition_count: i32) -> Result<()> {
         match group.poll(POLL_TIMEOUT)? {
             Polled::Assigned(owned) if owned.len() == partition_count as usize => return Ok(()),
             Polled::Assigned(_) => {
-                return Err(Error::Fatal("the group has running consumers. Stop them and try again".into()));
+                return Err(Error::Fatal(
+                    "the group has running consumers. Stop them and try again".into(),
+                ));
             }
             _ => {}
         }
     }
-    Err(Error::Transient(format!("cannot join the group within {} s. Try again", JOIN_TIMEOUT.as_secs())))
+    Err(Error::Transient(format!(
+        "cannot join the group within {} s. Try again",
+        JOIN_TIMEOUT.as_secs()
+    )))
 }

@@ -1,7 +1,8 @@
 //! Warns of topics that can lose records without a trace in the offsets, and of missing ones.
 //!
-//! In a compacted topic, records that share a key replace each other before they are consumed. A topic without enough replicas loses
-//! acknowledged records in a power cut, because Kafka does not sync them.
+//! In a compacted topic, records that share a key replace each other before they are consumed. A
+//! topic without enough replicas loses acknowledged records in a power cut, because Kafka does not
+//! sync them.
 
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
@@ -37,7 +38,9 @@ pub fn watch(properties: &Properties, consume: &ConsumeSettings) -> ! {
     let mut was_readable = true;
     let mut was_durable = true;
     loop {
-        let config = Admin::new(properties).ok().and_then(|admin| admin.config(topic));
+        let config = Admin::new(properties)
+            .ok()
+            .and_then(|admin| admin.config(topic));
         if config.is_none() && was_readable {
             warn(topic, UNREADABLE);
         }
@@ -56,11 +59,15 @@ pub fn watch(properties: &Properties, consume: &ConsumeSettings) -> ! {
     }
 }
 
-/// For a topic that the bridge writes to. Call this before the first record, which may create it. Fails if Kafka cannot be asked.
+/// For a topic that the bridge writes to. Call this before the first record, which may create it.
+/// Fails if Kafka cannot be asked.
 pub fn check_target(properties: &Properties, topic: &str) -> Result<()> {
     let admin = Admin::new(properties)?;
-    let metadata =
-        admin.0.inner().fetch_metadata(Some(topic), REQUEST_TIMEOUT).map_err(cannot("reach Kafka"))?;
+    let metadata = admin
+        .0
+        .inner()
+        .fetch_metadata(Some(topic), REQUEST_TIMEOUT)
+        .map_err(cannot("reach Kafka"))?;
 
     let error = metadata.topics().first().and_then(|topic| topic.error());
     if error == Some(RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
@@ -85,7 +92,11 @@ struct Admin(AdminClient<DefaultClientContext>);
 
 impl Admin {
     fn new(properties: &Properties) -> Result<Self> {
-        properties.admin().create().map(Self).map_err(properties::unusable)
+        properties
+            .admin()
+            .create()
+            .map(Self)
+            .map_err(properties::unusable)
     }
 
     fn config(&self, topic: &str) -> Option<TopicConfig> {
@@ -94,7 +105,8 @@ impl Admin {
         let number = |name| value(name)?.parse::<i64>().ok();
 
         let is_synced = number("flush.messages") == Some(1);
-        let is_replicated = number("min.insync.replicas") >= Some(2) && self.fewest_replicas(topic)? >= 2;
+        let is_replicated =
+            number("min.insync.replicas") >= Some(2) && self.fewest_replicas(topic)? >= 2;
         Some(TopicConfig {
             is_compacted: value("cleanup.policy")?.contains("compact"),
             is_durable: is_synced || is_replicated,
@@ -102,8 +114,18 @@ impl Admin {
     }
 
     fn fewest_replicas(&self, topic: &str) -> Option<usize> {
-        let metadata = self.0.inner().fetch_metadata(Some(topic), REQUEST_TIMEOUT).ok()?;
-        metadata.topics().first()?.partitions().iter().map(|partition| partition.replicas().len()).min()
+        let metadata = self
+            .0
+            .inner()
+            .fetch_metadata(Some(topic), REQUEST_TIMEOUT)
+            .ok()?;
+        metadata
+            .topics()
+            .first()?
+            .partitions()
+            .iter()
+            .map(|partition| partition.replicas().len())
+            .min()
     }
 
     fn describe(&self, topic: &str) -> Option<ConfigResource> {
@@ -113,7 +135,10 @@ impl Admin {
         // The client's own thread completes the future.
         let mut request = pin!(self.0.describe_configs(&resources, &options));
         let results = loop {
-            match request.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+            match request
+                .as_mut()
+                .poll(&mut Context::from_waker(Waker::noop()))
+            {
                 Poll::Ready(results) => break results,
                 Poll::Pending => sleep(Duration::from_millis(100)),
             }

@@ -1,4 +1,5 @@
-//! Whether the system's clock is synchronised. A crate of its own, because the question needs one line of unsafe code.
+//! Whether the system's clock is synchronised. A crate of its own, because the question needs one
+//! line of unsafe code.
 
 /// As `timedatectl` shows it: chrony, ntpd and systemd-timesyncd all tell the kernel.
 pub fn is_synchronised() -> bool {
@@ -7,7 +8,8 @@ pub fn is_synchronised() -> bool {
 
 /// The result of adjtimex(2): a `TIME_*` constant, or -1 if the call is denied.
 fn clock_state() -> libc::c_int {
-    // SAFETY: `timex` is plain numbers, for which zeros are valid; with `modes` 0 the call only reads.
+    // SAFETY: `timex` is plain numbers, for which zeros are valid; with `modes` 0 the call only
+    // reads.
     unsafe {
         let mut timex: libc::timex = std::mem::zeroed();
         libc::adjtimex(&mut timex)
@@ -26,12 +28,21 @@ mod tests {
     fn the_kernel_answers() {
         let state = clock_state();
         let error = std::io::Error::last_os_error();
-        assert!((libc::TIME_OK..=libc::TIME_ERROR).contains(&state), "adjtimex returned {state}: {error}");
+        assert!(
+            (libc::TIME_OK..=libc::TIME_ERROR).contains(&state),
+            "adjtimex returned {state}: {error}"
+        );
     }
 
     #[test]
     fn a_leap_second_counts_as_synchronised_and_a_denied_call_does_not() {
-        for state in [libc::TIME_OK, libc::TIME_INS, libc::TIME_DEL, libc::TIME_OOP, libc::TIME_WAIT] {
+        for state in [
+            libc::TIME_OK,
+            libc::TIME_INS,
+            libc::TIME_DEL,
+            libc::TIME_OOP,
+            libc::TIME_WAIT,
+        ] {
             assert!(means_synchronised(state), "{state}");
         }
         for state in [libc::TIME_ERROR, -1] {

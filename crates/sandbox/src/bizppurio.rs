@@ -35,7 +35,8 @@ pub(crate) fn answer(code: u16, mut fields: Value) -> Answer {
     };
     fields["code"] = code.into();
     fields["description"] = description.into();
-    // The values of the vendor's own example. Its text says milliseconds; a fraction can only be seconds.
+    // The values of the vendor's own example. Its text says milliseconds; a fraction can only be
+    // seconds.
     Answer::json(status, fields.to_string())
         .header("RateLimit-Limit", "1000")
         .header("RateLimit-Remaining", "999")
@@ -44,15 +45,20 @@ pub(crate) fn answer(code: u16, mut fields: Value) -> Answer {
 
 /// `POST /v1/token`: account and password for a token.
 pub(crate) fn token(head: &Head, login: Option<&(String, String)>) -> Answer {
-    let basic = head.header("Authorization").and_then(|header| header.strip_prefix("Basic "));
-    let text = basic.and_then(|basic| String::from_utf8(BASE64.decode(basic).ok()?).ok()).unwrap_or_default();
+    let basic = head
+        .header("Authorization")
+        .and_then(|header| header.strip_prefix("Basic "));
+    let text = basic
+        .and_then(|basic| String::from_utf8(BASE64.decode(basic).ok()?).ok())
+        .unwrap_or_default();
     let code = match (text.split_once(':'), login) {
         (None | Some(("", _)), _) => 3001,
         (Some((account, _)), Some((right, _))) if account != right => 3006,
         (Some((_, password)), Some((_, right))) if password != right => 3007,
         (Some((account, _)), _) => {
             // Its times are Korean, without saying so.
-            let ends = jiff::tz::offset(9).to_datetime(Timestamp::now() + SignedDuration::from_hours(24));
+            let ends =
+                jiff::tz::offset(9).to_datetime(Timestamp::now() + SignedDuration::from_hours(24));
             let expired = ends.strftime("%Y%m%d%H%M%S").to_string();
             let token = format!("{TOKEN}{account}");
             let body = json!({"accesstoken": token, "type": "Bearer", "expired": expired});
@@ -64,8 +70,10 @@ pub(crate) fn token(head: &Head, login: Option<&(String, String)>) -> Answer {
 
 /// Who is logged in, or the code that says why nobody is.
 fn account(head: &Head) -> Result<&str, u16> {
-    let token =
-        head.header("Authorization").and_then(|header| header.strip_prefix("Bearer ")).ok_or(3005_u16)?;
+    let token = head
+        .header("Authorization")
+        .and_then(|header| header.strip_prefix("Bearer "))
+        .ok_or(3005_u16)?;
     token.strip_prefix(TOKEN).ok_or(3002)
 }
 
@@ -92,7 +100,9 @@ pub(crate) fn read(head: &Head, body: &[u8]) -> Message {
 
 fn is_good(fields: &Value) -> bool {
     let kind = fields["type"].as_str().unwrap_or_default();
-    let only_content = fields["content"].as_object().is_some_and(|content| content.len() == 1);
+    let only_content = fields["content"]
+        .as_object()
+        .is_some_and(|content| content.len() == 1);
     let content = &fields["content"][kind];
     let text = |name: &str| content[name].as_str().unwrap_or_default();
     // Text messages are limited in bytes of EUC-KR, and can hold nothing else.
@@ -100,14 +110,19 @@ fn is_good(fields: &Value) -> bool {
         let (bytes, _, unmappable) = encoding_rs::EUC_KR.encode(text(name));
         !unmappable && bytes.len() <= bytes_max
     };
-    let is_abroad = fields["country"].as_str().is_some_and(|country| country.trim_start_matches('+') != "82");
+    let is_abroad = fields["country"]
+        .as_str()
+        .is_some_and(|country| country.trim_start_matches('+') != "82");
     let content_is_good = match kind {
         "sms" if is_abroad => (1..=140).contains(&text("message").chars().count()),
         "lms" if is_abroad => (1..=420).contains(&text("message").chars().count()),
         "sms" => !text("message").is_empty() && euc_kr("message", 90),
         "lms" => !text("message").is_empty() && euc_kr("message", 2000) && euc_kr("subject", 64),
         "mms" => {
-            euc_kr("message", 2000) && content["file"].as_array().is_some_and(|f| (1..=3).contains(&f.len()))
+            euc_kr("message", 2000)
+                && content["file"]
+                    .as_array()
+                    .is_some_and(|f| (1..=3).contains(&f.len()))
         }
         "at" | "ai" => {
             let characters = text("message").chars().count();
@@ -120,11 +135,16 @@ fn is_good(fields: &Value) -> bool {
         "ut" | "ui" | "uw" | "ul" | "uc" | "um" | "up" | "ua" => !text("senderkey").is_empty(),
         _ => false,
     };
-    let short = |name: &str, max| fields[name].as_str().is_some_and(|text| (1..=max).contains(&text.len()));
+    let short = |name: &str, max| {
+        fields[name]
+            .as_str()
+            .is_some_and(|text| (1..=max).contains(&text.len()))
+    };
     only_content && content_is_good && short("from", 16) && short("to", 16) && short("refkey", 32)
 }
 
-/// `POST /v1/result/request` and `/v1/result/confirm`: reports come until they are confirmed. `/v2/report` posts them again.
+/// `POST /v1/result/request` and `/v1/result/confirm`: reports come until they are confirmed.
+/// `/v2/report` posts them again.
 pub(crate) fn results(head: &Head, body: &[u8], reports: &Reports) -> Answer {
     let account = match account(head) {
         Ok(account) => account,
@@ -135,12 +155,17 @@ pub(crate) fn results(head: &Head, body: &[u8], reports: &Reports) -> Answer {
     }
     let fields: Value = serde_json::from_slice(body).unwrap_or_default();
     if head.path() == "/v2/report" {
-        let is_known = reports.post_again(account, fields["messagekey"].as_str().unwrap_or_default());
+        let is_known =
+            reports.post_again(account, fields["messagekey"].as_str().unwrap_or_default());
         return answer(if is_known { 1000 } else { 3013 }, json!({}));
     }
     match fields["msgid"].as_array() {
         Some(list) => {
-            reports.confirm(list.iter().filter_map(|entry| entry["msgid"].as_str()).collect());
+            reports.confirm(
+                list.iter()
+                    .filter_map(|entry| entry["msgid"].as_str())
+                    .collect(),
+            );
             answer(1000, json!({}))
         }
         None => answer(3014, json!({})),

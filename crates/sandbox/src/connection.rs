@@ -13,7 +13,8 @@ use crate::vendor::Vendor;
 /// BizPpurio closes a connection after so long without a request.
 const IDLE: Duration = Duration::from_secs(4);
 const WHOLE_REQUEST: Duration = Duration::from_secs(10);
-/// How long after the answer `close=idle` ends the connection: the client may be writing its next request.
+/// How long after the answer `close=idle` ends the connection: the client may be writing its next
+/// request.
 const A_MOMENT: Duration = Duration::from_millis(50);
 
 /// Serves a connection to its end. Errors mean that the client is gone.
@@ -25,7 +26,9 @@ pub(crate) fn serve(vendor: &Vendor, stream: &TcpStream) {
             Err(NoRequest::Gone) => return,
             Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
         };
-        let Ok(body) = connection.body(&head) else { return };
+        let Ok(body) = connection.body(&head) else {
+            return;
+        };
         let (answer, fault) = vendor.answer(&head, body);
         sleep(fault.delay);
         let delivered = match fault.action {

@@ -1,4 +1,5 @@
-//! Faults: which requests they meet, and what they do. `faults.txt` describes them as people write them.
+//! Faults: which requests they meet, and what they do. `faults.txt` describes them as people write
+//! them.
 
 use std::str::FromStr;
 use std::sync::{Mutex, PoisonError};
@@ -6,7 +7,8 @@ use std::time::Duration;
 
 use crate::message::Message;
 
-/// One fault, read from text such as `status=500,every=10`. The words are in [`FAULTS_HELP`](crate::FAULTS_HELP).
+/// One fault, read from text such as `status=500,every=10`. The words are in
+/// [`FAULTS_HELP`](crate::FAULTS_HELP).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Fault {
     id: Option<String>,
@@ -78,7 +80,10 @@ impl FromStr for Fault {
         let mut fault = Self::default();
         for word in text.split(',').map(str::trim) {
             let (name, value) = word.split_once('=').unwrap_or((word, ""));
-            fault.read(name, value).map_err(|problem| FaultError { word: word.to_owned(), problem })?;
+            fault.read(name, value).map_err(|problem| FaultError {
+                word: word.to_owned(),
+                problem,
+            })?;
         }
         Ok(fault)
     }
@@ -139,11 +144,17 @@ impl Fault {
         };
         let nothing = Message::default();
         let message = message.unwrap_or(&nothing);
-        let id_fits = self.id.as_deref().is_none_or(|id| match id.strip_suffix('*') {
-            Some(begins) => message.id.starts_with(begins),
-            None => message.id == id,
-        });
-        let recipient_fits = self.recipient.as_ref().is_none_or(|ends| message.recipient.ends_with(ends));
+        let id_fits = self
+            .id
+            .as_deref()
+            .is_none_or(|id| match id.strip_suffix('*') {
+                Some(begins) => message.id.starts_with(begins),
+                None => message.id == id,
+            });
+        let recipient_fits = self
+            .recipient
+            .as_ref()
+            .is_none_or(|ends| message.recipient.ends_with(ends));
         path_fits && id_fits && recipient_fits && (!self.once || message.arrived == 1)
     }
 
@@ -151,7 +162,9 @@ impl Fault {
     fn acts_on(&self, count: u64, dice: &mut fastrand::Rng) -> bool {
         count > self.after
             && self.first.is_none_or(|first| count - self.after <= first)
-            && self.every.is_none_or(|every| (count - self.after).is_multiple_of(every))
+            && self
+                .every
+                .is_none_or(|every| (count - self.after).is_multiple_of(every))
             && self.chance.is_none_or(|chance| dice.f64() < chance)
     }
 
@@ -179,7 +192,10 @@ fn number<T: FromStr>(value: &str) -> Result<T, &'static str> {
 }
 
 fn duration(value: &str) -> Result<Duration, &'static str> {
-    let duration = value.parse::<jiff::SignedDuration>().ok().and_then(|duration| duration.try_into().ok());
+    let duration = value
+        .parse::<jiff::SignedDuration>()
+        .ok()
+        .and_then(|duration| duration.try_into().ok());
     duration.ok_or("expected a duration such as 200ms, 2s or 1m")
 }
 
@@ -192,7 +208,8 @@ fn when(value: &str) -> Result<When, &'static str> {
     }
 }
 
-/// The faults in force, each with the number of requests that it met, and with dice that are the same in every run.
+/// The faults in force, each with the number of requests that it met, and with dice that are the
+/// same in every run.
 #[derive(Default)]
 pub(crate) struct Faults(Mutex<Vec<(Fault, u64, fastrand::Rng)>>);
 
@@ -209,7 +226,10 @@ impl Faults {
     /// The fault that acts on this request; one that does nothing if there is none.
     pub fn find(&self, path: &str, message: Option<&Message>) -> Fault {
         let mut faults = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        for (fault, count, dice) in faults.iter_mut().filter(|(fault, ..)| fault.meets(path, message)) {
+        for (fault, count, dice) in faults
+            .iter_mut()
+            .filter(|(fault, ..)| fault.meets(path, message))
+        {
             *count += 1;
             if fault.acts_on(*count, dice) {
                 return fault.clone();
@@ -225,8 +245,12 @@ mod tests {
 
     #[test]
     fn a_fault_acts_on_the_requests_that_it_names() {
-        let message =
-            Message { id: "m1".into(), recipient: "0105000500".into(), arrived: 1, ..Message::default() };
+        let message = Message {
+            id: "m1".into(),
+            recipient: "0105000500".into(),
+            arrived: 1,
+            ..Message::default()
+        };
         for (fault, expected) in [
             ("status=500", "xxxxxx"),
             ("status=500,after=2", "..xxxx"),
@@ -240,21 +264,41 @@ mod tests {
         ] {
             let faults = Faults::default();
             faults.set(vec![fault.parse().unwrap()]);
-            let acts = |_| if faults.find("/send", Some(&message)) == Fault::default() { '.' } else { 'x' };
+            let acts = |_| {
+                if faults.find("/send", Some(&message)) == Fault::default() {
+                    '.'
+                } else {
+                    'x'
+                }
+            };
             assert_eq!((0..6).map(acts).collect::<String>(), expected, "{fault}");
         }
         let faults = Faults::default();
         faults.set(vec!["status=500".parse().unwrap()]);
-        assert_eq!(faults.find("/v1/token", None), Fault::default(), "a login is no message");
+        assert_eq!(
+            faults.find("/v1/token", None),
+            Fault::default(),
+            "a login is no message"
+        );
     }
 
     #[test]
     fn what_is_no_fault_is_refused() {
-        for text in
-            ["", "stauts=500", "status", "status=500,reset", "delay=5", "cut=tail", "once=2", "first=x"]
-        {
+        for text in [
+            "",
+            "stauts=500",
+            "status",
+            "status=500,reset",
+            "delay=5",
+            "cut=tail",
+            "once=2",
+            "first=x",
+        ] {
             assert!(text.parse::<Fault>().is_err(), "{text}");
         }
-        assert_eq!(crate::magic_faults().len(), crate::MAGIC_HELP.lines().count());
+        assert_eq!(
+            crate::magic_faults().len(),
+            crate::MAGIC_HELP.lines().count()
+        );
     }
 }

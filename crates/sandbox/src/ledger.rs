@@ -11,7 +11,8 @@ use serde::Serialize;
 pub struct Counts {
     /// Whole requests, whatever the answer was.
     pub arrived: u32,
-    /// Those of them that were refused in plain words. Sending the message again after that is right.
+    /// Those of them that were refused in plain words. Sending the message again after that is
+    /// right.
     pub refused: u32,
     /// Those that the vendor accepted, whether its answer came through or not.
     pub accepted: u32,
@@ -30,7 +31,8 @@ pub struct Totals {
     pub messages: u64,
     /// Messages that arrived more than once.
     pub repeated: u64,
-    /// Messages that arrived again although the request before was not refused. There must never be one.
+    /// Messages that arrived again although the request before was not refused. There must never be
+    /// one.
     pub duplicates: u64,
 }
 
@@ -52,10 +54,14 @@ impl Ledger {
         self.book.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts a request before anything else happens to it, and tells how many there are now for this message.
+    /// Counts a request before anything else happens to it, and tells how many there are now for
+    /// this message.
     pub(crate) fn arrive(&self, id: &str) -> u32 {
         let mut book = self.book();
-        let id = book.counts.get_key_value(id).map_or_else(|| id.into(), |(known, _)| known.clone());
+        let id = book
+            .counts
+            .get_key_value(id)
+            .map_or_else(|| id.into(), |(known, _)| known.clone());
         book.order.push(id.clone());
         let counts = book.counts.entry(id).or_default();
         counts.arrived += 1;
@@ -74,7 +80,11 @@ impl Ledger {
 
     /// The requests for each message.
     pub fn all(&self) -> BTreeMap<String, Counts> {
-        self.book().counts.iter().map(|(id, counts)| (id.to_string(), *counts)).collect()
+        self.book()
+            .counts
+            .iter()
+            .map(|(id, counts)| (id.to_string(), *counts))
+            .collect()
     }
 
     /// Message ids in the order of their requests.
@@ -85,7 +95,10 @@ impl Ledger {
     /// The sums.
     pub fn totals(&self) -> Totals {
         let book = self.book();
-        let mut totals = Totals { messages: book.counts.len() as u64, ..Totals::default() };
+        let mut totals = Totals {
+            messages: book.counts.len() as u64,
+            ..Totals::default()
+        };
         for (id, counts) in &book.counts {
             totals.arrived += u64::from(counts.arrived);
             totals.refused += u64::from(counts.refused);
@@ -100,7 +113,9 @@ impl Ledger {
 
     /// Waits until so many requests have arrived in all; false if `timeout` was over first.
     pub fn wait_for(&self, arrived: usize, timeout: Duration) -> bool {
-        let waited = self.changed.wait_timeout_while(self.book(), timeout, |book| book.order.len() < arrived);
+        let waited = self
+            .changed
+            .wait_timeout_while(self.book(), timeout, |book| book.order.len() < arrived);
         !waited.unwrap_or_else(PoisonError::into_inner).1.timed_out()
     }
 }

@@ -1,7 +1,8 @@
 //! A stand-in for the vendor: a real HTTP server that accepts messages and sends them to nobody.
 //!
-//! It speaks the APIs of BizPpurio, Solapi, NHN Cloud and Twilio, and a generic one. It breaks in the ways that vendors break
-//! ([`Fault`]), and counts what arrived for each message id ([`Ledger`]). So it knows whether anything was sent twice.
+//! It speaks the APIs of BizPpurio, Solapi, NHN Cloud and Twilio, and a generic one. It breaks in
+//! the ways that vendors break ([`Fault`]), and counts what arrived for each message id
+//! ([`Ledger`]). So it knows whether anything was sent twice.
 //! All is kept in memory.
 //!
 //! ```
@@ -43,7 +44,8 @@ pub const FAULTS_HELP: &str = include_str!("faults.txt");
 /// What [`magic_faults`] do, for people: a line for each.
 pub const MAGIC_HELP: &str = include_str!("magic.txt");
 
-/// Faults that the last digits of the recipient choose, for trying out the agent without writing any.
+/// Faults that the last digits of the recipient choose, for trying out the agent without writing
+/// any.
 pub fn magic_faults() -> Vec<Fault> {
     let fault = |line: &str| line.split(' ').next()?.parse().ok();
     MAGIC_HELP.lines().filter_map(fault).collect()
@@ -61,9 +63,11 @@ impl Sandbox {
         let listener = Arc::new(Listener::bind(options.listen)?);
         let vendor = Arc::new(Vendor::new(options)?);
         let (accepting, serving) = (listener.clone(), vendor.clone());
-        std::thread::Builder::new().name("sandbox".to_owned()).spawn(move || {
-            accepting.accept_until_stop(move |stream| connection::serve(&serving, stream));
-        })?;
+        std::thread::Builder::new()
+            .name("sandbox".to_owned())
+            .spawn(move || {
+                accepting.accept_until_stop(move |stream| connection::serve(&serving, stream));
+            })?;
         Ok(Self { vendor, listener })
     }
 
@@ -82,12 +86,14 @@ impl Sandbox {
         self.vendor.faults.set(faults);
     }
 
-    /// Sets the balance at Solapi, NHN Cloud and Twilio. Messages are free, but are refused while it is 0.
+    /// Sets the balance at Solapi, NHN Cloud and Twilio. Messages are free, but are refused while
+    /// it is 0.
     pub fn set_balance(&self, balance: u32) {
         self.vendor.account.state().balance = balance;
     }
 
-    /// Replaces the opt-outs at Solapi, NHN Cloud and Twilio. Numbers are written as the vendor takes them.
+    /// Replaces the opt-outs at Solapi, NHN Cloud and Twilio. Numbers are written as the vendor
+    /// takes them.
     pub fn set_opt_outs(&self, numbers: &[&str]) {
         self.vendor.account.set_opt_outs(numbers.iter().copied());
     }
@@ -102,7 +108,8 @@ impl Sandbox {
         self.vendor.account.last_request(id)
     }
 
-    /// Plays a dead vendor: ends idle connections and refuses new ones. With `false` it is back, on the same port.
+    /// Plays a dead vendor: ends idle connections and refuses new ones. With `false` it is back, on
+    /// the same port.
     pub fn refuse(&self, refuse: bool) -> io::Result<()> {
         self.listener.refuse(refuse)
     }

@@ -1,7 +1,7 @@
 //! Accepts connections, and can refuse them for a while.
 //!
-//! Linux lets a listening socket be shut down and listen again. In between it keeps its port, and the kernel refuses
-//! every connection, as if no program were there.
+//! Linux lets a listening socket be shut down and listen again. In between it keeps its port, and
+//! the kernel refuses every connection, as if no program were there.
 
 use std::io::{self, ErrorKind};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -29,15 +29,24 @@ struct State {
 
 impl Listener {
     pub fn bind(wanted: SocketAddr) -> io::Result<Self> {
-        // A port that the kernel picks is lost when the socket is shut down. So one socket finds a free port, and
-        // the one that listens asks for it by number.
-        let family = if wanted.is_ipv4() { AddressFamily::INET } else { AddressFamily::INET6 };
+        // A port that the kernel picks is lost when the socket is shut down. So one socket finds a
+        // free port, and the one that listens asks for it by number.
+        let family = if wanted.is_ipv4() {
+            AddressFamily::INET
+        } else {
+            AddressFamily::INET6
+        };
         let finder = rustix::net::socket(family, SocketType::STREAM, None)?;
         sockopt::set_socket_reuseaddr(&finder, true)?;
         rustix::net::bind(&finder, &wanted)?;
         let address = rustix::net::getsockname(&finder)?.try_into()?;
         let socket = TcpListener::bind(address)?;
-        Ok(Self { address, socket, state: Mutex::default(), changed: Condvar::new() })
+        Ok(Self {
+            address,
+            socket,
+            state: Mutex::default(),
+            changed: Condvar::new(),
+        })
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -52,16 +61,21 @@ impl Listener {
             match accepted {
                 Ok((stream, _)) if !state.refusing && !state.stopped => {
                     let stream = Arc::new(stream);
-                    state.connections.retain(|connection| connection.strong_count() > 0);
+                    state
+                        .connections
+                        .retain(|connection| connection.strong_count() > 0);
                     state.connections.push(Arc::downgrade(&stream));
                     let serve = serve.clone();
                     // Without a thread the connection just ends, as at any overloaded server.
                     let _ = std::thread::Builder::new().spawn(move || serve(&stream));
                 }
                 Ok(_) => {}
-                // Shut down: wait until it listens again. Any other error, say too many open files, may pass.
+                // Shut down: wait until it listens again. Any other error, say too many open files,
+                // may pass.
                 Err(error) => {
-                    let pause = self.changed.wait_while(state, |state| state.refusing && !state.stopped);
+                    let pause = self
+                        .changed
+                        .wait_while(state, |state| state.refusing && !state.stopped);
                     if pause.unwrap_or_else(PoisonError::into_inner).stopped {
                         return;
                     }
@@ -102,7 +116,11 @@ impl Listener {
 
 impl State {
     fn end_connections(&mut self, how: Shutdown) {
-        for connection in self.connections.drain(..).filter_map(|connection| connection.upgrade()) {
+        for connection in self
+            .connections
+            .drain(..)
+            .filter_map(|connection| connection.upgrade())
+        {
             let _ = connection.shutdown(how); // fails where the client has gone
         }
     }

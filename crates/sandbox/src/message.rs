@@ -1,4 +1,5 @@
-//! The fields of a request that faults, reports and the ledger depend on, whichever API received it.
+//! The fields of a request that faults, reports and the ledger depend on, whichever API received
+//! it.
 
 /// What the vendor reads of a message.
 #[derive(Default)]

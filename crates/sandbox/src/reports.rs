@@ -1,4 +1,5 @@
-//! Delivery reports of BizPpurio: they wait until they are fetched and confirmed, or go to a webhook.
+//! Delivery reports of BizPpurio: they wait until they are fetched and confirmed, or go to a
+//! webhook.
 
 use std::collections::{HashSet, VecDeque};
 use std::io;
@@ -32,8 +33,12 @@ struct Webhook {
 impl Webhook {
     /// Posts the same fields as a poll returns, but in upper case.
     fn post(&self, report: &Report) {
-        let fields = report.fields.iter().map(|(name, value)| (name.to_uppercase(), value.clone()));
-        self.poster.post_at(report.due, Post::json(&self.url, &fields.collect()));
+        let fields = report
+            .fields
+            .iter()
+            .map(|(name, value)| (name.to_uppercase(), value.clone()));
+        self.poster
+            .post_at(report.due, Post::json(&self.url, &fields.collect()));
     }
 }
 
@@ -41,15 +46,23 @@ pub(crate) struct Reports {
     delay: Duration,
     waiting: Mutex<VecDeque<Report>>,
     webhook: Option<Webhook>,
-    /// Makes the vendor's keys. It begins with the time, so that they differ from those of an earlier start.
+    /// Makes the vendor's keys. It begins with the time, so that they differ from those of an
+    /// earlier start.
     next_key: AtomicU64,
 }
 
 impl Reports {
     pub fn new(delay: Duration, webhook: Option<String>) -> io::Result<Self> {
-        let webhook = webhook.map(|url| Poster::start().map(|poster| Webhook { url, poster })).transpose()?;
+        let webhook = webhook
+            .map(|url| Poster::start().map(|poster| Webhook { url, poster }))
+            .transpose()?;
         let next_key = AtomicU64::new(Timestamp::now().as_microsecond().unsigned_abs());
-        Ok(Self { delay, waiting: Mutex::default(), webhook, next_key })
+        Ok(Self {
+            delay,
+            waiting: Mutex::default(),
+            webhook,
+            next_key,
+        })
     }
 
     fn waiting(&self) -> MutexGuard<'_, VecDeque<Report>> {
@@ -78,9 +91,15 @@ impl Reports {
                 "result": result.to_string(),
                 "refkey": message.id,
             });
-            let Value::Object(fields) = fields else { return };
+            let Value::Object(fields) = fields else {
+                return;
+            };
             let account = message.account.clone();
-            self.deliver(Report { due: Instant::now() + self.delay, account, fields });
+            self.deliver(Report {
+                due: Instant::now() + self.delay,
+                account,
+                fields,
+            });
         };
         match plan {
             ReportPlan::None => {}
@@ -115,13 +134,19 @@ impl Reports {
             return Vec::new();
         }
         let waiting = self.waiting();
-        let due = waiting.iter().filter(|report| report.due <= Instant::now() && report.account == account);
-        due.take(FETCHED_MAX).map(|report| report.fields.clone()).collect()
+        let due = waiting
+            .iter()
+            .filter(|report| report.due <= Instant::now() && report.account == account);
+        due.take(FETCHED_MAX)
+            .map(|report| report.fields.clone())
+            .collect()
     }
 
     /// Posts the reports of a message to the webhook again. False if there are none.
     pub fn post_again(&self, account: &str, key: &str) -> bool {
-        let (Some(webhook), waiting) = (&self.webhook, self.waiting()) else { return false };
+        let (Some(webhook), waiting) = (&self.webhook, self.waiting()) else {
+            return false;
+        };
         let found: Vec<&Report> = waiting
             .iter()
             .filter(|report| report.account == account && report.fields["cmsgid"] == key)
@@ -132,8 +157,11 @@ impl Reports {
 
     /// Forgets reports.
     pub fn confirm(&self, msgids: HashSet<&str>) {
-        let confirmed =
-            |report: &Report| report.fields["msgid"].as_str().is_some_and(|id| msgids.contains(id));
+        let confirmed = |report: &Report| {
+            report.fields["msgid"]
+                .as_str()
+                .is_some_and(|id| msgids.contains(id))
+        };
         self.waiting().retain(|report| !confirmed(report));
     }
 }

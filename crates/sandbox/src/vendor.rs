@@ -1,4 +1,5 @@
-//! What the vendor does with a request: counts it, lets a fault meet it, accepts the message, answers.
+//! What the vendor does with a request: counts it, lets a fault meet it, accepts the message,
+//! answers.
 
 use std::io;
 
@@ -42,7 +43,13 @@ impl Vendor {
         let faults = Faults::default();
         faults.set(options.faults);
         let reports = Reports::new(options.report_delay, options.webhook)?;
-        Ok(Self { account, ledger: Ledger::default(), faults, reports, login: options.login })
+        Ok(Self {
+            account,
+            ledger: Ledger::default(),
+            faults,
+            reports,
+            login: options.login,
+        })
     }
 
     /// The answer, and the fault that says how it is to be delivered.
@@ -62,9 +69,17 @@ impl Vendor {
     }
 
     fn call(&self, protocol: &'static dyn Protocol, head: &Head, body: &[u8]) -> (Answer, Fault) {
-        let call = Call { protocol, account: &self.account, ledger: &self.ledger, faults: &self.faults };
+        let call = Call {
+            protocol,
+            account: &self.account,
+            ledger: &self.ledger,
+            faults: &self.faults,
+        };
         let (mut answer, fault) = match head.method.as_str() {
-            "POST" => call.submit(Request { head: head.clone(), body: body.to_vec() }),
+            "POST" => call.submit(Request {
+                head: head.clone(),
+                body: body.to_vec(),
+            }),
             _ => call.query(head),
         };
         if let Action::Status(status) = fault.action {
@@ -80,7 +95,8 @@ impl Vendor {
         match (method, path) {
             ("GET", "/") => Answer::text(200, WELCOME),
             ("GET", "/sandbox/arrivals") => {
-                let arrivals = json!({"totals": self.ledger.totals(), "messages": self.ledger.all()});
+                let arrivals =
+                    json!({"totals": self.ledger.totals(), "messages": self.ledger.all()});
                 Answer::json(200, arrivals.to_string())
             }
             ("PUT", "/sandbox/faults") => {
@@ -103,7 +119,8 @@ impl Vendor {
                 Err(_) => Answer::text(422, "expected a whole number\n"),
             },
             ("PUT", "/sandbox/opt-outs") => {
-                self.account.set_opt_outs(String::from_utf8_lossy(body).split_whitespace());
+                self.account
+                    .set_opt_outs(String::from_utf8_lossy(body).split_whitespace());
                 Answer::text(200, "ok\n")
             }
             _ => Answer::text(404, "Not found. GET / lists the endpoints.\n"),
@@ -148,10 +165,15 @@ impl Vendor {
         if let Some(code) = message.refusal {
             return bizppurio::answer(code, json!({"refkey": message.id}));
         }
-        self.ledger.change(&message.id, |counts| counts.accepted += 1);
+        self.ledger
+            .change(&message.id, |counts| counts.accepted += 1);
         if path == "/v3/message" {
             // BizPpurio accepts messages without credit, and says so only in their reports.
-            let plan = if self.account.state().balance > 0 { fault.report } else { ReportPlan::Result(9070) };
+            let plan = if self.account.state().balance > 0 {
+                fault.report
+            } else {
+                ReportPlan::Result(9070)
+            };
             let key = self.reports.add(message, plan);
             bizppurio::answer(1000, json!({"refkey": message.id, "messagekey": key}))
         } else {
@@ -160,7 +182,8 @@ impl Vendor {
     }
 }
 
-/// Whether an answer says for certain that no message was accepted. BizPpurio's 3011 is an "unknown error".
+/// Whether an answer says for certain that no message was accepted. BizPpurio's 3011 is an "unknown
+/// error".
 fn refuses(answer: &Answer, fault: &Fault) -> bool {
     match answer.status {
         307 | 308 => true,
@@ -172,6 +195,14 @@ fn refuses(answer: &Answer, fault: &Fault) -> bool {
 
 /// A page as proxies send it.
 fn page(status: u16) -> Answer {
-    let answer = Answer::new(status, "text/html", format!("<html><body><h1>{status}</h1></body></html>\n"));
-    if (300..400).contains(&status) { answer.header("Location", "/redirected") } else { answer }
+    let answer = Answer::new(
+        status,
+        "text/html",
+        format!("<html><body><h1>{status}</h1></body></html>\n"),
+    );
+    if (300..400).contains(&status) {
+        answer.header("Location", "/redirected")
+    } else {
+        answer
+    }
 }

@@ -21,14 +21,21 @@ pub(crate) struct Post {
 impl Post {
     pub fn json(url: &str, body: &serde_json::Value) -> Self {
         let headers = vec![("Content-Type", "application/json".to_owned())];
-        Self { url: url.to_owned(), headers, body: body.to_string(), chunked: false }
+        Self {
+            url: url.to_owned(),
+            headers,
+            body: body.to_string(),
+            chunked: false,
+        }
     }
 
     fn succeeds(&self, agent: &Agent) -> bool {
         let request = self
             .headers
             .iter()
-            .fold(agent.post(&self.url), |request, (name, value)| request.header(*name, value));
+            .fold(agent.post(&self.url), |request, (name, value)| {
+                request.header(*name, value)
+            });
         let answer = match self.chunked {
             true => request.send(SendBody::from_reader(&mut self.body.as_bytes())),
             false => request.send(&self.body),
@@ -43,7 +50,9 @@ pub(crate) struct Poster(Sender<(Instant, Post)>);
 impl Poster {
     pub fn start() -> io::Result<Self> {
         let (sender, receiver) = channel();
-        std::thread::Builder::new().name("sandbox-webhook".to_owned()).spawn(|| run(receiver))?;
+        std::thread::Builder::new()
+            .name("sandbox-webhook".to_owned())
+            .spawn(|| run(receiver))?;
         Ok(Self(sender))
     }
 
@@ -53,8 +62,14 @@ impl Poster {
 }
 
 fn run(posts: Receiver<(Instant, Post)>) {
-    let config = Agent::config_builder().timeout_global(Some(Duration::from_secs(5))).max_redirects(0);
-    let agent = config.proxy(None).http_status_as_error(false).build().new_agent();
+    let config = Agent::config_builder()
+        .timeout_global(Some(Duration::from_secs(5)))
+        .max_redirects(0);
+    let agent = config
+        .proxy(None)
+        .http_status_as_error(false)
+        .build()
+        .new_agent();
     for (due, post) in posts {
         sleep(due.saturating_duration_since(Instant::now()));
         for _ in 0..POSTS_MAX {

@@ -1,4 +1,5 @@
-//! The sandbox as its clients see it. What is broken is looked at on a plain socket, since an HTTP client would hide it.
+//! The sandbox as its clients see it. What is broken is looked at on a plain socket, since an HTTP
+//! client would hide it.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -12,21 +13,39 @@ const SOON: Duration = Duration::from_secs(10);
 
 fn sandbox(faults: &[&str]) -> Sandbox {
     let faults = faults.iter().map(|fault| fault.parse().unwrap()).collect();
-    Sandbox::start(Options { faults, report_delay: Duration::ZERO, ..Options::default() }).unwrap()
+    Sandbox::start(Options {
+        faults,
+        report_delay: Duration::ZERO,
+        ..Options::default()
+    })
+    .unwrap()
 }
 
 /// Status and body.
 fn post(vendor: &Sandbox, path: &str, login: &str, body: &Value) -> (u16, Value) {
-    let agent =
-        ureq::Agent::config_builder().http_status_as_error(false).max_redirects(0).build().new_agent();
-    let request = agent.post(format!("http://{}{path}", vendor.address())).header("Authorization", login);
+    let agent = ureq::Agent::config_builder()
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .build()
+        .new_agent();
+    let request = agent
+        .post(format!("http://{}{path}", vendor.address()))
+        .header("Authorization", login);
     let mut answer = request.send(body.to_string()).unwrap();
     let text = answer.body_mut().read_to_string().unwrap();
-    (answer.status().as_u16(), serde_json::from_str(&text).unwrap_or_default())
+    (
+        answer.status().as_u16(),
+        serde_json::from_str(&text).unwrap_or_default(),
+    )
 }
 
 fn log_in(vendor: &Sandbox) -> String {
-    let (_, answer) = post(vendor, "/v1/token", "Basic YnJhbmNoMDE6c2VjcmV0", &json!({})); // branch01:secret
+    let (_, answer) = post(
+        vendor,
+        "/v1/token",
+        "Basic YnJhbmNoMDE6c2VjcmV0",
+        &json!({}),
+    ); // branch01:secret
     format!("Bearer {}", answer["accesstoken"].as_str().unwrap())
 }
 
@@ -56,12 +75,33 @@ fn bizppurio_accepts_what_is_right_and_counts_all() {
         ("", sms("nobody", "x"), 3005),
     ] {
         let (status, answer) = post(&vendor, "/v3/message", login, &message);
-        assert_eq!((status == 200, &answer["code"]), (code == 1000, &json!(code)), "{message}");
+        assert_eq!(
+            (status == 200, &answer["code"]),
+            (code == 1000, &json!(code)),
+            "{message}"
+        );
     }
-    assert_eq!(vendor.ledger().counts("good"), Counts { arrived: 2, refused: 0, accepted: 2 });
-    assert_eq!(vendor.ledger().counts("long"), Counts { arrived: 1, refused: 1, accepted: 0 });
+    assert_eq!(
+        vendor.ledger().counts("good"),
+        Counts {
+            arrived: 2,
+            refused: 0,
+            accepted: 2
+        }
+    );
+    assert_eq!(
+        vendor.ledger().counts("long"),
+        Counts {
+            arrived: 1,
+            refused: 1,
+            accepted: 0
+        }
+    );
     let totals = vendor.ledger().totals();
-    assert_eq!((totals.arrived, totals.refused, totals.duplicates), (10, 8, 1));
+    assert_eq!(
+        (totals.arrived, totals.refused, totals.duplicates),
+        (10, 8, 1)
+    );
 }
 
 #[test]
@@ -80,48 +120,111 @@ fn each_fault_does_what_its_description_says() {
         ("close=idle", whole, "}", false, (0, 1)),
         ("reset=idle", whole, "}", true, (0, 1)),
         ("status=500", "HTTP/1.1 500 ", "</html>\n", false, (0, 0)),
-        ("status=500,accepted=yes", "HTTP/1.1 500 ", "</html>\n", false, (0, 1)),
+        (
+            "status=500,accepted=yes",
+            "HTTP/1.1 500 ",
+            "</html>\n",
+            false,
+            (0, 1),
+        ),
         ("status=307", "HTTP/1.1 307 ", "</html>\n", false, (1, 0)),
-        ("code=5002,retry_after=7", "HTTP/1.1 429 ", "}", false, (1, 0)),
+        (
+            "code=5002,retry_after=7",
+            "HTTP/1.1 429 ",
+            "}",
+            false,
+            (1, 0),
+        ),
         ("code=3011", "HTTP/1.1 400 ", "}", false, (0, 0)),
     ] {
         let vendor = sandbox(&[fault]);
         let mut stream = TcpStream::connect(vendor.address()).unwrap();
         stream.set_read_timeout(Some(SOON)).unwrap();
-        let head =
-            "POST /send HTTP/1.1\r\nConnection: close\r\nX-Reference: m\r\nContent-Length: 2\r\n\r\n{}";
+        let head = "POST /send HTTP/1.1\r\nConnection: close\r\nX-Reference: m\r\nContent-Length: 2\r\n\r\n{}";
         stream.write_all(head.as_bytes()).unwrap();
         let mut answer = Vec::new();
-        let ended = stream.read_to_end(&mut answer).map_err(|error| error.kind());
-        assert_eq!(ended.err(), reset.then_some(ErrorKind::ConnectionReset), "{fault}");
+        let ended = stream
+            .read_to_end(&mut answer)
+            .map_err(|error| error.kind());
+        assert_eq!(
+            ended.err(),
+            reset.then_some(ErrorKind::ConnectionReset),
+            "{fault}"
+        );
         let answer = String::from_utf8(answer).unwrap();
-        assert!(answer.starts_with(begins) && answer.ends_with(ends), "{fault}: {answer}");
+        assert!(
+            answer.starts_with(begins) && answer.ends_with(ends),
+            "{fault}: {answer}"
+        );
         assert_eq!(answer.is_empty(), begins.is_empty(), "{fault}: {answer}");
-        assert_eq!(answer.contains("Retry-After: 7\r\n"), fault.contains("retry_after"), "{fault}: {answer}");
+        assert_eq!(
+            answer.contains("Retry-After: 7\r\n"),
+            fault.contains("retry_after"),
+            "{fault}: {answer}"
+        );
         let (refused, accepted) = counts;
-        assert_eq!(vendor.ledger().counts("m"), Counts { arrived: 1, refused, accepted }, "{fault}");
+        assert_eq!(
+            vendor.ledger().counts("m"),
+            Counts {
+                arrived: 1,
+                refused,
+                accepted
+            },
+            "{fault}"
+        );
     }
 }
 
 #[test]
 fn reports_can_be_fetched_until_they_are_confirmed() {
-    let vendor =
-        sandbox(&["id=no,report=no", "id=twice,report=twice", "id=other,report=fallback", "id=lost,reset"]);
+    let vendor = sandbox(&[
+        "id=no,report=no",
+        "id=twice,report=twice",
+        "id=other,report=fallback",
+        "id=lost,reset",
+    ]);
     let login = log_in(&vendor);
     for id in ["plain", "no", "twice", "other"] {
         assert_eq!(post(&vendor, "/v3/message", &login, &sms(id, "x")).0, 200);
     }
-    let fetch =
-        || post(&vendor, "/v1/result/request", &login, &json!({"account": "branch01"})).1["report"].take();
+    let fetch = || {
+        post(
+            &vendor,
+            "/v1/result/request",
+            &login,
+            &json!({"account": "branch01"}),
+        )
+        .1["report"]
+            .take()
+    };
     let brief = |reports: &Value| -> Vec<String> {
-        let line = |r: &Value| format!("{} {}", r["refkey"].as_str().unwrap(), r["result"].as_str().unwrap());
+        let line = |r: &Value| {
+            format!(
+                "{} {}",
+                r["refkey"].as_str().unwrap(),
+                r["result"].as_str().unwrap()
+            )
+        };
         reports.as_array().unwrap().iter().map(line).collect()
     };
     let reports = fetch();
-    let expected = ["plain 4100", "twice 4100", "twice 4100", "other 7308", "other 4100"];
-    assert_eq!((brief(&reports), brief(&fetch())), (expected.map(String::from).into(), brief(&reports)));
-    let confirmed = json!({"msgid": [{"msgid": reports[0]["msgid"]}, {"msgid": reports[1]["msgid"]}]});
-    assert_eq!(post(&vendor, "/v1/result/confirm", &login, &confirmed).1["code"], 1000);
+    let expected = [
+        "plain 4100",
+        "twice 4100",
+        "twice 4100",
+        "other 7308",
+        "other 4100",
+    ];
+    assert_eq!(
+        (brief(&reports), brief(&fetch())),
+        (expected.map(String::from).into(), brief(&reports))
+    );
+    let confirmed =
+        json!({"msgid": [{"msgid": reports[0]["msgid"]}, {"msgid": reports[1]["msgid"]}]});
+    assert_eq!(
+        post(&vendor, "/v1/result/confirm", &login, &confirmed).1["code"],
+        1000
+    );
     assert_eq!(brief(&fetch()), expected[3..]);
 }
 
@@ -129,14 +232,21 @@ fn reports_can_be_fetched_until_they_are_confirmed() {
 fn a_webhook_gets_a_report_until_it_says_200() {
     let receiver = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let webhook = Some(format!("http://{}/hook", receiver.local_addr().unwrap()));
-    let vendor = Sandbox::start(Options { webhook, ..Options::default() }).unwrap();
+    let vendor = Sandbox::start(Options {
+        webhook,
+        ..Options::default()
+    })
+    .unwrap();
     let login = log_in(&vendor);
     let (_, sent) = post(&vendor, "/v3/message", &login, &sms("m", "x"));
     for status in [500, 200] {
         let mut connection = Connection::new(receiver.accept().unwrap().0, SOON, SOON);
         let head = connection.head().unwrap();
         let report: Value = serde_json::from_slice(connection.body(&head).unwrap()).unwrap();
-        assert_eq!((&report["CMSGID"], &report["REFKEY"]), (&sent["messagekey"], &json!("m")));
+        assert_eq!(
+            (&report["CMSGID"], &report["REFKEY"]),
+            (&sent["messagekey"], &json!("m"))
+        );
         connection.answer(&Answer::text(status, ""), false).unwrap();
     }
 }
@@ -155,32 +265,71 @@ fn it_refuses_and_comes_back_on_the_same_port() {
                 ErrorKind::ConnectionRefused
             );
             vendor.refuse(false).unwrap();
-            assert_eq!(post(&vendor, "/send", "", &json!({"reference": "quick"})).0, 200);
+            assert_eq!(
+                post(&vendor, "/send", "", &json!({"reference": "quick"})).0,
+                200
+            );
         }
-        assert_eq!(slow.join().unwrap(), 200, "a request on its way is answered");
+        assert_eq!(
+            slow.join().unwrap(),
+            200,
+            "a request on its way is answered"
+        );
     });
-    assert_eq!(idle.read(&mut [0]).unwrap(), 0, "an idle connection has ended");
+    assert_eq!(
+        idle.read(&mut [0]).unwrap(),
+        0,
+        "an idle connection has ended"
+    );
     assert_eq!(vendor.ledger().counts("quick").arrived, 20);
     let address = vendor.address();
     drop(vendor);
-    assert_eq!(TcpStream::connect(address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
+    assert_eq!(
+        TcpStream::connect(address).unwrap_err().kind(),
+        ErrorKind::ConnectionRefused
+    );
 }
 
 #[test]
 fn it_can_be_watched_and_steered_from_outside() {
     let vendor = sandbox(&[]);
     let url = |path: &str| format!("http://{}{path}", vendor.address());
-    ureq::put(url("/sandbox/faults")).send("id=m,code=5002,first=1\n\nstatus=500\n").unwrap();
+    ureq::put(url("/sandbox/faults"))
+        .send("id=m,code=5002,first=1\n\nstatus=500\n")
+        .unwrap();
     assert!(ureq::put(url("/sandbox/faults")).send("nonsense").is_err());
     for status in [429, 500] {
-        assert_eq!(post(&vendor, "/send", "", &json!({"message_id": "m", "to": "010"})).0, status);
+        assert_eq!(
+            post(
+                &vendor,
+                "/send",
+                "",
+                &json!({"message_id": "m", "to": "010"})
+            )
+            .0,
+            status
+        );
     }
-    let arrivals = ureq::get(url("/sandbox/arrivals")).call().unwrap().body_mut().read_to_string().unwrap();
+    let arrivals = ureq::get(url("/sandbox/arrivals"))
+        .call()
+        .unwrap()
+        .body_mut()
+        .read_to_string()
+        .unwrap();
     let arrivals: Value = serde_json::from_str(&arrivals).unwrap();
-    assert_eq!(arrivals["messages"]["m"], json!({"arrived": 2, "refused": 1, "accepted": 0}));
-    assert!(ureq::get(url("/messages/m")).call().is_err(), "not accepted");
+    assert_eq!(
+        arrivals["messages"]["m"],
+        json!({"arrived": 2, "refused": 1, "accepted": 0})
+    );
+    assert!(
+        ureq::get(url("/messages/m")).call().is_err(),
+        "not accepted"
+    );
     vendor.set_faults(vec![]);
-    assert_eq!(post(&vendor, "/send", "", &json!({"message_id": "m"})).0, 200);
+    assert_eq!(
+        post(&vendor, "/send", "", &json!({"message_id": "m"})).0,
+        200
+    );
     assert!(ureq::get(url("/messages/m")).call().is_ok());
     let begin = Instant::now();
     assert!(!vendor.ledger().wait_for(4, Duration::from_millis(20)) && begin.elapsed() < SOON);

@@ -1,7 +1,9 @@
-//! The C side: SQLite's callbacks as thin shells around `Disk`. All the unsafe code of the simulation is here.
+//! The C side: SQLite's callbacks as thin shells around `Disk`. All the unsafe code of the
+//! simulation is here.
 //!
-//! Sound because SQLite calls an open file's methods only between its `xOpen` and its `xClose`, with buffers of the
-//! length it says; regions of shared memory live in boxes that stay until every handle that mapped them has unmapped.
+//! Sound because SQLite calls an open file's methods only between its `xOpen` and its `xClose`,
+//! with buffers of the length it says; regions of shared memory live in boxes that stay until every
+//! handle that mapped them has unmapped.
 
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::Once;
@@ -65,7 +67,8 @@ pub(super) fn register() {
             xGetSystemCall: None,
             xNextSystemCall: None,
         }));
-        // SAFETY: the VFS is leaked, so it lives as long as SQLite; all callbacks are static functions.
+        // SAFETY: the VFS is leaked, so it lives as long as SQLite; all callbacks are static
+        // functions.
         let result = unsafe { ffi::sqlite3_vfs_register(vfs, 1) };
         assert_eq!(result, ffi::SQLITE_OK, "SQLite takes the VFS");
     });
@@ -140,7 +143,9 @@ unsafe extern "C" fn read(
     // SAFETY: `to` has `amount` bytes.
     let to = unsafe { std::slice::from_raw_parts_mut(to.cast::<u8>(), amount as usize) };
     let disk = disk();
-    let Ok(handle) = disk.handle(unsafe { id(file) }) else { return ffi::SQLITE_IOERR_READ };
+    let Ok(handle) = disk.handle(unsafe { id(file) }) else {
+        return ffi::SQLITE_IOERR_READ;
+    };
     let live = &disk.files[handle.file].live;
     let from = (at as usize).min(live.len());
     let there = (live.len() - from).min(to.len());
@@ -160,28 +165,45 @@ unsafe extern "C" fn write(
 ) -> c_int {
     // SAFETY: `from` has `amount` bytes.
     let bytes = unsafe { std::slice::from_raw_parts(from.cast::<u8>(), amount as usize) }.to_vec();
-    let change = Change::Write { at: at as usize, bytes };
-    result(disk().change(unsafe { id(file) }, change), ffi::SQLITE_IOERR_WRITE)
+    let change = Change::Write {
+        at: at as usize,
+        bytes,
+    };
+    result(
+        disk().change(unsafe { id(file) }, change),
+        ffi::SQLITE_IOERR_WRITE,
+    )
 }
 
 unsafe extern "C" fn truncate(file: *mut ffi::sqlite3_file, size: ffi::sqlite3_int64) -> c_int {
-    result(disk().change(unsafe { id(file) }, Change::Truncate(size as usize)), ffi::SQLITE_IOERR_TRUNCATE)
+    result(
+        disk().change(unsafe { id(file) }, Change::Truncate(size as usize)),
+        ffi::SQLITE_IOERR_TRUNCATE,
+    )
 }
 
 unsafe extern "C" fn sync(file: *mut ffi::sqlite3_file, _flags: c_int) -> c_int {
     result(disk().sync(unsafe { id(file) }), ffi::SQLITE_IOERR_FSYNC)
 }
 
-unsafe extern "C" fn file_size(file: *mut ffi::sqlite3_file, size: *mut ffi::sqlite3_int64) -> c_int {
+unsafe extern "C" fn file_size(
+    file: *mut ffi::sqlite3_file,
+    size: *mut ffi::sqlite3_int64,
+) -> c_int {
     let disk = disk();
-    let Ok(handle) = disk.handle(unsafe { id(file) }) else { return ffi::SQLITE_IOERR_FSTAT };
+    let Ok(handle) = disk.handle(unsafe { id(file) }) else {
+        return ffi::SQLITE_IOERR_FSTAT;
+    };
     // SAFETY: SQLite gives a place.
     unsafe { *size = disk.files[handle.file].live.len() as i64 };
     ffi::SQLITE_OK
 }
 
 unsafe extern "C" fn lock(file: *mut ffi::sqlite3_file, level: c_int) -> c_int {
-    result(disk().lock(unsafe { id(file) }, level), ffi::SQLITE_IOERR_LOCK)
+    result(
+        disk().lock(unsafe { id(file) }, level),
+        ffi::SQLITE_IOERR_LOCK,
+    )
 }
 
 unsafe extern "C" fn unlock(file: *mut ffi::sqlite3_file, level: c_int) -> c_int {
@@ -200,7 +222,11 @@ unsafe extern "C" fn check_reserved(file: *mut ffi::sqlite3_file, found: *mut c_
     }
 }
 
-unsafe extern "C" fn file_control(_file: *mut ffi::sqlite3_file, op: c_int, _arg: *mut c_void) -> c_int {
+unsafe extern "C" fn file_control(
+    _file: *mut ffi::sqlite3_file,
+    op: c_int,
+    _arg: *mut c_void,
+) -> c_int {
     match op {
         onceward_wal::SYNC_FOLDER => result(disk().sync_folder(), ffi::SQLITE_IOERR_DIR_FSYNC),
         _ => ffi::SQLITE_NOTFOUND,
@@ -211,7 +237,8 @@ unsafe extern "C" fn sector_size(_file: *mut ffi::sqlite3_file) -> c_int {
     4096
 }
 
-/// As SQLite's own VFS says of Unix files: a write changes no byte beside it, even when power is cut.
+/// As SQLite's own VFS says of Unix files: a write changes no byte beside it, even when power is
+/// cut.
 unsafe extern "C" fn characteristics(_file: *mut ffi::sqlite3_file) -> c_int {
     ffi::SQLITE_IOCAP_POWERSAFE_OVERWRITE
 }
@@ -239,11 +266,19 @@ unsafe extern "C" fn shm_map(
     }
 }
 
-unsafe extern "C" fn shm_lock(file: *mut ffi::sqlite3_file, first: c_int, n: c_int, flags: c_int) -> c_int {
+unsafe extern "C" fn shm_lock(
+    file: *mut ffi::sqlite3_file,
+    first: c_int,
+    n: c_int,
+    flags: c_int,
+) -> c_int {
     let mask = (((1u16 << n) - 1) << first) as u8;
     let lock = flags & ffi::SQLITE_SHM_LOCK != 0;
     let exclusive = flags & ffi::SQLITE_SHM_EXCLUSIVE != 0;
-    result(disk().shm_lock(unsafe { id(file) }, mask, lock, exclusive), ffi::SQLITE_IOERR_SHMLOCK)
+    result(
+        disk().shm_lock(unsafe { id(file) }, mask, lock, exclusive),
+        ffi::SQLITE_IOERR_SHMLOCK,
+    )
 }
 
 unsafe extern "C" fn shm_barrier(_file: *mut ffi::sqlite3_file) {}
@@ -253,13 +288,20 @@ unsafe extern "C" fn shm_unmap(file: *mut ffi::sqlite3_file, _delete: c_int) -> 
     ffi::SQLITE_OK
 }
 
-unsafe extern "C" fn delete(_vfs: *mut ffi::sqlite3_vfs, path: *const c_char, sync_folder: c_int) -> c_int {
+unsafe extern "C" fn delete(
+    _vfs: *mut ffi::sqlite3_vfs,
+    path: *const c_char,
+    sync_folder: c_int,
+) -> c_int {
     let path = unsafe { name(path) }.unwrap_or_default();
     let mut disk = disk();
     if !disk.names.contains_key(path) {
         return ffi::SQLITE_IOERR_DELETE_NOENT;
     }
-    result(disk.delete(path, sync_folder != 0), ffi::SQLITE_IOERR_DELETE)
+    result(
+        disk.delete(path, sync_folder != 0),
+        ffi::SQLITE_IOERR_DELETE,
+    )
 }
 
 unsafe extern "C" fn access(
@@ -268,7 +310,9 @@ unsafe extern "C" fn access(
     _flags: c_int,
     found: *mut c_int,
 ) -> c_int {
-    let there = disk().names.contains_key(unsafe { name(path) }.unwrap_or_default());
+    let there = disk()
+        .names
+        .contains_key(unsafe { name(path) }.unwrap_or_default());
     // SAFETY: SQLite gives a place.
     unsafe { *found = c_int::from(there) };
     ffi::SQLITE_OK
@@ -291,7 +335,11 @@ unsafe extern "C" fn full_path(
     ffi::SQLITE_OK
 }
 
-unsafe extern "C" fn randomness(_vfs: *mut ffi::sqlite3_vfs, amount: c_int, to: *mut c_char) -> c_int {
+unsafe extern "C" fn randomness(
+    _vfs: *mut ffi::sqlite3_vfs,
+    amount: c_int,
+    to: *mut c_char,
+) -> c_int {
     // SAFETY: `to` has `amount` bytes.
     let to = unsafe { std::slice::from_raw_parts_mut(to.cast::<u8>(), amount as usize) };
     let mut disk = disk();
@@ -310,12 +358,19 @@ unsafe extern "C" fn sleep(_vfs: *mut ffi::sqlite3_vfs, microseconds: c_int) -> 
     microseconds
 }
 
-unsafe extern "C" fn last_error(_vfs: *mut ffi::sqlite3_vfs, _room: c_int, _to: *mut c_char) -> c_int {
+unsafe extern "C" fn last_error(
+    _vfs: *mut ffi::sqlite3_vfs,
+    _room: c_int,
+    _to: *mut c_char,
+) -> c_int {
     0
 }
 
 /// Milliseconds of the Julian day.
-unsafe extern "C" fn current_time(_vfs: *mut ffi::sqlite3_vfs, to: *mut ffi::sqlite3_int64) -> c_int {
+unsafe extern "C" fn current_time(
+    _vfs: *mut ffi::sqlite3_vfs,
+    to: *mut ffi::sqlite3_int64,
+) -> c_int {
     const UNIX_EPOCH_JULIAN_MS: i64 = 210_866_760_000_000;
     // SAFETY: SQLite gives a place.
     unsafe { *to = UNIX_EPOCH_JULIAN_MS + disk().now_ms };

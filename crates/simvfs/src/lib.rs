@@ -1,13 +1,17 @@
-//! A disk in memory under the real SQLite: it can lose power, tear sectors, fill up, fail, and lie about a sync.
+//! A disk in memory under the real SQLite: it can lose power, tear sectors, fill up, fail, and lie
+//! about a sync.
 //!
-//! One disk for the process, registered as SQLite's default VFS, so whatever opens a database opens it here. Every
-//! file keeps what is *live* (the page cache: what a reader sees) and what is *durable* (after a power cut), with the
-//! writes in between in their order. [`revive`] makes the disk of the next start: after a kill all that is live, after
-//! a power cut what is durable and, for each file by itself, any subset of the writes that were not synced, the last of
-//! them torn at a sector. Shared memory and locks are in memory too, so several connections work as in real life.
+//! One disk for the process, registered as SQLite's default VFS, so whatever opens a database opens
+//! it here. Every file keeps what is *live* (the page cache: what a reader sees) and what is
+//! *durable* (after a power cut), with the writes in between in their order. [`revive`] makes the
+//! disk of the next start: after a kill all that is live, after a power cut what is durable and,
+//! for each file by itself, any subset of the writes that were not synced, the last of them torn at
+//! a sector. Shared memory and locks are in memory too, so several connections work as in real
+//! life.
 //!
-//! Made for one thread: calls are serialised by one lock, the time stands still unless somebody moves it, and a wait
-//! for a lock is told to a hook. `ffi.rs` holds the C side and all the unsafe code.
+//! Made for one thread: calls are serialised by one lock, the time stands still unless somebody
+//! moves it, and a wait for a lock is told to a hook. `ffi.rs` holds the C side and all the unsafe
+//! code.
 
 mod ffi;
 
@@ -32,8 +36,8 @@ pub enum Fault {
     Lies,
     /// As on a full disk, once.
     Full,
-    /// A sync fails, and the system takes what it could not write for written (as Linux does): only a power cut shows
-    /// that it is not there.
+    /// A sync fails, and the system takes what it could not write for written (as Linux does): only
+    /// a power cut shows that it is not there.
     Forgets,
 }
 
@@ -68,10 +72,15 @@ impl Change {
 
     /// What of it reached the platter before the power went: whole sectors, `keep` of them.
     fn torn(&self, keep: u64) -> Option<Self> {
-        let Self::Write { at, bytes } = self else { return None };
+        let Self::Write { at, bytes } = self else {
+            return None;
+        };
         let first = SECTOR - at % SECTOR;
         let cut = (first + keep as usize % (bytes.len() / SECTOR + 1) * SECTOR).min(bytes.len());
-        Some(Self::Write { at: *at, bytes: bytes[..cut].to_vec() })
+        Some(Self::Write {
+            at: *at,
+            bytes: bytes[..cut].to_vec(),
+        })
     }
 }
 
@@ -124,7 +133,8 @@ struct Disk {
     opens_foreign: bool,
     /// Writes that change no byte are dropped in files whose name ends with this.
     drops_rewrites: Option<&'static str>,
-    /// A write that changes no byte destroys those bytes and kills the process, in files whose name ends with this.
+    /// A write that changes no byte destroys those bytes and kills the process, in files whose name
+    /// ends with this.
     garbles_rewrites: Option<&'static str>,
 }
 
@@ -155,10 +165,15 @@ pub fn install() {
     ffi::register();
 }
 
-/// An empty disk with these files, synced; `random` seeds what SQLite asks for. All connections must be closed.
+/// An empty disk with these files, synced; `random` seeds what SQLite asks for. All connections
+/// must be closed.
 pub fn reset(files: &[(&str, &[u8])], random: u64) {
     let mut disk = disk();
-    assert!(disk.handles.is_empty(), "{} files are still open", disk.handles.len());
+    assert!(
+        disk.handles.is_empty(),
+        "{} files are still open",
+        disk.handles.len()
+    );
     *disk = Disk {
         random,
         next_handle: 1,
@@ -168,7 +183,12 @@ pub fn reset(files: &[(&str, &[u8])], random: u64) {
         ..Disk::default()
     };
     for (name, bytes) in files {
-        let file = File { live: bytes.to_vec(), durable: bytes.to_vec(), named: true, ..File::default() };
+        let file = File {
+            live: bytes.to_vec(),
+            durable: bytes.to_vec(),
+            named: true,
+            ..File::default()
+        };
         disk.files.push(file);
         let number = disk.files.len() - 1;
         disk.names.insert((*name).to_owned(), number);
@@ -180,7 +200,9 @@ pub fn reset(files: &[(&str, &[u8])], random: u64) {
 /// What a reader of the file would see now, if it is there.
 pub fn content(name: &str) -> Option<Vec<u8>> {
     let disk = disk();
-    disk.names.get(name).map(|number| disk.files[*number].live.clone())
+    disk.names
+        .get(name)
+        .map(|number| disk.files[*number].live.clone())
 }
 
 /// The fault strikes at the `calls`-th counted call from now (0 = the next).
@@ -195,7 +217,8 @@ pub fn fail_next_sync(suffix: &'static str) {
     disk().failing_sync = Some(suffix);
 }
 
-/// Files that `open` opens belong to another process: they keep their locks and shared memory through [`End::Kill`].
+/// Files that `open` opens belong to another process: they keep their locks and shared memory
+/// through [`End::Kill`].
 pub fn in_other_process<T>(open: impl FnOnce() -> T) -> T {
     disk().opens_foreign = true;
     let opened = open();
@@ -203,12 +226,14 @@ pub fn in_other_process<T>(open: impl FnOnce() -> T) -> T {
     opened
 }
 
-/// Drops writes that change no byte in files whose name ends with `suffix`, to test that a missing rewrite is detected.
+/// Drops writes that change no byte in files whose name ends with `suffix`, to test that a missing
+/// rewrite is detected.
 pub fn drop_rewrites(suffix: Option<&'static str>) {
     disk().drops_rewrites = suffix;
 }
 
-/// The power fails during the next write that changes no byte in a file whose name ends with `suffix`, and those bytes are lost.
+/// The power fails during the next write that changes no byte in a file whose name ends with
+/// `suffix`, and those bytes are lost.
 pub fn garble_rewrites(suffix: Option<&'static str>) {
     disk().garbles_rewrites = suffix;
 }
@@ -242,12 +267,14 @@ pub fn figures() -> (u64, u64) {
     (disk.calls, disk.struck)
 }
 
-/// These files are never really synced from now on (a test of the test: a mistake that must be found).
+/// These files are never really synced from now on (a test of the test: a mistake that must be
+/// found).
 pub fn forget_syncs_of(name: &str) {
     disk().unsynced_names.push(name.to_owned());
 }
 
-/// [`Fault::Forgets`] forgets only in files whose name contains this (at first: in all); elsewhere the sync only fails.
+/// [`Fault::Forgets`] forgets only in files whose name contains this (at first: in all); elsewhere
+/// the sync only fails.
 pub fn forgets_only_in(part: &'static str) {
     disk().forgetful = part;
 }
@@ -262,8 +289,8 @@ pub fn on_sleep(hook: fn(i64)) {
     disk().on_sleep = Some(hook);
 }
 
-/// The disk as the next start finds it. Whoever still holds a file from before gets nothing but errors, except
-/// another process after a kill.
+/// The disk as the next start finds it. Whoever still holds a file from before gets nothing but
+/// errors, except another process after a kill.
 pub fn revive(end: End, seed: u64) {
     let mut disk = disk();
     let mut dice = Dice(seed);
@@ -277,11 +304,24 @@ pub fn revive(end: End, seed: u64) {
         }
         names.retain(|_, number| disk.files[*number].named || dice.below(2) == 0);
     }
-    for handle in disk.handles.values_mut().filter(|handle| end == End::Power || !handle.foreign) {
-        *handle = Handle { file: handle.file, mapped: handle.mapped, dead: true, ..Handle::default() };
+    for handle in disk
+        .handles
+        .values_mut()
+        .filter(|handle| end == End::Power || !handle.foreign)
+    {
+        *handle = Handle {
+            file: handle.file,
+            mapped: handle.mapped,
+            dead: true,
+            ..Handle::default()
+        };
     }
     for number in names.values_mut() {
-        if disk.handles.values().any(|handle| handle.file == *number && !handle.dead) {
+        if disk
+            .handles
+            .values()
+            .any(|handle| handle.file == *number && !handle.dead)
+        {
             continue;
         }
         let old = &disk.files[*number];
@@ -289,13 +329,20 @@ pub fn revive(end: End, seed: u64) {
             End::Kill => old.live.clone(),
             End::Power => after_power_cut(old, &mut dice),
         };
-        // After a kill the system goes on to write: what was unsynced may still be lost to a later power cut.
+        // After a kill the system goes on to write: what was unsynced may still be lost to a later
+        // power cut.
         let (durable, unsynced) = match end {
             End::Kill => (old.durable.clone(), old.unsynced.clone()),
             End::Power => (bytes.clone(), Vec::new()),
         };
         let named = old.named || end == End::Power;
-        disk.files.push(File { live: bytes, durable, unsynced, named, regions: Vec::new() });
+        disk.files.push(File {
+            live: bytes,
+            durable,
+            unsynced,
+            named,
+            regions: Vec::new(),
+        });
         *number = disk.files.len() - 1;
     }
     disk.names = names;
@@ -361,7 +408,9 @@ impl Disk {
 
     fn has_suffix(&self, file: usize, suffix: Option<&str>) -> bool {
         suffix.is_some_and(|suffix| {
-            self.names.iter().any(|(name, number)| *number == file && name.ends_with(suffix))
+            self.names
+                .iter()
+                .any(|(name, number)| *number == file && name.ends_with(suffix))
         })
     }
 
@@ -372,7 +421,9 @@ impl Disk {
         }
         let now = self.calls;
         self.calls += 1;
-        let Some(place) = self.faults.iter().position(|(at, _)| *at <= now) else { return Ok(None) };
+        let Some(place) = self.faults.iter().position(|(at, _)| *at <= now) else {
+            return Ok(None);
+        };
         let (_, fault) = self.faults.remove(place);
         self.struck += 1;
         match fault {
@@ -398,7 +449,11 @@ impl Disk {
             && self.has_suffix(file, self.garbles_rewrites)
             && self.files[file].live.get(*at..at + bytes.len()) == Some(bytes)
         {
-            Change::Write { at: *at, bytes: vec![0; bytes.len()] }.apply(&mut self.files[file].durable);
+            Change::Write {
+                at: *at,
+                bytes: vec![0; bytes.len()],
+            }
+            .apply(&mut self.files[file].durable);
             self.dead = true;
             return Err(Refusal::Io);
         }
@@ -423,7 +478,11 @@ impl Disk {
         let file = &mut self.files[file];
         change.apply(&mut file.live);
         file.unsynced.push(change);
-        if struck.is_some() { Err(Refusal::Io) } else { Ok(()) }
+        if struck.is_some() {
+            Err(Refusal::Io)
+        } else {
+            Ok(())
+        }
     }
 
     fn sync(&mut self, id: u64) -> Done {
@@ -437,17 +496,18 @@ impl Disk {
             return Err(Refusal::Io);
         }
         if struck == Some(Fault::Forgets) {
-            let forgetful =
-                self.names.iter().any(|(name, number)| *number == file && name.contains(self.forgetful));
+            let forgetful = self
+                .names
+                .iter()
+                .any(|(name, number)| *number == file && name.contains(self.forgetful));
             if forgetful {
                 self.files[file].unsynced.clear();
             }
             return Err(Refusal::Io);
         }
-        let forgotten = self
-            .names
-            .iter()
-            .any(|(name, number)| *number == file && self.unsynced_names.iter().any(|known| known == name));
+        let forgotten = self.names.iter().any(|(name, number)| {
+            *number == file && self.unsynced_names.iter().any(|known| known == name)
+        });
         let file = &mut self.files[file];
         file.named = true;
         if !forgotten {
@@ -455,7 +515,11 @@ impl Disk {
                 change.apply(&mut file.durable);
             }
         }
-        if struck.is_some() { Err(Refusal::Io) } else { Ok(()) }
+        if struck.is_some() {
+            Err(Refusal::Io)
+        } else {
+            Ok(())
+        }
     }
 
     fn open(&mut self, name: Option<&str>, create: bool) -> Done<u64> {
@@ -477,7 +541,14 @@ impl Disk {
         };
         let id = self.next_handle;
         self.next_handle += 1;
-        self.handles.insert(id, Handle { file, foreign: self.opens_foreign, ..Handle::default() });
+        self.handles.insert(
+            id,
+            Handle {
+                file,
+                foreign: self.opens_foreign,
+                ..Handle::default()
+            },
+        );
         Ok(id)
     }
 
@@ -507,7 +578,9 @@ impl Disk {
             return Err(Refusal::Io);
         }
         self.ghosts.clear();
-        self.names.values().for_each(|number| self.files[*number].named = true);
+        self.names
+            .values()
+            .for_each(|number| self.files[*number].named = true);
         self.free_the_unused();
         Ok(())
     }
@@ -516,7 +589,10 @@ impl Disk {
     fn free_the_unused(&mut self) {
         let mut used = vec![false; self.files.len()];
         let open = self.handles.values().map(|handle| handle.file);
-        for number in open.chain(self.names.values().copied()).chain(self.ghosts.values().copied()) {
+        for number in open
+            .chain(self.names.values().copied())
+            .chain(self.ghosts.values().copied())
+        {
             used[number] = true;
         }
         for (file, used) in self.files.iter_mut().zip(used) {
@@ -524,8 +600,12 @@ impl Disk {
                 *file = File::default();
             }
         }
-        let files_mapped: Vec<usize> =
-            self.handles.values().filter(|handle| handle.mapped).map(|handle| handle.file).collect();
+        let files_mapped: Vec<usize> = self
+            .handles
+            .values()
+            .filter(|handle| handle.mapped)
+            .map(|handle| handle.file)
+            .collect();
         for (number, file) in self.files.iter_mut().enumerate() {
             if !files_mapped.contains(&number) {
                 file.regions.clear();
@@ -546,7 +626,11 @@ impl Disk {
         if handle.level >= level {
             return Ok(());
         }
-        let highest = self.others(id, handle.file).map(|other| other.level).max().unwrap_or(0);
+        let highest = self
+            .others(id, handle.file)
+            .map(|other| other.level)
+            .max()
+            .unwrap_or(0);
         let free = match level {
             1 => highest < 3,
             2 => highest < 2,
@@ -592,15 +676,19 @@ impl Disk {
     fn shm_lock(&mut self, id: u64, mask: u8, lock: bool, exclusive: bool) -> Done {
         let handle = self.handle(id)?;
         if lock {
-            let taken = self
-                .others(id, handle.file)
-                .any(|other| other.shm_exclusive & mask != 0 || (exclusive && other.shm_shared & mask != 0));
+            let taken = self.others(id, handle.file).any(|other| {
+                other.shm_exclusive & mask != 0 || (exclusive && other.shm_shared & mask != 0)
+            });
             if taken {
                 return Err(Refusal::Busy);
             }
         }
         if let Some(handle) = self.handles.get_mut(&id) {
-            let held = if exclusive { &mut handle.shm_exclusive } else { &mut handle.shm_shared };
+            let held = if exclusive {
+                &mut handle.shm_exclusive
+            } else {
+                &mut handle.shm_shared
+            };
             if lock { *held |= mask } else { *held &= !mask }
         }
         Ok(())

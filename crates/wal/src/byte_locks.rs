@@ -1,4 +1,5 @@
-//! Locks on byte ranges that SQLite does not use, and a query for those that it does. All work on a read-only descriptor.
+//! Locks on byte ranges that SQLite does not use, and a query for those that it does. All work on a
+//! read-only descriptor.
 
 use std::ffi::c_int;
 use std::fs::File;
@@ -6,7 +7,8 @@ use std::io;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
 
-/// Takes a read lock that belongs to this descriptor (an OFD lock), and so survives the closing of other descriptors.
+/// Takes a read lock that belongs to this descriptor (an OFD lock), and so survives the closing of
+/// other descriptors.
 pub fn lock(file: &File, bytes: Range<i32>) -> io::Result<()> {
     control(file, libc::F_OFD_SETLK, libc::F_RDLCK, bytes).map(drop)
 }

@@ -7,13 +7,15 @@ use rusqlite::{Connection, Error, Result, ffi};
 
 use crate::{check, failure, open_file};
 
-/// A file control that syncs the folder of a database. SQLite has none, so only a simulated disk answers it.
+/// A file control that syncs the folder of a database. SQLite has none, so only a simulated disk
+/// answers it.
 pub const SYNC_FOLDER: i32 = 0x4f57_0001;
 
 /// The byte of the database header that is 2 in WAL mode.
 const READ_VERSION_OFFSET: i64 = 19;
 
-/// The main file of a connection that has not run a statement yet. A lock that is taken here passes to the first statement.
+/// The main file of a connection that has not run a statement yet. A lock that is taken here passes
+/// to the first statement.
 pub struct DatabaseFile<'a> {
     file: *mut ffi::sqlite3_file,
     connection: &'a Connection,
@@ -30,10 +32,14 @@ pub struct SideFile<'a> {
 impl<'a> DatabaseFile<'a> {
     /// Takes no lock.
     pub fn of(connection: &'a Connection) -> Result<Self> {
-        Ok(Self { file: open_file(connection, ffi::SQLITE_FCNTL_FILE_POINTER)?, connection })
+        Ok(Self {
+            file: open_file(connection, ffi::SQLITE_FCNTL_FILE_POINTER)?,
+            connection,
+        })
     }
 
-    /// Takes a reader's lock, or fails with SQLITE_BUSY. While it is held, no rollback-mode writer commits, and no WAL is deleted.
+    /// Takes a reader's lock, or fails with SQLITE_BUSY. While it is held, no rollback-mode writer
+    /// commits, and no WAL is deleted.
     pub fn lock_shared(&self) -> Result<()> {
         // SAFETY: the file is open.
         unsafe { call!(self.file, xLock, ffi::SQLITE_LOCK_SHARED) }
@@ -45,7 +51,8 @@ impl<'a> DatabaseFile<'a> {
         unsafe { call!(self.file, xUnlock, ffi::SQLITE_LOCK_NONE) }
     }
 
-    /// Fails with SQLITE_BUSY if another connection has any lock. Needs the reader's lock, and a writable file.
+    /// Fails with SQLITE_BUSY if another connection has any lock. Needs the reader's lock, and a
+    /// writable file.
     pub fn require_sole_use(&self) -> Result<()> {
         // SAFETY: the file is open.
         unsafe {
@@ -70,7 +77,9 @@ impl<'a> DatabaseFile<'a> {
     pub fn sync_folder(&self) -> Result<bool> {
         // SAFETY: the file is open, and this operation has no argument.
         match unsafe { call!(self.file, xFileControl, SYNC_FOLDER, ptr::null_mut()) } {
-            Err(Error::SqliteFailure(error, _)) if error.extended_code == ffi::SQLITE_NOTFOUND => Ok(false),
+            Err(Error::SqliteFailure(error, _)) if error.extended_code == ffi::SQLITE_NOTFOUND => {
+                Ok(false)
+            }
             result => result.map(|()| true),
         }
     }
@@ -89,19 +98,36 @@ impl<'a> DatabaseFile<'a> {
         &self,
         name_of: unsafe extern "C" fn(*const c_char) -> *const c_char,
     ) -> Option<SideFile<'a>> {
-        // For the types WAL and MAIN_JOURNAL, SQLite would also try to change the file's mode and owner.
+        // For the types WAL and MAIN_JOURNAL, SQLite would also try to change the file's mode and
+        // owner.
         let flags = ffi::SQLITE_OPEN_READONLY | ffi::SQLITE_OPEN_SUPER_JOURNAL;
         let mut vfs: *mut ffi::sqlite3_vfs = ptr::null_mut();
-        // SAFETY: the operation stores the connection's VFS. The name lives as long as the connection, and the file object has the
-        // size that the VFS asks for.
+        // SAFETY: the operation stores the connection's VFS. The name lives as long as the
+        // connection, and the file object has the size that the VFS asks for.
         unsafe {
             let (handle, operation) = (self.connection.handle(), ffi::SQLITE_FCNTL_VFS_POINTER);
-            check(ffi::sqlite3_file_control(handle, c"main".as_ptr(), operation, (&raw mut vfs).cast()))
-                .ok()?;
+            check(ffi::sqlite3_file_control(
+                handle,
+                c"main".as_ptr(),
+                operation,
+                (&raw mut vfs).cast(),
+            ))
+            .ok()?;
             let name = name_of(ffi::sqlite3_db_filename(handle, c"main".as_ptr()));
             let memory = vec![0; ((*vfs).szOsFile as usize).div_ceil(size_of::<u128>())];
-            let mut side = SideFile { memory, _connection: self.connection };
-            check((*vfs).xOpen?(vfs, name, side.file(), flags, ptr::null_mut())).ok().map(|()| side)
+            let mut side = SideFile {
+                memory,
+                _connection: self.connection,
+            };
+            check((*vfs).xOpen?(
+                vfs,
+                name,
+                side.file(),
+                flags,
+                ptr::null_mut(),
+            ))
+            .ok()
+            .map(|()| side)
         }
     }
 }
@@ -114,7 +140,8 @@ impl SideFile<'_> {
         unsafe { call!(file, xSync, ffi::SQLITE_SYNC_NORMAL) }
     }
 
-    /// Whether the file is empty or its header was zeroed, which is how a journal that stays on disk ends a transaction.
+    /// Whether the file is empty or its header was zeroed, which is how a journal that stays on
+    /// disk ends a transaction.
     pub fn is_blank(&mut self) -> Result<bool> {
         // SAFETY: the file is open.
         Ok(unsafe { byte_at(self.file(), 0)? } == 0)

@@ -16,7 +16,12 @@ pub struct Answer {
 impl Answer {
     /// An answer whose body has this media type.
     pub fn new(status: u16, content_type: &str, body: impl Into<Vec<u8>>) -> Self {
-        Self { status, headers: Vec::new(), body: body.into() }.header("Content-Type", content_type)
+        Self {
+            status,
+            headers: Vec::new(),
+            body: body.into(),
+        }
+        .header("Content-Type", content_type)
     }
 
     /// Plain text.
@@ -41,12 +46,17 @@ impl Answer {
     /// Status line and headers.
     pub fn head(&self, keep_alive: bool) -> Vec<u8> {
         let mut out = Vec::with_capacity(256 + self.body.len());
-        let phrase =
-            http::StatusCode::from_u16(self.status).ok().and_then(|status| status.canonical_reason());
+        let phrase = http::StatusCode::from_u16(self.status)
+            .ok()
+            .and_then(|status| status.canonical_reason());
         let mut line = |line: std::fmt::Arguments| {
             let _ = write!(out, "{line}\r\n"); // a Vec takes everything
         };
-        line(format_args!("HTTP/1.1 {} {}", self.status, phrase.unwrap_or_default()));
+        line(format_args!(
+            "HTTP/1.1 {} {}",
+            self.status,
+            phrase.unwrap_or_default()
+        ));
         for (name, value) in &self.headers {
             line(format_args!("{name}: {value}"));
         }

@@ -1,4 +1,5 @@
-//! Request bodies with `Transfer-Encoding: chunked`. Framing that a proxy could read differently is refused.
+//! Request bodies with `Transfer-Encoding: chunked`. Framing that a proxy could read differently is
+//! refused.
 
 use std::ops::Range;
 
@@ -7,14 +8,18 @@ use crate::{Answer, BODY_BYTES_MAX, CONTINUE, Connection, Head, NoRequest, Socke
 
 /// Longest chunk header or trailer field, with its line ending.
 const LINE_BYTES_MAX: usize = 1024;
-/// Largest request including its framing. Bounds the buffer when chunks are tiny or trailers never end.
+/// Largest request including its framing. Bounds the buffer when chunks are tiny or trailers never
+/// end.
 const ENCODED_BYTES_MAX: usize = 2 * BODY_BYTES_MAX;
 
 impl<S: Socket> Connection<S> {
-    /// Decodes the body in place, so that it follows the head like any other body, and returns its length.
+    /// Decodes the body in place, so that it follows the head like any other body, and returns its
+    /// length.
     pub(crate) fn read_chunks(&mut self, head: &Head) -> Result<usize, NoRequest> {
         if head.expects_continue && self.filled == head.bytes {
-            self.socket.write_all(CONTINUE).map_err(|_| NoRequest::Gone)?;
+            self.socket
+                .write_all(CONTINUE)
+                .map_err(|_| NoRequest::Gone)?;
         }
         let mut length = 0;
         loop {
@@ -42,7 +47,10 @@ impl<S: Socket> Connection<S> {
             if line.is_empty() {
                 return Ok(());
             }
-            let colon = line.iter().position(|byte| *byte == b':').ok_or_else(malformed)?;
+            let colon = line
+                .iter()
+                .position(|byte| *byte == b':')
+                .ok_or_else(malformed)?;
             http::HeaderName::from_bytes(&line[..colon]).map_err(|_| malformed())?;
         }
     }
@@ -55,7 +63,9 @@ impl<S: Socket> Connection<S> {
             if self.buffer[at] == b'\n' {
                 let is_text = |byte: &u8| *byte == b'\t' || !byte.is_ascii_control();
                 let line = self.buffer[start..at].strip_suffix(b"\r");
-                return line.filter(|line| line.iter().all(is_text)).ok_or_else(malformed);
+                return line
+                    .filter(|line| line.iter().all(is_text))
+                    .ok_or_else(malformed);
             }
         }
         Err(malformed())
@@ -86,5 +96,8 @@ fn chunk_size(line: &[u8]) -> Option<usize> {
 }
 
 fn malformed() -> NoRequest {
-    NoRequest::Bad(Answer::text(400, "The chunked request body is malformed.\n"))
+    NoRequest::Bad(Answer::text(
+        400,
+        "The chunked request body is malformed.\n",
+    ))
 }

@@ -13,14 +13,22 @@ pub fn post(
     for (name, value) in headers {
         request += &format!("{name}: {}\r\n", value.replace(['\r', '\n'], " "));
     }
-    request += &format!("Content-Type: application/json\r\nContent-Length: {}\r\n\r\n", json.len());
+    request += &format!(
+        "Content-Type: application/json\r\nContent-Length: {}\r\n\r\n",
+        json.len()
+    );
     socket.write_all(&[request.as_bytes(), json].concat())?;
     let mut answer = Vec::new();
     socket.read_to_end(&mut answer)?;
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut head = httparse::Response::new(&mut headers);
     match head.parse(&answer) {
-        Ok(httparse::Status::Complete(length)) => Ok((head.code.unwrap_or(0), answer.split_off(length))),
-        _ => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the response is incomplete")),
+        Ok(httparse::Status::Complete(length)) => {
+            Ok((head.code.unwrap_or(0), answer.split_off(length)))
+        }
+        _ => Err(io::Error::new(
+            io::ErrorKind::UnexpectedEof,
+            "the response is incomplete",
+        )),
     }
 }

@@ -30,7 +30,9 @@ pub struct Head {
 impl Head {
     /// The path without the query, as it came (not percent-decoded).
     pub fn path(&self) -> &str {
-        self.target.split_once('?').map_or(self.target.as_str(), |(path, _)| path)
+        self.target
+            .split_once('?')
+            .map_or(self.target.as_str(), |(path, _)| path)
     }
 
     /// The query, as it came; empty where there is none.
@@ -50,7 +52,9 @@ impl Head {
 
     /// A parameter of the query, decoded.
     pub fn parameter(&self, name: &str) -> Option<Cow<'_, str>> {
-        self.parameters().find(|(found, _)| found == name).map(|(_, value)| value)
+        self.parameters()
+            .find(|(found, _)| found == name)
+            .map(|(_, value)| value)
     }
 
     /// All headers, as names and values.
@@ -66,8 +70,8 @@ impl Head {
             .map(|(_, value)| value.as_str())
     }
 
-    /// Reads a head once it is whole. What is no request, or cannot be told apart from the next one with certainty,
-    /// gives the answer to refuse it with.
+    /// Reads a head once it is whole. What is no request, or cannot be told apart from the next one
+    /// with certainty, gives the answer to refuse it with.
     pub(crate) fn parse(bytes: &[u8], body_limit: usize) -> Result<Option<Self>, Answer> {
         let refuse = |status, why: &str| Err(Answer::text(status, format!("{why}\n")));
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
@@ -81,13 +85,20 @@ impl Head {
         let mut head = Self {
             method: request.method.unwrap_or_default().to_owned(),
             target: request.path.unwrap_or_default().to_owned(),
-            headers: request.headers.iter().map(|h| (h.name.to_owned(), value(h.value))).collect(),
+            headers: request
+                .headers
+                .iter()
+                .map(|h| (h.name.to_owned(), value(h.value)))
+                .collect(),
             bytes: length,
             ..Self::default()
         };
         if let Some(encoding) = head.header("transfer-encoding") {
             if head.header("content-length").is_some() || request.version != Some(1) {
-                return refuse(400, "Transfer-Encoding requires HTTP/1.1 and excludes Content-Length.");
+                return refuse(
+                    400,
+                    "Transfer-Encoding requires HTTP/1.1 and excludes Content-Length.",
+                );
             }
             if !encoding.eq_ignore_ascii_case("chunked") {
                 return refuse(400, "The only supported Transfer-Encoding is chunked.");
@@ -95,12 +106,19 @@ impl Head {
             head.chunked = true;
         }
         for once in ["content-length", "host", "transfer-encoding"] {
-            if head.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case(once)).count() > 1 {
+            if head
+                .headers
+                .iter()
+                .filter(|(name, _)| name.eq_ignore_ascii_case(once))
+                .count()
+                > 1
+            {
                 return refuse(400, &format!("The header {once} appears more than once."));
             }
         }
         if let Some(length) = head.header("content-length") {
-            let digits = length.bytes().all(|byte| byte.is_ascii_digit()); // `parse` would take "+5" as well
+            // `parse` would take "+5" as well
+            let digits = length.bytes().all(|byte| byte.is_ascii_digit());
             head.body_bytes = match length.parse() {
                 Ok(length) if digits => length,
                 _ => return refuse(400, "The Content-Length is not a number."),
@@ -109,14 +127,22 @@ impl Head {
         if head.body_bytes > body_limit {
             return Err(body_too_large(body_limit));
         }
-        let connection = head.header("connection").unwrap_or_default().to_ascii_lowercase();
+        let connection = head
+            .header("connection")
+            .unwrap_or_default()
+            .to_ascii_lowercase();
         let says = |word| connection.split(',').any(|part| part.trim() == word);
         head.keep_alive = !says("close") && (request.version == Some(1) || says("keep-alive"));
-        head.expects_continue = head.header("expect").is_some_and(|e| e.eq_ignore_ascii_case("100-continue"));
+        head.expects_continue = head
+            .header("expect")
+            .is_some_and(|e| e.eq_ignore_ascii_case("100-continue"));
         Ok(Some(head))
     }
 }
 
 pub(crate) fn body_too_large(limit: usize) -> Answer {
-    Answer::text(413, format!("The request body exceeds the limit of {limit} bytes.\n"))
+    Answer::text(
+        413,
+        format!("The request body exceeds the limit of {limit} bytes.\n"),
+    )
 }

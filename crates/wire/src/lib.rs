@@ -89,8 +89,9 @@ pub struct Connection<S> {
 }
 
 impl<S: Socket> Connection<S> {
-    /// `idle` is the longest silence between two requests, `whole_request` the longest time from a request's first
-    /// byte to its last. A limit for writing is the socket's own (`set_write_timeout`).
+    /// `idle` is the longest silence between two requests, `whole_request` the longest time from a
+    /// request's first byte to its last. A limit for writing is the socket's own
+    /// (`set_write_timeout`).
     pub fn new(socket: S, idle: Duration, whole_request: Duration) -> Self {
         Self {
             socket,
@@ -109,7 +110,10 @@ impl<S: Socket> Connection<S> {
     /// Accepts a `Content-Length` of up to `bytes` instead of [`BODY_BYTES_MAX`].
     #[must_use]
     pub fn with_body_limit(self, bytes: usize) -> Self {
-        Self { body_limit: bytes, ..self }
+        Self {
+            body_limit: bytes,
+            ..self
+        }
     }
 
     /// Gives the client this long, from now, to send the rest of the current request.
@@ -117,11 +121,12 @@ impl<S: Socket> Connection<S> {
         self.deadline = Some(Instant::now() + time);
     }
 
-    /// Waits for the next request and reads its head, so that it can be refused before its body is read. A chunked body is read
-    /// here as well, because its length is not known otherwise.
+    /// Waits for the next request and reads its head, so that it can be refused before its body is
+    /// read. A chunked body is read here as well, because its length is not known otherwise.
     pub fn head(&mut self) -> Result<Head, NoRequest> {
         if self.used > self.filled {
-            return Err(NoRequest::Gone); // nobody read the last body, so the next request cannot be found
+            // nobody read the last body, so the next request cannot be found
+            return Err(NoRequest::Gone);
         }
         self.buffer.copy_within(self.used..self.filled, 0);
         self.filled -= self.used;
@@ -142,7 +147,10 @@ impl<S: Socket> Connection<S> {
                 return Ok(head);
             }
             if self.filled >= HEAD_BYTES_MAX {
-                return Err(NoRequest::Bad(Answer::text(431, "The request headers are too large.\n")));
+                return Err(NoRequest::Bad(Answer::text(
+                    431,
+                    "The request headers are too large.\n",
+                )));
             }
             self.read_more().map_err(|_| NoRequest::Gone)?;
         }
@@ -160,7 +168,8 @@ impl<S: Socket> Connection<S> {
         Ok(&self.buffer[head.bytes..end])
     }
 
-    /// Writes an answer. With `keep_alive` false it announces the end of the connection, which the caller then drops.
+    /// Writes an answer. With `keep_alive` false it announces the end of the connection, which the
+    /// caller then drops.
     pub fn answer(&mut self, answer: &Answer, keep_alive: bool) -> io::Result<()> {
         let mut bytes = answer.head(keep_alive);
         if !self.without_body {
@@ -171,9 +180,12 @@ impl<S: Socket> Connection<S> {
 
     /// Answers a request whose body was not read; the caller then drops the connection.
     ///
-    /// Closing a socket over unread bytes resets it, and the client may lose the answer. So this reads on for a moment.
+    /// Closing a socket over unread bytes resets it, and the client may lose the answer. So this
+    /// reads on for a moment.
     pub fn refuse(&mut self, answer: &Answer) {
-        let reading = self.socket.set_read_timeout(Some(Duration::from_millis(100)));
+        let reading = self
+            .socket
+            .set_read_timeout(Some(Duration::from_millis(100)));
         if self.answer(answer, false).is_err() || reading.is_err() {
             return;
         }
@@ -207,7 +219,8 @@ impl<S: Socket> Connection<S> {
             return Err(ErrorKind::UnexpectedEof.into());
         }
         self.filled += count;
-        self.deadline.get_or_insert_with(|| Instant::now() + self.whole_request);
+        self.deadline
+            .get_or_insert_with(|| Instant::now() + self.whole_request);
         Ok(())
     }
 }

@@ -1,6 +1,8 @@
-//! The codes in BizPpurio's responses, and what each proves about a message. An unlisted code proves nothing.
+//! The codes in BizPpurio's responses, and what each proves about a message. An unlisted code
+//! proves nothing.
 //!
-//! Delivery reports have their own table ([`super::report_codes`]), in which 5000 to 5003 mean delivered.
+//! Delivery reports have their own table ([`super::report_codes`]), in which 5000 to 5003 mean
+//! delivered.
 
 use crate::adapters::code_tables::{self as class, CodeRow};
 use crate::model::reason::ReasonCode;
@@ -47,11 +49,16 @@ impl Code {
 }
 
 const fn row(code: u16, class: Class, meaning: &'static str) -> Code {
-    Code { code, class, meaning }
+    Code {
+        code,
+        class,
+        meaning,
+    }
 }
 
-/// Sorted by code. The vendor advises a retry after 9000, 5003, 5004 and 5005, but never says that the message was not accepted, so they
-/// are unknown outcomes. So are 3011 and the codes of the report API (3012, 3013, 5000).
+/// Sorted by code. The vendor advises a retry after 9000, 5003, 5004 and 5005, but never says that
+/// the message was not accepted, so they are unknown outcomes. So are 3011 and the codes of the
+/// report API (3012, 3013, 5000).
 pub const CODES: &[Code] = &[
     row(1000, Class::Accepted, "accepted"),
     row(2000, Class::Rejected, "invalid message"),
@@ -60,21 +67,41 @@ pub const CODES: &[Code] = &[
         Class::Denied,
         "the account has no allowed IP address; register this machine's with the vendor",
     ),
-    row(3001, Class::Denied, "invalid credentials; check account and password"),
+    row(
+        3001,
+        Class::Denied,
+        "invalid credentials; check account and password",
+    ),
     row(3002, Class::TokenInvalid, "invalid token"),
-    row(3003, Class::Denied, "this machine's IP address is not valid for the account"),
+    row(
+        3003,
+        Class::Denied,
+        "this machine's IP address is not valid for the account",
+    ),
     row(3004, Class::Denied, "invalid account"),
     row(3005, Class::TokenInvalid, "bearer token missing or invalid"),
     row(3006, Class::Denied, "account does not exist; check account"),
     row(3007, Class::Denied, "wrong password; check password"),
-    row(3008, Class::Throttled, "too many connections for the account"),
+    row(
+        3008,
+        Class::Throttled,
+        "too many connections for the account",
+    ),
     row(3009, Class::Denied, "account suspended; ask the vendor"),
-    row(3010, Class::Denied, "this machine's IP address is not the registered one"),
+    row(
+        3010,
+        Class::Denied,
+        "this machine's IP address is not the registered one",
+    ),
     row(3011, Class::Unknown, "unknown internal error at the vendor"),
     row(3012, Class::Unknown, "no such message (report API)"),
     row(3013, Class::Unknown, "not completed yet (report API)"),
     row(3014, Class::Rejected, "data format error"),
-    row(5000, Class::Unknown, "report could not be requested again (report API)"),
+    row(
+        5000,
+        Class::Unknown,
+        "report could not be requested again (report API)",
+    ),
     row(5001, Class::Denied, "no such uri; check url"),
     row(5002, Class::Throttled, "rate limit exceeded"),
     row(5003, Class::Unknown, "unknown error or gateway error"),
@@ -94,13 +121,20 @@ pub(super) fn rows() -> Vec<CodeRow> {
     };
     CODES
         .iter()
-        .map(|row| CodeRow { codes: row.code.to_string(), class: class(row.class), meaning: row.meaning })
+        .map(|row| CodeRow {
+            codes: row.code.to_string(),
+            class: class(row.class),
+            meaning: row.meaning,
+        })
         .collect()
 }
 
 /// Finds a code in [`CODES`].
 pub fn look_up(code: u16) -> Option<&'static Code> {
-    CODES.binary_search_by_key(&code, |row| row.code).ok().map(|index| &CODES[index])
+    CODES
+        .binary_search_by_key(&code, |row| row.code)
+        .ok()
+        .map(|index| &CODES[index])
 }
 
 #[cfg(test)]
@@ -119,12 +153,20 @@ mod tests {
 
     #[test]
     fn only_one_code_is_an_acceptance_and_no_server_error_is_a_proof() {
-        let of =
-            |class| CODES.iter().filter(|row| row.class == class).map(|row| row.code).collect::<Vec<_>>();
+        let of = |class| {
+            CODES
+                .iter()
+                .filter(|row| row.class == class)
+                .map(|row| row.code)
+                .collect::<Vec<_>>()
+        };
         assert_eq!(of(Class::Accepted), [1000]);
         assert_eq!(of(Class::TokenInvalid), [3002, 3005]);
         assert_eq!(of(Class::Throttled), [3008, 5002]);
         assert_eq!(of(Class::Rejected), [2000, 3014]);
-        assert_eq!(of(Class::Unknown), [3011, 3012, 3013, 5000, 5003, 5004, 5005, 9000]);
+        assert_eq!(
+            of(Class::Unknown),
+            [3011, 3012, 3013, 5000, 5003, 5004, 5005, 9000]
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! Checks each channel's documented limits before any request. Unknown fields pass, because the vendor adds fields without notice. Errors
-//! give sizes, never a text.
+//! Checks each channel's documented limits before any request. Unknown fields pass, because the
+//! vendor adds fields without notice. Errors give sizes, never a text.
 
 use serde_json::{Map, Value};
 
@@ -15,11 +15,20 @@ struct Limits {
     alimtalk: usize,
 }
 
-/// The vendor's FAQ still advises 1,000 characters for Alimtalk, which was the limit until 2025-09-19.
+/// The vendor's FAQ still advises 1,000 characters for Alimtalk, which was the limit until
+/// 2025-09-19.
 fn limits(abroad: bool) -> Limits {
     match abroad {
-        false => Limits { sms: 90, lms: 2_000, alimtalk: 1_300 },
-        true => Limits { sms: 140, lms: 420, alimtalk: 1_000 },
+        false => Limits {
+            sms: 90,
+            lms: 2_000,
+            alimtalk: 1_300,
+        },
+        true => Limits {
+            sms: 140,
+            lms: 420,
+            alimtalk: 1_000,
+        },
     }
 }
 
@@ -33,7 +42,8 @@ pub fn check(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), 
     check_channel(kind, part, abroad, true)
 }
 
-/// Checks a fallback's body. The vendor's older pages use `mms` for a long text, so it needs no picture here.
+/// Checks a fallback's body. The vendor's older pages use `mms` for a long text, so it needs no
+/// picture here.
 pub fn check_fallback(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     check_channel(kind, part, abroad, false)
         .map_err(|unfit| Unfit::new(unfit.reason.replacen(kind, &format!("recontent.{kind}"), 1)))
@@ -52,19 +62,43 @@ pub fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<()
     }
 }
 
-fn check_channel(kind: &str, part: &Map<String, Value>, abroad: bool, main: bool) -> Result<(), Unfit> {
+fn check_channel(
+    kind: &str,
+    part: &Map<String, Value>,
+    abroad: bool,
+    main: bool,
+) -> Result<(), Unfit> {
     match kind {
-        "sms" => check_bytes("sms", required(kind, part, "message")?, limits(abroad).sms, abroad),
+        "sms" => check_bytes(
+            "sms",
+            required(kind, part, "message")?,
+            limits(abroad).sms,
+            abroad,
+        ),
         "lms" | "mms" => {
             let message = match kind {
                 "lms" => Some(required(kind, part, "message")?),
                 _ => text(part, "message")?,
             };
-            check_bytes(kind, message.unwrap_or_default(), limits(abroad).lms, abroad)?;
+            check_bytes(
+                kind,
+                message.unwrap_or_default(),
+                limits(abroad).lms,
+                abroad,
+            )?;
             if let Some(subject) = text(part, "subject")? {
-                check_bytes(&format!("{kind} subject"), subject, SUBJECT_BYTES_MAX, abroad)?;
+                check_bytes(
+                    &format!("{kind} subject"),
+                    subject,
+                    SUBJECT_BYTES_MAX,
+                    abroad,
+                )?;
             }
-            if kind == "mms" { files(part, main) } else { Ok(()) }
+            if kind == "mms" {
+                files(part, main)
+            } else {
+                Ok(())
+            }
         }
         "at" | "ai" => alimtalk(kind, part, abroad),
         "rcs" => {
@@ -99,9 +133,12 @@ fn alimtalk(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), U
     sender_key(kind, part)?;
     required(kind, part, "templatecode")?;
     required(kind, part, "message")?;
-    for (key, chars_max) in
-        [("templatecode", 32), ("message", limits(abroad).alimtalk), ("title", 50), ("header", 16)]
-    {
+    for (key, chars_max) in [
+        ("templatecode", 32),
+        ("message", limits(abroad).alimtalk),
+        ("title", 50),
+        ("header", 16),
+    ] {
         check_chars(kind, part, key, chars_max)?;
     }
     buttons(kind, part, "button", 5, 28)?;
@@ -133,7 +170,9 @@ fn buttons(
     }
     for (index, button) in buttons.iter().enumerate() {
         let what = format!("{kind} {key} {}", index + 1);
-        let button = button.as_object().ok_or_else(|| Unfit::payload(format!("{what} must be an object")))?;
+        let button = button
+            .as_object()
+            .ok_or_else(|| Unfit::payload(format!("{what} must be an object")))?;
         required(&what, button, "name")?;
         check_chars(&what, button, "name", name_chars_max)?;
         required(&what, button, "type")?;
@@ -150,11 +189,16 @@ fn files(part: &Map<String, Value>, is_required: bool) -> Result<(), Unfit> {
         Some(_) => return Err(Unfit::payload("mms file must be a list")),
     };
     if !(1..=FILES_MAX).contains(&files.len()) {
-        return Err(Unfit::payload(format!("mms has {} files, 1 to {FILES_MAX} are allowed", files.len())));
+        return Err(Unfit::payload(format!(
+            "mms has {} files, 1 to {FILES_MAX} are allowed",
+            files.len()
+        )));
     }
     for (index, file) in files.iter().enumerate() {
         let what = format!("mms file {}", index + 1);
-        let file = file.as_object().ok_or_else(|| Unfit::payload(format!("{what} must be an object")))?;
+        let file = file
+            .as_object()
+            .ok_or_else(|| Unfit::payload(format!("{what} must be an object")))?;
         one_of(&what, file, "type", &["IMG"])?;
         required(&what, file, "key")?;
         check_chars(&what, file, "key", FILE_KEY_CHARS_MAX)?;
@@ -177,12 +221,24 @@ fn one_of<'a>(
 ) -> Result<&'a str, Unfit> {
     let value = required(kind, part, key)?;
     let found = allowed.iter().find(|one| one.eq_ignore_ascii_case(value));
-    found.copied().ok_or_else(|| Unfit::payload(format!("{kind} {key} must be {}", allowed.join(" or "))))
+    found
+        .copied()
+        .ok_or_else(|| Unfit::payload(format!("{kind} {key} must be {}", allowed.join(" or "))))
 }
 
-fn check_chars(kind: &str, part: &Map<String, Value>, key: &str, chars_max: usize) -> Result<(), Unfit> {
+fn check_chars(
+    kind: &str,
+    part: &Map<String, Value>,
+    key: &str,
+    chars_max: usize,
+) -> Result<(), Unfit> {
     match text(part, key)?.map_or(0, |text| text.chars().count()) {
-        chars if chars > chars_max => Err(too_long(&format!("{kind} {key}"), chars, "characters", chars_max)),
+        chars if chars > chars_max => Err(too_long(
+            &format!("{kind} {key}"),
+            chars,
+            "characters",
+            chars_max,
+        )),
         _ => Ok(()),
     }
 }
@@ -205,9 +261,10 @@ fn check_bytes(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result
     }
     let mut unfit = too_long(what, bytes, "bytes", bytes_max);
     if bytes_max == limits(abroad).sms && bytes <= limits(abroad).lms {
-        unfit
-            .reason
-            .push_str(&format!("; write \"lms\" instead of \"sms\" for up to {}", limits(abroad).lms));
+        unfit.reason.push_str(&format!(
+            "; write \"lms\" instead of \"sms\" for up to {}",
+            limits(abroad).lms
+        ));
     }
     Err(unfit)
 }
@@ -223,7 +280,8 @@ pub struct Sized {
     pub unit: &'static str,
     /// The limit.
     pub allowed: usize,
-    /// Number of characters that are in CP949 but not in KS X 1001. The vendor does not document how it treats them.
+    /// Number of characters that are in CP949 but not in KS X 1001. The vendor does not document
+    /// how it treats them.
     pub outside_ksx1001: usize,
 }
 
@@ -234,11 +292,19 @@ pub fn sizes(payload: &Value) -> Vec<Sized> {
     let abroad = frozen::abroad(payload.get("country").and_then(Value::as_str)).is_some();
     let mut found = Vec::new();
     for (holder, prefix) in [("content", ""), ("recontent", "fallback ")] {
-        for (kind, part) in payload.get(holder).and_then(Value::as_object).into_iter().flatten() {
+        for (kind, part) in payload
+            .get(holder)
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+        {
             let text_of = |key: &str| part.get(key).and_then(Value::as_str);
             let texts: &[(&str, usize)] = match kind.as_str() {
                 "sms" => &[("message", limits(abroad).sms)],
-                "lms" | "mms" => &[("subject", SUBJECT_BYTES_MAX), ("message", limits(abroad).lms)],
+                "lms" | "mms" => &[
+                    ("subject", SUBJECT_BYTES_MAX),
+                    ("message", limits(abroad).lms),
+                ],
                 "at" | "ai" => &[("message", limits(abroad).alimtalk)],
                 _ => &[],
             };
@@ -253,7 +319,13 @@ pub fn sizes(payload: &Value) -> Vec<Sized> {
                     }
                 };
                 let what = format!("{prefix}{kind} {key}");
-                found.push(Sized { what, measured, unit, allowed: *allowed, outside_ksx1001 });
+                found.push(Sized {
+                    what,
+                    measured,
+                    unit,
+                    allowed: *allowed,
+                    outside_ksx1001,
+                });
             }
         }
     }
@@ -262,7 +334,11 @@ pub fn sizes(payload: &Value) -> Vec<Sized> {
 
 impl std::fmt::Display for Sized {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} {} of {} {}", self.what, self.measured, self.allowed, self.unit)?;
+        write!(
+            f,
+            "{} {} of {} {}",
+            self.what, self.measured, self.allowed, self.unit
+        )?;
         if self.outside_ksx1001 > 0 {
             write!(
                 f,
@@ -281,9 +357,15 @@ mod tests {
     #[test]
     fn sizes_name_every_text_with_a_limit_and_flag_what_is_only_in_cp949() {
         let shown = |payload: &str| -> Vec<String> {
-            sizes(&serde_json::from_str(payload).expect("JSON")).iter().map(Sized::to_string).collect()
+            sizes(&serde_json::from_str(payload).expect("JSON"))
+                .iter()
+                .map(Sized::to_string)
+                .collect()
         };
-        assert_eq!(shown(r#"{"content":{"sms":{"message":"가나\nab"}}}"#), ["sms message 8 of 90 bytes"]);
+        assert_eq!(
+            shown(r#"{"content":{"sms":{"message":"가나\nab"}}}"#),
+            ["sms message 8 of 90 bytes"]
+        );
         assert_eq!(
             shown(r#"{"content":{"sms":{"message":"똠방각하"}}}"#),
             [

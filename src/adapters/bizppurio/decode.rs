@@ -1,7 +1,8 @@
 //! Classifies a response from `/v3/message`.
 //!
-//! The code in the body decides, because the vendor's documentation contradicts itself on the HTTP status of errors. The status matters
-//! only if the code is unlisted, or if it contradicts an acceptance.
+//! The code in the body decides, because the vendor's documentation contradicts itself on the HTTP
+//! status of errors. The status matters only if the code is unlisted, or if it contradicts an
+//! acceptance.
 
 use serde_json::Value;
 
@@ -21,9 +22,15 @@ pub struct Decoded {
 pub fn message(answer: &Answer, reference: &str) -> Decoded {
     let (outcome, token_invalid) = match answer.json() {
         Some(json) => with_body(answer, &json, reference),
-        None => (without_code(answer, None, "the response is truncated or is not JSON"), false),
+        None => (
+            without_code(answer, None, "the response is truncated or is not JSON"),
+            false,
+        ),
     };
-    Decoded { outcome, token_invalid }
+    Decoded {
+        outcome,
+        token_invalid,
+    }
 }
 
 /// The vendor's examples show `code` both as a number and as a string.
@@ -38,7 +45,10 @@ pub fn code(json: &Value) -> Option<u16> {
 fn with_body(answer: &Answer, json: &Value, reference: &str) -> (Outcome, bool) {
     let code = code(json);
     if !refkey_matches(json, reference) {
-        return (unknown(answer, code, "the response refers to a different message"), false);
+        return (
+            unknown(answer, code, "the response refers to a different message"),
+            false,
+        );
     }
     let Some(code) = code else {
         return (without_code(answer, None, "no code in the response"), false);
@@ -51,13 +61,21 @@ fn with_body(answer: &Answer, json: &Value, reference: &str) -> (Outcome, bool) 
             code: code.to_string(),
             vendor_ref: json.get("messagekey").and_then(short_text),
         },
-        Class::Accepted => {
-            unknown(answer, Some(code), "the code indicates success, but the HTTP status does not")
-        }
-        Class::Rejected => Outcome::Rejected { code: code.to_string(), reason: row.reason() },
+        Class::Accepted => unknown(
+            answer,
+            Some(code),
+            "the code indicates success, but the HTTP status does not",
+        ),
+        Class::Rejected => Outcome::Rejected {
+            code: code.to_string(),
+            reason: row.reason(),
+        },
         Class::TokenInvalid => refused(NotSentKind::Refused, row),
         Class::Denied => refused(NotSentKind::Denied, row),
-        Class::Throttled => refused(NotSentKind::Throttled(pace::wait_after_refusal(answer)), row),
+        Class::Throttled => refused(
+            NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            row,
+        ),
         Class::Unknown => unknown(answer, Some(code), row.meaning),
     };
     (outcome, row.class == Class::TokenInvalid)
@@ -72,17 +90,27 @@ fn refkey_matches(json: &Value, reference: &str) -> bool {
     }
 }
 
-/// Without a listed code, the status can still prove a refusal by a gateway in front of the vendor: 401 and 403 are in none of the vendor's
-/// tables, 429 is, and 307 and 308 ask for the same request at another URL.
+/// Without a listed code, the status can still prove a refusal by a gateway in front of the vendor:
+/// 401 and 403 are in none of the vendor's tables, 429 is, and 307 and 308 ask for the same request
+/// at another URL.
 fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
     // A body with a duplicate key is ambiguous, so it proves nothing.
     let body = answer.utf8();
-    let contradicts_itself = json::strict(&body).is_none() && serde_json::from_slice::<Value>(&body).is_ok();
+    let contradicts_itself =
+        json::strict(&body).is_none() && serde_json::from_slice::<Value>(&body).is_ok();
     let (kind, meaning) = match answer.status {
-        _ if contradicts_itself => return unknown(answer, code, "the response has a duplicate JSON key"),
+        _ if contradicts_itself => {
+            return unknown(answer, code, "the response has a duplicate JSON key");
+        }
         401 | 403 => (NotSentKind::Refused, "access denied"),
-        429 => (NotSentKind::Throttled(pace::wait_after_refusal(answer)), "too many requests"),
-        307 | 308 => (NotSentKind::Refused, "redirected, not followed; set `url` to the new address"),
+        429 => (
+            NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            "too many requests",
+        ),
+        307 | 308 => (
+            NotSentKind::Refused,
+            "redirected, not followed; set `url` to the new address",
+        ),
         _ => return unknown(answer, code, why),
     };
     let code = code.unwrap_or(answer.status).to_string();
@@ -103,7 +131,10 @@ fn unknown(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
         Some(code) => format!("code {code}, status {}: {why}", answer.status),
         None => format!("status {}: {why}", answer.status),
     };
-    Outcome::Unknown { code: Some(shown), reason: ReasonCode::UnclearResponse.with(reason) }
+    Outcome::Unknown {
+        code: Some(shown),
+        reason: ReasonCode::UnclearResponse.with(reason),
+    }
 }
 
 #[cfg(test)]
@@ -114,15 +145,26 @@ mod tests {
     const REFERENCE: &str = "ow-1";
 
     fn said(status: u16, body: &str, framed: bool) -> String {
-        let answer = Answer { status, body: body.into(), framed, headers: Vec::new() };
+        let answer = Answer {
+            status,
+            body: body.into(),
+            framed,
+            headers: Vec::new(),
+        };
         let decoded = message(&answer, REFERENCE);
         let said = match decoded.outcome {
-            Outcome::Accepted { vendor_ref, .. } => format!("accepted {}", vendor_ref.unwrap_or_default()),
+            Outcome::Accepted { vendor_ref, .. } => {
+                format!("accepted {}", vendor_ref.unwrap_or_default())
+            }
             Outcome::Rejected { code, .. } => format!("rejected {code}"),
             Outcome::NotSent { kind, .. } => format!("not sent {kind:?}"),
             Outcome::Unknown { .. } => "unknown".to_owned(),
         };
-        if decoded.token_invalid { format!("{said}, token invalid") } else { said }
+        if decoded.token_invalid {
+            format!("{said}, token invalid")
+        } else {
+            said
+        }
     }
 
     #[track_caller]
@@ -137,12 +179,24 @@ mod tests {
             r#"{"code":1000,"description":"success","refkey":"ow-1","messagekey":"k#1"}"#,
             "accepted k#1",
         );
-        check(200, r#"{"code":"1000","refkey":"ow-1","messagekey":"k","new":[1]}"#, "accepted k");
+        check(
+            200,
+            r#"{"code":"1000","refkey":"ow-1","messagekey":"k","new":[1]}"#,
+            "accepted k",
+        );
         check(200, r#"{"code":1000}"#, "accepted ");
-        check(200, r#"{"code":1000,"refkey":"ow-2","messagekey":"k"}"#, "unknown");
+        check(
+            200,
+            r#"{"code":1000,"refkey":"ow-2","messagekey":"k"}"#,
+            "unknown",
+        );
         check(200, r#"{"code":1000,"refkey":7}"#, "unknown");
         for status in [302, 307, 400, 401, 429, 500, 502] {
-            check(status, r#"{"code":1000,"refkey":"ow-1","messagekey":"k"}"#, "unknown");
+            check(
+                status,
+                r#"{"code":1000,"refkey":"ow-1","messagekey":"k"}"#,
+                "unknown",
+            );
         }
     }
 
@@ -150,8 +204,16 @@ mod tests {
     fn the_code_decides_whatever_the_status() {
         for status in [200, 400, 401, 500] {
             check(status, r#"{"code":2000,"refkey":"ow-1"}"#, "rejected 2000");
-            check(status, r#"{"code":"3002"}"#, "not sent Refused, token invalid");
-            check(status, r#"{"code":3005,"refkey":""}"#, "not sent Refused, token invalid");
+            check(
+                status,
+                r#"{"code":"3002"}"#,
+                "not sent Refused, token invalid",
+            );
+            check(
+                status,
+                r#"{"code":3005,"refkey":""}"#,
+                "not sent Refused, token invalid",
+            );
             check(status, r#"{"code":3010}"#, "not sent Denied");
             check(status, r#"{"code":5002}"#, "not sent Throttled(None)");
             check(status, r#"{"code":9000}"#, "unknown");

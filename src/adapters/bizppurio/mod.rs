@@ -1,6 +1,7 @@
 //! BizPpurio (Daou Technology), BIZAPI v3.11.1: a login, then one request per message.
 //!
-//! The vendor has no deduplication and no lookup, so an unknown outcome stays unknown until a delivery report arrives.
+//! The vendor has no deduplication and no lookup, so an unknown outcome stays unknown until a
+//! delivery report arrives.
 
 pub mod codes;
 mod content;
@@ -73,8 +74,11 @@ impl BizPpurio {
             message_url: format!("{base}/v3/message"),
             settings: settings.clone(),
             client: Client::new(client)?,
-            results: Client::new(&ClientSettings { idle_max: 1, ..client.clone() })?
-                .with_answers_up_to(results::ANSWER_BYTES_MAX),
+            results: Client::new(&ClientSettings {
+                idle_max: 1,
+                ..client.clone()
+            })?
+            .with_answers_up_to(results::ANSWER_BYTES_MAX),
             tokens: Tokens::default(),
             link: Link::default(),
         })
@@ -82,16 +86,29 @@ impl BizPpurio {
 
     /// A login carries no message, so every failure is *not sent*.
     fn login(&self) -> Result<Issued, Box<Reply>> {
-        let pair = format!("{}:{}", self.settings.account, self.settings.password.reveal());
-        let basic = format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(pair));
-        let headers =
-            [("Authorization", basic.as_str()), ("Content-Type", "application/json; charset=utf-8")];
+        let pair = format!(
+            "{}:{}",
+            self.settings.account,
+            self.settings.password.reveal()
+        );
+        let basic = format!(
+            "Basic {}",
+            base64::engine::general_purpose::STANDARD.encode(pair)
+        );
+        let headers = [
+            ("Authorization", basic.as_str()),
+            ("Content-Type", "application/json; charset=utf-8"),
+        ];
         let (exchange, timing) = self.client.post_once(&self.token_url, &headers, b"");
         match exchange {
             Exchange::Answered(answer) => read_login(&answer, timing),
-            Exchange::NotSent { reason, .. } => {
-                Err(login_failed(NotSentKind::Unreachable, None, &reason, None, timing))
-            }
+            Exchange::NotSent { reason, .. } => Err(login_failed(
+                NotSentKind::Unreachable,
+                None,
+                &reason,
+                None,
+                timing,
+            )),
             Exchange::Unknown { status, reason } => Err(login_failed(
                 NotSentKind::Unreachable,
                 status.map(|status| status.to_string()),
@@ -106,12 +123,17 @@ impl BizPpurio {
 impl Vendor for BizPpurio {
     fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
         let body = encode::body(&self.settings, message)?;
-        Ok(Prepared { body, headers: Vec::new(), begin_before: None })
+        Ok(Prepared {
+            body,
+            headers: Vec::new(),
+            begin_before: None,
+        })
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
-        self.tokens
-            .renew_or_force(self.link.is_suspect(), || self.login().inspect(|_| self.link.set_suspect(false)))
+        self.tokens.renew_or_force(self.link.is_suspect(), || {
+            self.login().inspect(|_| self.link.set_suspect(false))
+        })
     }
 
     fn is_ready(&self) -> bool {
@@ -134,11 +156,22 @@ impl Vendor for BizPpurio {
             };
         };
         let bearer = format!("Bearer {}", token.reveal());
-        let mut headers =
-            vec![("Authorization", bearer.as_str()), ("Content-Type", "application/json; charset=utf-8")];
-        headers.extend(prepared.headers.iter().map(|(name, value)| (name.as_str(), value.as_str())));
-        let (exchange, timing) =
-            self.client.post_before(prepared.begin_before, &self.message_url, &headers, &prepared.body);
+        let mut headers = vec![
+            ("Authorization", bearer.as_str()),
+            ("Content-Type", "application/json; charset=utf-8"),
+        ];
+        headers.extend(
+            prepared
+                .headers
+                .iter()
+                .map(|(name, value)| (name.as_str(), value.as_str())),
+        );
+        let (exchange, timing) = self.client.post_before(
+            prepared.begin_before,
+            &self.message_url,
+            &headers,
+            &prepared.body,
+        );
         let mut pause_max = PAUSE_MAX;
         let reply = self.link.reply(exchange, timing, |answer| {
             pause_max = pace::limit(answer);
@@ -148,7 +181,10 @@ impl Vendor for BizPpurio {
             }
             decoded.outcome
         });
-        Reply { pause: reply.pause.map(|pause| pause.min(pause_max)), ..reply }
+        Reply {
+            pause: reply.pause.map(|pause| pause.min(pause_max)),
+            ..reply
+        }
     }
 
     fn report_source(&self) -> Option<&dyn ReportSource> {
@@ -159,9 +195,10 @@ impl Vendor for BizPpurio {
         let connected = self.client.connect_only(&self.token_url)?;
         match self.ready() {
             // The login was a request, so drop the "no request" suffix.
-            Ok(()) => {
-                Ok(format!("{}; login accepted", connected.trim_end_matches(crate::net::client::NO_REQUEST)))
-            }
+            Ok(()) => Ok(format!(
+                "{}; login accepted",
+                connected.trim_end_matches(crate::net::client::NO_REQUEST)
+            )),
             Err(reply) => match reply.outcome {
                 Outcome::NotSent { reason, .. } => Err(reason),
                 // `login` returns no other outcome.
@@ -172,10 +209,21 @@ impl Vendor for BizPpurio {
 }
 
 pub(super) fn code_tables() -> Vec<CodeTable> {
-    const SOURCE: &str = "bizppurio.github.io, response codes, BIZAPI v3.11.1, 5bbd604 of 2026-07-20";
+    const SOURCE: &str =
+        "bizppurio.github.io, response codes, BIZAPI v3.11.1, 5bbd604 of 2026-07-20";
     vec![
-        CodeTable { title: "Responses", source: SOURCE, is_of_reports: false, rows: codes::rows() },
-        CodeTable { title: "Results", source: SOURCE, is_of_reports: true, rows: report_codes::rows() },
+        CodeTable {
+            title: "Responses",
+            source: SOURCE,
+            is_of_reports: false,
+            rows: codes::rows(),
+        },
+        CodeTable {
+            title: "Results",
+            source: SOURCE,
+            is_of_reports: true,
+            rows: report_codes::rows(),
+        },
     ]
 }
 
@@ -202,8 +250,10 @@ pub(crate) fn read_login(answer: &Answer, timing: Timing) -> Result<Issued, Box<
     };
     let why = match row {
         Some(row) => row.reason(),
-        None => super::refusal_code(answer.status)
-            .with(format_args!("status {} and no token in the response", answer.status)),
+        None => super::refusal_code(answer.status).with(format_args!(
+            "status {} and no token in the response",
+            answer.status
+        )),
     };
     let code = row.map_or(answer.status, |row| row.code).to_string();
     let mut failed = login_failed(kind, Some(code), &why, Some(answer.status), timing);
@@ -222,8 +272,17 @@ fn login_failed(
     timing: Timing,
 ) -> Box<Reply> {
     let cause = Reason::parse(why);
-    let outcome = not_sent(kind, code, cause.code.with(format_args!("login: {}", cause.detail)));
-    Box::new(Reply { outcome, http_status, timing, pause: None })
+    let outcome = not_sent(
+        kind,
+        code,
+        cause.code.with(format_args!("login: {}", cause.detail)),
+    );
+    Box::new(Reply {
+        outcome,
+        http_status,
+        timing,
+        pause: None,
+    })
 }
 
 /// The earlier of 24 h and `expired`, read as Korean time against the vendor's own clock.
@@ -233,8 +292,11 @@ fn life(expired: Option<&str>, now_ms: i64) -> Duration {
         .and_then(|civil| KST.to_timestamp(civil).ok())
         .map(jiff::Timestamp::as_millisecond);
     match ends_ms.map(|ends_ms| ends_ms.saturating_sub(now_ms)) {
-        Some(left_ms) if left_ms > 0 => TOKEN_LIFE.min(Duration::from_millis(left_ms.unsigned_abs())),
-        // Already expired: a clock or the assumed zone is wrong. Code 3002 will signal the real expiry.
+        Some(left_ms) if left_ms > 0 => {
+            TOKEN_LIFE.min(Duration::from_millis(left_ms.unsigned_abs()))
+        }
+        // Already expired: a clock or the assumed zone is wrong. Code 3002 will signal the real
+        // expiry.
         _ => TOKEN_LIFE,
     }
 }
@@ -248,7 +310,11 @@ mod tests {
         // 2026-07-20 12:00:00 UTC is 21:00:00 in Korea, whatever this machine's zone is.
         let now: jiff::Timestamp = "2026-07-20T12:00:00Z".parse().expect("a time");
         let check = |expired: Option<&str>, seconds: u64| {
-            assert_eq!(life(expired, now.as_millisecond()), Duration::from_secs(seconds), "{expired:?}");
+            assert_eq!(
+                life(expired, now.as_millisecond()),
+                Duration::from_secs(seconds),
+                "{expired:?}"
+            );
         };
         check(Some("20260720220000"), 3600);
         check(Some("20260721210000"), 86_400);
@@ -259,7 +325,12 @@ mod tests {
     }
 
     fn login(status: u16, body: &str) -> Result<String, Outcome> {
-        let answer = Answer { status, body: body.into(), framed: true, headers: Vec::new() };
+        let answer = Answer {
+            status,
+            body: body.into(),
+            framed: true,
+            headers: Vec::new(),
+        };
         match read_login(&answer, Timing::default()) {
             Ok(issued) => Ok(issued.token.reveal().to_owned()),
             Err(reply) => Err(reply.outcome),
@@ -268,14 +339,25 @@ mod tests {
 
     #[test]
     fn whatever_a_login_says_is_a_token_or_not_sent() {
-        assert_eq!(login(200, r#"{"accesstoken":"abc","type":"Bearer"}"#), Ok("abc".into()));
+        assert_eq!(
+            login(200, r#"{"accesstoken":"abc","type":"Bearer"}"#),
+            Ok("abc".into())
+        );
         let kind = |status, body: &str| match login(status, body) {
             Err(Outcome::NotSent { kind, .. }) => kind,
             other => panic!("{other:?}"),
         };
         for code in [3000, 3001, 3003, 3004, 3006, 3007, 3009, 3010] {
-            assert_eq!(kind(400, &format!(r#"{{"code":{code}}}"#)), NotSentKind::Denied, "{code}");
-            assert_eq!(kind(400, &format!(r#"{{"code":"{code}"}}"#)), NotSentKind::Denied, "{code}");
+            assert_eq!(
+                kind(400, &format!(r#"{{"code":{code}}}"#)),
+                NotSentKind::Denied,
+                "{code}"
+            );
+            assert_eq!(
+                kind(400, &format!(r#"{{"code":"{code}"}}"#)),
+                NotSentKind::Denied,
+                "{code}"
+            );
         }
         assert_eq!(kind(429, r#"{"code":5002}"#), NotSentKind::Throttled(None));
         assert_eq!(kind(429, "<html>"), NotSentKind::Throttled(None));
@@ -292,7 +374,11 @@ mod tests {
             (500, r#"{"code":9000}"#),
             (302, ""),
         ] {
-            assert_eq!(kind(status, body), NotSentKind::Unreachable, "{status} {body}");
+            assert_eq!(
+                kind(status, body),
+                NotSentKind::Unreachable,
+                "{status} {body}"
+            );
         }
     }
 }

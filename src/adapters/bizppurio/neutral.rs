@@ -9,19 +9,38 @@ use crate::adapters::Unfit;
 use crate::model::content::{Alimtalk, Audience, Brand, Button, Limits, Neutral, Sms, SmsType};
 use crate::model::message::Message;
 
-pub(super) const LIMITS: Limits = Limits { subject: 64, sms_abroad: 140, lms_abroad: Some(420) };
+pub(super) const LIMITS: Limits = Limits {
+    subject: 64,
+    sms_abroad: 140,
+    lms_abroad: Some(420),
+};
 
 /// A message that already has the vendor's format is returned as it is.
 pub(super) fn to_native<'a>(
     settings: &BizPpurioSettings,
     message: &'a Message,
 ) -> Result<Cow<'a, Message>, Unfit> {
-    let Some(content) = Neutral::of(message)? else { return Ok(Cow::Borrowed(message)) };
+    let Some(content) = Neutral::of(message)? else {
+        return Ok(Cow::Borrowed(message));
+    };
     let to = content.recipient(message)?;
-    let alimtalk = content.alimtalk.as_ref().map(|alimtalk| alimtalk_part(settings, alimtalk)).transpose()?;
-    let brand = content.brand.as_ref().map(|brand| brand_part(settings, brand)).transpose()?;
-    let mut parts = alimtalk.into_iter().chain(brand).chain(content.sms(&to, &LIMITS)?.map(text_part));
-    let main = parts.next().ok_or_else(|| Unfit::missing_field("the text is empty"))?;
+    let alimtalk = content
+        .alimtalk
+        .as_ref()
+        .map(|alimtalk| alimtalk_part(settings, alimtalk))
+        .transpose()?;
+    let brand = content
+        .brand
+        .as_ref()
+        .map(|brand| brand_part(settings, brand))
+        .transpose()?;
+    let mut parts = alimtalk
+        .into_iter()
+        .chain(brand)
+        .chain(content.sms(&to, &LIMITS)?.map(text_part));
+    let main = parts
+        .next()
+        .ok_or_else(|| Unfit::missing_field("the text is empty"))?;
     let mut payload = json!({"type": main.channel, "content": {main.channel: main.body}});
     if let Some(fallback) = parts.next() {
         payload["resend"] = json!({"first": fallback.channel});
@@ -47,21 +66,40 @@ fn text_part(sms: Sms) -> Part {
     if let Some(subject) = sms.subject {
         body["subject"] = subject.into();
     }
-    Part { channel: if sms.kind == SmsType::Lms { "lms" } else { "sms" }, body }
+    Part {
+        channel: if sms.kind == SmsType::Lms {
+            "lms"
+        } else {
+            "sms"
+        },
+        body,
+    }
 }
 
 fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Part, Unfit> {
     let sender_key = (settings.kakao_channel.as_ref()).ok_or_else(|| {
         Unfit::missing_field("an Alimtalk needs kakao_channel in the destination's settings")
     })?;
-    let mut body =
-        json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
-    for (part, buttons) in [("buttons", &alimtalk.buttons), ("quick_replies", &alimtalk.quick_replies)] {
+    let mut body = json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
+    for (part, buttons) in [
+        ("buttons", &alimtalk.buttons),
+        ("quick_replies", &alimtalk.quick_replies),
+    ] {
         crate::adapters::rest::refuse_fields("BizPpurio", part, buttons, &["target"])?;
     }
-    let field_name = |neutral| if neutral == "url" { "url_mobile" } else { neutral };
+    let field_name = |neutral| {
+        if neutral == "url" {
+            "url_mobile"
+        } else {
+            neutral
+        }
+    };
     let buttons = |all: &[Button]| {
-        (!all.is_empty()).then(|| all.iter().map(|button| button.to_json(field_name)).collect::<Value>())
+        (!all.is_empty()).then(|| {
+            all.iter()
+                .map(|button| button.to_json(field_name))
+                .collect::<Value>()
+        })
     };
     let parts = [
         ("button", buttons(&alimtalk.buttons)),
@@ -69,17 +107,27 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
         ("title", alimtalk.title.as_deref().map(Value::from)),
         ("header", alimtalk.header.as_deref().map(Value::from)),
         ("item", alimtalk.item_list()),
-        ("itemhighlight", alimtalk.highlight.as_ref().map(|item| json!(item))),
-        ("link", alimtalk.link.as_ref().map(|link| link.to_json(field_name))),
+        (
+            "itemhighlight",
+            alimtalk.highlight.as_ref().map(|item| json!(item)),
+        ),
+        (
+            "link",
+            alimtalk.link.as_ref().map(|link| link.to_json(field_name)),
+        ),
     ];
     parts
         .into_iter()
         .filter_map(|(name, part)| Some((name, part?)))
         .for_each(|(name, part)| body[name] = part);
-    Ok(Part { channel: "at", body })
+    Ok(Part {
+        channel: "at",
+        body,
+    })
 }
 
-/// A registered template is sent in the vendor's full-text style, so the request has exactly what the preview shows.
+/// A registered template is sent in the vendor's full-text style, so the request has exactly what
+/// the preview shows.
 fn brand_part(settings: &BizPpurioSettings, brand: &Brand) -> Result<Part, Unfit> {
     let Some(sender_key) = &settings.kakao_channel else {
         return Err(Unfit::missing_field(
@@ -110,7 +158,14 @@ fn brand_part(settings: &BizPpurioSettings, brand: &Brand) -> Result<Part, Unfit
             "biz_form_id" => "biz_form_key",
             same => same,
         };
-        body["button"] = brand.buttons.iter().map(|button| button.to_json(field_name)).collect();
+        body["button"] = brand
+            .buttons
+            .iter()
+            .map(|button| button.to_json(field_name))
+            .collect();
     }
-    Ok(Part { channel: "ut", body })
+    Ok(Part {
+        channel: "ut",
+        body,
+    })
 }

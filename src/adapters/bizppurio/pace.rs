@@ -1,4 +1,5 @@
-//! BizPpurio's `RateLimit-Reset`. Its manual says milliseconds, and shows `0.299`. So only `Retry-After` can ask for a long wait.
+//! BizPpurio's `RateLimit-Reset`. Its manual says milliseconds, and shows `0.299`. So only
+//! `Retry-After` can ask for a long wait.
 
 use std::time::Duration;
 
@@ -15,7 +16,11 @@ pub(super) fn pause(answer: &Answer) -> Option<Duration> {
 
 /// The longest wait that a response can ask for.
 pub(super) fn limit(answer: &Answer) -> Duration {
-    if answer.header("retry-after").is_some() { pace::PAUSE_MAX } else { UNCERTAIN_MAX }
+    if answer.header("retry-after").is_some() {
+        pace::PAUSE_MAX
+    } else {
+        UNCERTAIN_MAX
+    }
 }
 
 fn capped(answer: &Answer, wait: Option<Duration>) -> Option<Duration> {

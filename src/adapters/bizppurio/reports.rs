@@ -1,5 +1,5 @@
-//! Parses BizPpurio's delivery reports. Keys are upper case in webhooks and lower case when polled, and values are strings or numbers. The
-//! recipient is not read.
+//! Parses BizPpurio's delivery reports. Keys are upper case in webhooks and lower case when polled,
+//! and values are strings or numbers. The recipient is not read.
 
 use serde_json::Value;
 
@@ -26,16 +26,23 @@ pub(super) fn read(value: &Value) -> VendorReport {
         ..VendorReport::default()
     };
     let (Some(msgid), Some(code)) = (msgid(value), field(value, "result")) else {
-        let item = format!("unreadable/{}", fingerprint::of_parts("", "", &value.to_string()));
+        let item = format!(
+            "unreadable/{}",
+            fingerprint::of_parts("", "", &value.to_string())
+        );
         return VendorReport {
             item,
             text: ReasonCode::UnknownReport.with("unreadable report: ask the vendor"),
             ..ids
         };
     };
-    let (known, media) = (report_codes::look_up(&code), field(value, "media").unwrap_or_default());
+    let (known, media) = (
+        report_codes::look_up(&code),
+        field(value, "media").unwrap_or_default(),
+    );
     VendorReport {
-        // Each fallback channel has its own report, and an uncertain result is followed by a second one.
+        // Each fallback channel has its own report, and an uncertain result is followed by a second
+        // one.
         item: format!("{msgid}/{media}/{code}"),
         progress: known.map_or(Progress::Uncertain, |row| row.progress(&media)),
         text: known.map_or_else(
@@ -55,7 +62,10 @@ pub(super) fn msgid(value: &Value) -> Option<String> {
 }
 
 fn field(value: &Value, name: &str) -> Option<String> {
-    let (_, value) = value.as_object()?.iter().find(|(key, _)| key.eq_ignore_ascii_case(name))?;
+    let (_, value) = value
+        .as_object()?
+        .iter()
+        .find(|(key, _)| key.eq_ignore_ascii_case(name))?;
     short_text(value)
 }
 
@@ -67,22 +77,51 @@ mod tests {
     #[test]
     fn both_ways_say_the_same_and_what_cannot_be_read_is_kept() {
         let read = |text: &str| read_body(text.as_bytes()).expect("JSON");
-        let posted = r#"{"MSGID":"m1","REFKEY":"ow-1","MEDIA":"SMS","RESULT":"4100","PHONE":"01000000001"}"#;
-        let fetched = r#"[{"msgid":"m1","refkey":"ow-1","media":"SMS","result":4100,"phone":"01000000001"}]"#;
-        let [report] = &read(posted)[..] else { panic!("one report") };
+        let posted =
+            r#"{"MSGID":"m1","REFKEY":"ow-1","MEDIA":"SMS","RESULT":"4100","PHONE":"01000000001"}"#;
+        let fetched =
+            r#"[{"msgid":"m1","refkey":"ow-1","media":"SMS","result":4100,"phone":"01000000001"}]"#;
+        let [report] = &read(posted)[..] else {
+            panic!("one report")
+        };
         assert_eq!(read(fetched), std::slice::from_ref(report));
-        assert_eq!((report.item.as_str(), report.delivery), ("m1/SMS/4100", Some(Delivery::Delivered)));
+        assert_eq!(
+            (report.item.as_str(), report.delivery),
+            ("m1/SMS/4100", Some(Delivery::Delivered))
+        );
         assert!(!format!("{report:?}").contains("0100000"));
         for (text, reference, delivery) in [
-            (r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"4410"}"#, "ow-1", Some(Delivery::Undelivered)),
-            (r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"7305"}"#, "ow-1", None), // success uncertain
-            (r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"1000"}"#, "ow-1", None), // a code of answers, not of reports
-            (r#"{"MSGID":"m1","RESULT":"4100"}"#, "", Some(Delivery::Delivered)),
+            (
+                r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"4410"}"#,
+                "ow-1",
+                Some(Delivery::Undelivered),
+            ),
+            (
+                r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"7305"}"#,
+                "ow-1",
+                None,
+            ), // success uncertain
+            (
+                r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"1000"}"#,
+                "ow-1",
+                None,
+            ), // a code of answers, not of reports
+            (
+                r#"{"MSGID":"m1","RESULT":"4100"}"#,
+                "",
+                Some(Delivery::Delivered),
+            ),
             (r#"{"REFKEY":"ow-1","RESULT":["4100"]}"#, "ow-1", None),
             ("7", "", None),
         ] {
-            let [report] = &read(text)[..] else { panic!("one report: {text}") };
-            assert_eq!((report.message_id.as_str(), report.delivery), (reference, delivery), "{text}");
+            let [report] = &read(text)[..] else {
+                panic!("one report: {text}")
+            };
+            assert_eq!(
+                (report.message_id.as_str(), report.delivery),
+                (reference, delivery),
+                "{text}"
+            );
         }
         assert_eq!(read_body(b"<html>"), None);
     }

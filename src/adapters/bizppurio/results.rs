@@ -1,5 +1,6 @@
-//! Polls reports with `/v1/result/request`. `/v1/result/confirm` deletes them at the vendor, so it is called after our commit. `/v2/report`
-//! asks the vendor to post a missed report to the webhook again.
+//! Polls reports with `/v1/result/request`. `/v1/result/confirm` deletes them at the vendor, so it
+//! is called after our commit. `/v2/report` asks the vendor to post a missed report to the webhook
+//! again.
 
 use serde_json::{Value, json};
 
@@ -15,7 +16,8 @@ use crate::net::client::{Answer, Exchange};
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
 /// The documented limit for one list or confirmation.
 const BATCH_MAX: usize = 1_000;
-/// Responses of `/v2/report` about one message: it is too old, has no result yet, or its report cannot be repeated.
+/// Responses of `/v2/report` about one message: it is too old, has no result yet, or its report
+/// cannot be repeated.
 const NO_REPORT: &[u16] = &[3012, 3013, 5000];
 
 impl ReportSource for BizPpurio {
@@ -24,8 +26,17 @@ impl ReportSource for BizPpurio {
     }
 
     fn fetch(&self) -> Result<Fetched, NoReports> {
-        let Page { items, receipts, more, .. } = self.poll_reports(None, 0)?;
-        Ok(Fetched { reports: items.into_iter().map(Into::into).collect(), receipts, more })
+        let Page {
+            items,
+            receipts,
+            more,
+            ..
+        } = self.poll_reports(None, 0)?;
+        Ok(Fetched {
+            reports: items.into_iter().map(Into::into).collect(),
+            receipts,
+            more,
+        })
     }
 
     fn confirm(&self, receipts: &[String]) -> Result<(), NoReports> {
@@ -34,9 +45,16 @@ impl ReportSource for BizPpurio {
 }
 
 impl Queries for BizPpurio {
-    fn poll_reports(&self, _cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorReport>, NoReports> {
-        let answer =
-            self.result_call("/v1/result/request", &json!({ "account": self.settings.account }), &[])?;
+    fn poll_reports(
+        &self,
+        _cursor: Option<&str>,
+        _now_ms: i64,
+    ) -> Result<Page<VendorReport>, NoReports> {
+        let answer = self.result_call(
+            "/v1/result/request",
+            &json!({ "account": self.settings.account }),
+            &[],
+        )?;
         let list = match answer.get("report") {
             Some(Value::Array(list)) => &list[..],
             None | Some(Value::Null) => &[],
@@ -51,7 +69,10 @@ impl Queries for BizPpurio {
     }
 
     fn confirm_reports(&self, receipts: &[String]) -> Result<(), NoReports> {
-        let list: Vec<Value> = receipts.iter().map(|msgid| json!({ "msgid": msgid })).collect();
+        let list: Vec<Value> = receipts
+            .iter()
+            .map(|msgid| json!({ "msgid": msgid }))
+            .collect();
         self.result_call(
             "/v1/result/confirm",
             &json!({ "account": self.settings.account, "msgid": list }),
@@ -62,7 +83,8 @@ impl Queries for BizPpurio {
 
     fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
         for message in messages {
-            let body = json!({ "account": self.settings.account, "messagekey": message.vendor_ref });
+            let body =
+                json!({ "account": self.settings.account, "messagekey": message.vendor_ref });
             self.result_call("/v2/report", &body, NO_REPORT)?;
         }
         Ok(Vec::new())
@@ -77,13 +99,20 @@ impl BizPpurio {
             _ => refused("login failed", reply.pause),
         })?;
         let Some(token) = self.tokens.at_hand() else {
-            return Err(refused("the access token became invalid just before the request", None));
+            return Err(refused(
+                "the access token became invalid just before the request",
+                None,
+            ));
         };
         let url = format!("{}{path}", self.token_url.trim_end_matches("/v1/token"));
         let bearer = format!("Bearer {}", token.reveal());
-        let headers =
-            [("Authorization", bearer.as_str()), ("Content-Type", "application/json; charset=utf-8")];
-        let (exchange, _) = self.results.post_once(&url, &headers, body.to_string().as_bytes());
+        let headers = [
+            ("Authorization", bearer.as_str()),
+            ("Content-Type", "application/json; charset=utf-8"),
+        ];
+        let (exchange, _) = self
+            .results
+            .post_once(&url, &headers, body.to_string().as_bytes());
         let answer = match exchange {
             Exchange::Answered(answer) => answer,
             Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
@@ -95,7 +124,8 @@ impl BizPpurio {
             self.tokens.forget(&token);
         }
         json.or_else(|error| {
-            let is_harmless = |json: &Value| decode::code(json).is_some_and(|code| harmless.contains(&code));
+            let is_harmless =
+                |json: &Value| decode::code(json).is_some_and(|code| harmless.contains(&code));
             answer.json().filter(is_harmless).ok_or(error)
         })
     }
@@ -104,7 +134,10 @@ impl BizPpurio {
 /// The body of a successful response, and whether the token is invalid.
 pub(crate) fn read(answer: &Answer) -> (Result<Value, NoReports>, bool) {
     let Some(json) = answer.json() else {
-        let why = format!("status {}: the response is truncated or is not JSON", answer.status);
+        let why = format!(
+            "status {}: the response is truncated or is not JSON",
+            answer.status
+        );
         return (Err(refused(&why, pace::pause(answer))), false);
     };
     let code = decode::code(&json);
@@ -127,7 +160,10 @@ pub(crate) fn read(answer: &Answer) -> (Result<Value, NoReports>, bool) {
 }
 
 fn refused(reason: &str, wait: Option<std::time::Duration>) -> NoReports {
-    NoReports { reason: reason.to_owned(), wait }
+    NoReports {
+        reason: reason.to_owned(),
+        wait,
+    }
 }
 
 #[cfg(test)]
@@ -147,7 +183,12 @@ mod tests {
             (200, r#"{}"#, true, false, false),
             (200, "<html>", true, false, false),
         ] {
-            let (result, token) = read(&Answer { status, body: body.into(), framed, headers: Vec::new() });
+            let (result, token) = read(&Answer {
+                status,
+                body: body.into(),
+                framed,
+                headers: Vec::new(),
+            });
             assert_eq!((result.is_ok(), token), (yes, forget), "{status} {body}");
         }
     }

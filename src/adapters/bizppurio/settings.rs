@@ -6,9 +6,13 @@ use serde_json::Value;
 
 use super::{BizPpurio, report_codes, reports};
 use crate::adapters::code_tables::CodeTable;
-use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::contract::{
+    Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest,
+};
 use crate::adapters::rest::keys;
-use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit};
+use crate::adapters::{
+    Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit,
+};
 use crate::model::content::Limits;
 use crate::model::message::Message;
 use crate::model::recipient::{self, frozen};
@@ -37,7 +41,10 @@ rate = "20/s"
 };
 
 /// A webhook that has not arrived by then is requested again.
-const MISSED_WEBHOOK: FollowUp = FollowUp { after: std::time::Duration::from_secs(300), batch: 1 };
+const MISSED_WEBHOOK: FollowUp = FollowUp {
+    after: std::time::Duration::from_secs(300),
+    batch: 1,
+};
 
 /// `type = "bizppurio"`
 #[derive(Clone, PartialEq, Debug)]
@@ -58,15 +65,23 @@ impl BizPpurioSettings {
     fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
         // The login is `account:password`.
         let account = text("an account of at most 20 letters and digits", |text| {
-            let fits = text.len() <= 20 && text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
+            let fits = text.len() <= 20
+                && text
+                    .bytes()
+                    .all(|byte| byte.is_ascii_graphic() && byte != b':');
             (fits && !text.is_empty()).then(|| text.to_owned())
         });
         let sender_key = text("a Kakao sender key of at most 40 characters", |text| {
-            (text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic())).then(|| text.to_owned())
+            (text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic()))
+                .then(|| text.to_owned())
         });
         Self {
             account: section.required("account", "\"branch01\"", account),
-            password: section.required("password", "\"credential:bizppurio\"", secrets.get(|_| Ok(()))),
+            password: section.required(
+                "password",
+                "\"credential:bizppurio\"",
+                secrets.get(|_| Ok(())),
+            ),
             from: keys::sender_number(section),
             kakao_channel: section.get("kakao_channel", "''", unless_empty(sender_key)),
             reports: Reports::read(section, secrets),
@@ -78,7 +93,11 @@ impl Adapter for BizPpurioSettings {
     fn capabilities(&self) -> Capabilities {
         let webhook = matches!(self.reports, Reports::Webhook(_));
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: true, brand: true }),
+            neutral: Some(NeutralChannels {
+                text: true,
+                alimtalk: true,
+                brand: true,
+            }),
             kakao_channel: self.kakao_channel.is_some(),
             poll_reports: match self.reports {
                 Reports::Poll(every) => Some(every),
@@ -106,8 +125,11 @@ impl Adapter for BizPpurioSettings {
         super::check(self, message)?;
         let payload: Value = serde_json::from_str(&message.payload).unwrap_or(Value::Null);
         let country = payload.get("country").and_then(Value::as_str);
-        let stored = frozen::stored(&recipient::for_korean_vendor(&message.recipient, country), country)
-            .map_err(Unfit::recipient)?;
+        let stored = frozen::stored(
+            &recipient::for_korean_vendor(&message.recipient, country),
+            country,
+        )
+        .map_err(Unfit::recipient)?;
         Ok(Fit {
             recipient: Some(stored).filter(|stored| *stored != message.recipient),
             sizes: super::sizes(&payload),
@@ -137,6 +159,9 @@ impl Adapter for BizPpurioSettings {
         }
         let reports = reports::read_all(request.body)
             .ok_or_else(|| WebhookError::Malformed("the request body is not JSON".into()))?;
-        Ok(Posted { reports, opt_outs: Vec::new() })
+        Ok(Posted {
+            reports,
+            opt_outs: Vec::new(),
+        })
     }
 }

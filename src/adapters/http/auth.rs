@@ -1,4 +1,5 @@
-//! `auth`: credentials and signatures in request headers. Each attempt and each lookup is signed anew.
+//! `auth`: credentials and signatures in request headers. Each attempt and each lookup is signed
+//! anew.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -13,16 +14,27 @@ use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets, place};
 
 const AUTHORIZATION: &str = "Authorization";
-const NAVER_HEADERS: [&str; 3] =
-    ["x-ncp-apigw-timestamp", "x-ncp-iam-access-key", "x-ncp-apigw-signature-v2"];
+const NAVER_HEADERS: [&str; 3] = [
+    "x-ncp-apigw-timestamp",
+    "x-ncp-iam-access-key",
+    "x-ncp-apigw-signature-v2",
+];
 
 /// Schemes that use different headers can be combined.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Scheme {
-    Basic { user: Secret, password: Secret },
+    Basic {
+        user: Secret,
+        password: Secret,
+    },
     OAuth2(OAuth2),
-    Naver { access_key: Secret, secret_key: Secret },
-    StandardWebhooks { secret: Secret },
+    Naver {
+        access_key: Secret,
+        secret_key: Secret,
+    },
+    StandardWebhooks {
+        secret: Secret,
+    },
 }
 
 pub(super) struct Request<'a> {
@@ -39,12 +51,23 @@ impl Scheme {
         let basic = table("basic").map(|basic| Self::read_basic(&basic, secrets));
         let oauth2 = table("oauth2").map(|oauth2| Self::OAuth2(OAuth2::read(&oauth2, secrets)));
         let naver = table("naver").map(|naver| Self::Naver {
-            access_key: naver.required("access_key", "\"ACCESS_KEY_ID\"", identifier(secrets, sendable)),
-            secret_key: naver.required("secret_key", "\"file:naver.secret\"", secrets.get(|_| Ok(()))),
+            access_key: naver.required(
+                "access_key",
+                "\"ACCESS_KEY_ID\"",
+                identifier(secrets, sendable),
+            ),
+            secret_key: naver.required(
+                "secret_key",
+                "\"file:naver.secret\"",
+                secrets.get(|_| Ok(())),
+            ),
         });
         let signature = auth.optional("signing_secret", "", secrets.get(is_signing_key));
         let signature = signature.map(|secret| Self::StandardWebhooks { secret });
-        [basic, oauth2, naver, signature].into_iter().flatten().collect()
+        [basic, oauth2, naver, signature]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     fn read_basic(basic: &Section<'_>, secrets: Secrets<'_>) -> Self {
@@ -55,11 +78,15 @@ impl Scheme {
         // Without a password, the user name is the secret.
         let user = |value: &DeValue<'_>| match basic.has("password") {
             true => identifier(secrets, is_user)(value),
-            false => secrets.get(is_user)(value).map_err(|what| format!("{what} (there is no password)")),
+            false => {
+                secrets.get(is_user)(value).map_err(|what| format!("{what} (there is no password)"))
+            }
         };
         Self::Basic {
             user: basic.required("user", "\"shop\"", user),
-            password: basic.optional("password", "", secrets.get(|_| Ok(()))).unwrap_or_default(),
+            password: basic
+                .optional("password", "", secrets.get(|_| Ok(())))
+                .unwrap_or_default(),
         }
     }
 
@@ -77,7 +104,11 @@ impl Scheme {
     }
 
     pub(super) fn as_oauth2(&self) -> Option<&OAuth2> {
-        if let Self::OAuth2(oauth2) = self { Some(oauth2) } else { None }
+        if let Self::OAuth2(oauth2) = self {
+            Some(oauth2)
+        } else {
+            None
+        }
     }
 
     /// Everything that decides which account gets a request, for the account hash.
@@ -85,24 +116,41 @@ impl Scheme {
         match self {
             Self::Basic { user, password } => vec!["basic", user.reveal(), password.reveal()],
             Self::OAuth2(oauth2) => oauth2.identity(),
-            Self::Naver { access_key, secret_key } => vec!["naver", access_key.reveal(), secret_key.reveal()],
+            Self::Naver {
+                access_key,
+                secret_key,
+            } => vec!["naver", access_key.reveal(), secret_key.reveal()],
             Self::StandardWebhooks { secret } => vec!["signing_secret", secret.reveal()],
         }
     }
 
     /// None if the token is missing or the request cannot be signed.
-    pub(super) fn headers(&self, request: &Request<'_>, now_ms: i64) -> Option<Vec<(&'static str, String)>> {
+    pub(super) fn headers(
+        &self,
+        request: &Request<'_>,
+        now_ms: i64,
+    ) -> Option<Vec<(&'static str, String)>> {
         Some(match self {
-            Self::Basic { user, password } => vec![(AUTHORIZATION, basic(user.reveal(), password.reveal()))],
+            Self::Basic { user, password } => {
+                vec![(AUTHORIZATION, basic(user.reveal(), password.reveal()))]
+            }
             Self::OAuth2(_) => vec![(AUTHORIZATION, format!("Bearer {}", request.token?.reveal()))],
-            Self::Naver { access_key, secret_key } => {
+            Self::Naver {
+                access_key,
+                secret_key,
+            } => {
                 let signature = naver_signature(request, now_ms, access_key, secret_key)?;
-                let values = [now_ms.to_string(), access_key.reveal().to_owned(), signature];
+                let values = [
+                    now_ms.to_string(),
+                    access_key.reveal().to_owned(),
+                    signature,
+                ];
                 NAVER_HEADERS.into_iter().zip(values).collect()
             }
-            Self::StandardWebhooks { secret } => {
-                SigningKey::parse(secret.reveal()).ok()?.sign(request.id, now_ms, request.body).into()
-            }
+            Self::StandardWebhooks { secret } => SigningKey::parse(secret.reveal())
+                .ok()?
+                .sign(request.id, now_ms, request.body)
+                .into(),
         })
     }
 }
@@ -118,7 +166,12 @@ fn naver_signature(
     secret_key: &Secret,
 ) -> Option<String> {
     let url: Uri = request.url.parse().ok()?;
-    let signed = format!("{} {}\n{now_ms}\n{}", request.method, url.path_and_query()?, access_key.reveal());
+    let signed = format!(
+        "{} {}\n{now_ms}\n{}",
+        request.method,
+        url.path_and_query()?,
+        access_key.reveal()
+    );
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret_key.reveal().as_bytes());
     Some(STANDARD.encode(hmac::sign(&key, signed.as_bytes())))
 }
@@ -146,13 +199,25 @@ mod tests {
     /// The signatures were computed by Naver's Python package `ncloud-server`.
     #[test]
     fn signs_like_navers_sdk() {
-        let [access_key, secret_key] = ["TESTKEY", "test-secret"].map(|text| Secret::new(text.into()));
+        let [access_key, secret_key] =
+            ["TESTKEY", "test-secret"].map(|text| Secret::new(text.into()));
         for (method, query, expected) in [
             ("POST", "", "INuacoqLHLY9BJuRk9+KOsIfPJ4fEBavYjSKvtqhuwY="),
-            ("GET", "?requestId=R1", "HkVy5iS6hhie4yQOIH85nTg+a5kf0QPnTZIEN3JCw2k="),
+            (
+                "GET",
+                "?requestId=R1",
+                "HkVy5iS6hhie4yQOIH85nTg+a5kf0QPnTZIEN3JCw2k=",
+            ),
         ] {
-            let url = &format!("https://sens.example/sms/v2/services/ncp:sms:kr:1:test/messages{query}");
-            let request = Request { method, url, id: "ow-1", body: b"", token: None };
+            let url =
+                &format!("https://sens.example/sms/v2/services/ncp:sms:kr:1:test/messages{query}");
+            let request = Request {
+                method,
+                url,
+                id: "ow-1",
+                body: b"",
+                token: None,
+            };
             assert_eq!(
                 naver_signature(&request, 1_767_323_045_000, &access_key, &secret_key).unwrap(),
                 expected

@@ -12,7 +12,8 @@ use crate::settings::reader::wrong;
 #[derive(Default)]
 pub(super) struct Body {
     pub json: Option<Value>,
-    /// Without the white space around it. `None` if it may be truncated: `1` can be what is left of `14`.
+    /// Without the white space around it. `None` if it may be truncated: `1` can be what is left of
+    /// `14`.
     pub text: Option<String>,
     /// No character of `text` had to be replaced.
     pub is_decoded: bool,
@@ -22,11 +23,18 @@ impl Body {
     pub(super) fn of(answer: &Answer) -> Self {
         let text = String::from_utf8_lossy(&answer.utf8()).trim().to_owned();
         let is_decoded = !text.contains([char::REPLACEMENT_CHARACTER, '\0']);
-        Self { json: answer.json(), text: answer.framed.then_some(text), is_decoded }
+        Self {
+            json: answer.json(),
+            text: answer.framed.then_some(text),
+            is_decoded,
+        }
     }
 
     pub(super) fn without_text(&self) -> Self {
-        Self { json: self.json.clone(), ..Self::default() }
+        Self {
+            json: self.json.clone(),
+            ..Self::default()
+        }
     }
 
     pub(super) fn code(&self, pointer: Option<&str>) -> Option<String> {
@@ -41,7 +49,9 @@ impl Body {
 /// A code is in events and outlives an erasure, so it must not be a sentence or a phone number.
 fn is_code(text: &str) -> bool {
     text.chars().count() <= 64
-        && text.chars().all(|character| character.is_alphanumeric() || "_-.:/".contains(character))
+        && text
+            .chars()
+            .all(|character| character.is_alphanumeric() || "_-.:/".contains(character))
         && text.matches(char::is_numeric).count() <= 8
 }
 
@@ -51,11 +61,14 @@ pub(super) struct Pattern(Regex);
 
 impl Pattern {
     pub(super) fn read(value: &DeValue<'_>) -> Result<Self, String> {
-        let source =
-            value.as_str().ok_or_else(|| wrong(value, r"a regular expression, like 'ERROR:(\d+)'"))?;
+        let source = value
+            .as_str()
+            .ok_or_else(|| wrong(value, r"a regular expression, like 'ERROR:(\d+)'"))?;
         // It is first compiled alone, because a stray bracket could end the group around it.
         let whole = Regex::new(source).and_then(|_| Regex::new(&format!(r"(?s)\A(?:{source})\z")));
-        whole.map(Self).map_err(|error| format!("is not a regular expression: {error}"))
+        whole
+            .map(Self)
+            .map_err(|error| format!("is not a regular expression: {error}"))
     }
 
     pub(super) fn matches(&self, text: &str) -> bool {

@@ -30,7 +30,9 @@ fn header_name(name: &str) -> Result<String, String> {
 pub(super) fn header_name_or_none(value: &DeValue<'_>) -> Result<String, String> {
     match value.as_str() {
         Some("") => Ok(String::new()),
-        name => header_name(name.ok_or_else(|| wrong(value, "a header name like \"X-Reference\""))?),
+        name => {
+            header_name(name.ok_or_else(|| wrong(value, "a header name like \"X-Reference\""))?)
+        }
     }
 }
 
@@ -39,7 +41,11 @@ pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Vec<(String, 
     for (name, value) in section.entries() {
         let read = header_name(name).and_then(|_| header_value(name, value, secrets));
         match read {
-            Ok(_) if headers.iter().any(|(known, _)| known.eq_ignore_ascii_case(name)) => {
+            Ok(_)
+                if headers
+                    .iter()
+                    .any(|(known, _)| known.eq_ignore_ascii_case(name)) =>
+            {
                 section.problem(name, "is set twice");
             }
             Ok(value) => headers.push((name.to_owned(), value)),
@@ -49,11 +55,13 @@ pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Vec<(String, 
     headers
 }
 
-/// Plain text or a reference to a secret. A header whose name suggests a credential must be a reference.
+/// Plain text or a reference to a secret. A header whose name suggests a credential must be a
+/// reference.
 fn header_value(name: &str, value: &DeValue<'_>, secrets: Secrets<'_>) -> Result<Secret, String> {
     let name = name.to_lowercase();
-    let is_secret =
-        ["auth", "cookie", "token", "secret", "key", "password"].iter().any(|word| name.contains(word));
+    let is_secret = ["auth", "cookie", "token", "secret", "key", "password"]
+        .iter()
+        .any(|word| name.contains(word));
     match value.as_str() {
         Some(text) if !is_secret && place(text).is_none() => {
             sendable(text).map(|()| Secret::new(text.to_owned()))
@@ -66,5 +74,7 @@ pub(super) fn sendable(text: &str) -> Result<(), String> {
     if text.len() > 4_096 || text.trim() != text || !text.is_ascii() {
         return Err("is not a valid header value, expected at most 4096 ASCII characters".into());
     }
-    HeaderValue::from_str(text).map(drop).map_err(|_| "is not a valid header value".into())
+    HeaderValue::from_str(text)
+        .map(drop)
+        .map_err(|_| "is not a valid header value".into())
 }

@@ -24,7 +24,8 @@ pub struct LookUpSettings {
     pub rejected: Match,
     /// The receiver certainly never got the message, so it is retried.
     pub never_received: Match,
-    /// `never_received` is not trusted before this delay, because the request may still be in flight.
+    /// `never_received` is not trusted before this delay, because the request may still be in
+    /// flight.
     pub never_received_after: Duration,
     more_rules: MoreRules,
 }
@@ -37,14 +38,22 @@ impl LookUpSettings {
         let lookup = section.table("lookup");
         let insecure_http = lookup.get("insecure_http", "false", yes_or_no);
         let url = |value: &DeValue<'_>| {
-            let text = value.as_str().filter(|text| text.matches("{message_id}").count() == 1);
+            let text = value
+                .as_str()
+                .filter(|text| text.matches("{message_id}").count() == 1);
             let text = text.ok_or("must contain {message_id} exactly once")?;
-            safe_url(insecure_http)(&DeValue::String(text.replace("{message_id}", "ow-1").into()))?;
+            safe_url(insecure_http)(&DeValue::String(
+                text.replace("{message_id}", "ow-1").into(),
+            ))?;
             Ok(text.to_owned())
         };
         let mut more_rules = MoreRules::default();
         let settings = Self {
-            url: lookup.required("url", "\"https://api.example.com/messages/{message_id}\"", url),
+            url: lookup.required(
+                "url",
+                "\"https://api.example.com/messages/{message_id}\"",
+                url,
+            ),
             accepted: more_rules.read(&lookup, Verdict::Accepted, "[]"),
             rejected: more_rules.read(&lookup, Verdict::Rejected, "[]"),
             never_received: more_rules.read(&lookup, Verdict::NeverReceived, "[]"),
@@ -60,7 +69,10 @@ impl LookUpSettings {
                 "has no rule with a status, expected accepted, rejected or never_received",
             );
         }
-        if never_received.bare_statuses().any(|status| status != 404 && status != 410) {
+        if never_received
+            .bare_statuses()
+            .any(|status| status != 404 && status != 410)
+        {
             let what = "can match by status alone only for 404 and 410; for any other status, add json \
                         and equals";
             lookup.problem("never_received", what);
@@ -72,12 +84,13 @@ impl LookUpSettings {
         [
             self.more_rules.with(Verdict::Accepted, &self.accepted),
             self.more_rules.with(Verdict::Rejected, &self.rejected),
-            self.more_rules.with(Verdict::NeverReceived, &self.never_received),
+            self.more_rules
+                .with(Verdict::NeverReceived, &self.never_received),
         ]
     }
 
-    /// Whether a response that matches no rule means "not found". Without a `never_received` rule, any JSON does, such as an empty list. A
-    /// portal's HTML page never does.
+    /// Whether a response that matches no rule means "not found". Without a `never_received` rule,
+    /// any JSON does, such as an empty list. A portal's HTML page never does.
     pub(super) fn means_not_found(&self, answer: &Answer) -> bool {
         let [.., never_received] = self.rules();
         matches!(answer.status, 404 | 410)
@@ -89,21 +102,37 @@ impl LookUpSettings {
     pub(super) fn judge(&self, destination: &HttpSettings, answer: &Answer) -> Option<LookedUp> {
         let body = Body::of(answer);
         let [accepted, refusals @ ..] = self.rules();
-        if refusals.into_iter().any(|rules| may_hide_refusal(rules, accepted, answer.status, &body)) {
+        if refusals
+            .into_iter()
+            .any(|rules| may_hide_refusal(rules, accepted, answer.status, &body))
+        {
             return None;
         }
 
-        let mut found = self.rules().into_iter().filter_map(|rules| match rules.test(answer.status, &body) {
-            Matched::Yes { code, captured } => Some((rules.verdict, captured.unwrap_or(code))),
-            Matched::No | Matched::Undecidable(_) => None,
-        });
-        let (Some((verdict, code)), None) = (found.next(), found.next()) else { return None };
+        let mut found =
+            self.rules()
+                .into_iter()
+                .filter_map(|rules| match rules.test(answer.status, &body) {
+                    Matched::Yes { code, captured } => {
+                        Some((rules.verdict, captured.unwrap_or(code)))
+                    }
+                    Matched::No | Matched::Undecidable(_) => None,
+                });
+        let (Some((verdict, code)), None) = (found.next(), found.next()) else {
+            return None;
+        };
         let (status, vendor_ref) = match verdict {
             Verdict::Accepted => (Status::Sent, body.field(destination.vendor_ref.as_deref())),
             Verdict::NeverReceived => (Status::Pending, None),
             _ => (Status::Failed, None),
         };
-        let code = body.code(destination.vendor_code.as_deref()).unwrap_or(code);
-        Some(LookedUp { status, code, vendor_ref })
+        let code = body
+            .code(destination.vendor_code.as_deref())
+            .unwrap_or(code);
+        Some(LookedUp {
+            status,
+            code,
+            vendor_ref,
+        })
     }
 }

@@ -1,9 +1,11 @@
-//! Whether a failed lookup says anything about the link. A receiver may answer an unknown id with a redirect or a page, or its lookups may
-//! be down, while it takes messages. So until a lookup has passed once, a message is risked now and then.
+//! Whether a failed lookup says anything about the link. A receiver may answer an unknown id with a
+//! redirect or a page, or its lookups may be down, while it takes messages. So until a lookup has
+//! passed once, a message is risked now and then.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The first message is risked after this many failed probes, and the next ones each time that the number has doubled.
+/// The first message is risked after this many failed probes, and the next ones each time that the
+/// number has doubled.
 const FAILURES_BEFORE_TRIAL: u32 = 8;
 
 #[derive(Default)]
@@ -24,7 +26,8 @@ impl LookupProbe {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// `result` says whether the lookup was answered. Turns a failure that must not stop the sending into `Ok(false)`.
+    /// `result` says whether the lookup was answered. Turns a failure that must not stop the
+    /// sending into `Ok(false)`.
     pub(super) fn review(&self, result: Result<bool, String>) -> Result<bool, String> {
         let mut state = self.state();
         let failures = match (*state, &result) {
@@ -38,7 +41,11 @@ impl LookupProbe {
             (State::Failing(before), Err(_)) => before.saturating_add(1),
         };
         *state = State::Failing(failures);
-        if failures >= FAILURES_BEFORE_TRIAL && failures.is_power_of_two() { Ok(false) } else { result }
+        if failures >= FAILURES_BEFORE_TRIAL && failures.is_power_of_two() {
+            Ok(false)
+        } else {
+            result
+        }
     }
 
     pub(super) fn note_acceptance(&self) {

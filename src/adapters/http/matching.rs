@@ -44,12 +44,14 @@ impl Verdict {
     }
 }
 
-/// The rules that do not fit the public settings, which have one [`Match`] per outcome. All parts of a rule must match.
+/// The rules that do not fit the public settings, which have one [`Match`] per outcome. All parts
+/// of a rule must match.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct MoreRules(Vec<(Verdict, Vec<Match>, Option<Pattern>)>);
 
 impl MoreRules {
-    /// Reads an outcome's rules. A single rule with at most one field is returned, and any others are kept here.
+    /// Reads an outcome's rules. A single rule with at most one field is returned, and any others
+    /// are kept here.
     pub(super) fn read(
         &mut self,
         section: &Section<'_>,
@@ -84,7 +86,11 @@ impl MoreRules {
 
     /// All rules of an outcome. `single` is what [`MoreRules::read`] returned for it.
     pub(super) fn with<'a>(&'a self, verdict: Verdict, single: &'a Match) -> RuleSet<'a> {
-        RuleSet { verdict, single, more: self }
+        RuleSet {
+            verdict,
+            single,
+            more: self,
+        }
     }
 }
 
@@ -110,17 +116,26 @@ pub(super) enum Matched {
 }
 
 const NEEDS_JSON: &str = "JSON, but the response is truncated or is not JSON";
-const NEEDS_LENGTH: &str = "the whole text, but the response has no Content-Length and may be truncated";
+const NEEDS_LENGTH: &str =
+    "the whole text, but the response has no Content-Length and may be truncated";
 
 impl<'a> RuleSet<'a> {
     fn rules(self) -> impl Iterator<Item = (&'a [Match], Option<&'a Pattern>)> {
-        let more = self.more.0.iter().filter(move |(verdict, ..)| *verdict == self.verdict);
+        let more = self
+            .more
+            .0
+            .iter()
+            .filter(move |(verdict, ..)| *verdict == self.verdict);
         let more = more.map(|(_, parts, pattern)| (parts.as_slice(), pattern.as_ref()));
-        [(slice::from_ref(self.single), None)].into_iter().chain(more)
+        [(slice::from_ref(self.single), None)]
+            .into_iter()
+            .chain(more)
     }
 
     pub(super) fn is_empty(self) -> bool {
-        self.rules().flat_map(|(parts, _)| parts).all(|part| part.status.is_empty())
+        self.rules()
+            .flat_map(|(parts, _)| parts)
+            .all(|part| part.status.is_empty())
     }
 
     /// The statuses that match whatever the body is.
@@ -134,9 +149,16 @@ impl<'a> RuleSet<'a> {
     }
 
     pub(super) fn test(self, status: u16, body: &Body) -> Matched {
-        let has_status = |part: &Match| part.status.iter().any(|statuses| statuses.contains(&status));
+        let has_status = |part: &Match| {
+            part.status
+                .iter()
+                .any(|statuses| statuses.contains(&status))
+        };
         let mut matched = Matched::No;
-        for (parts, pattern) in self.rules().filter(|(parts, _)| parts.iter().all(has_status)) {
+        for (parts, pattern) in self
+            .rules()
+            .filter(|(parts, _)| parts.iter().all(has_status))
+        {
             let found = match pattern {
                 Some(pattern) => test_text(pattern, status, body),
                 None => test_fields(parts, status, body),
@@ -163,33 +185,51 @@ impl<'a> RuleSet<'a> {
     }
 
     pub(super) fn first_pointer(self) -> Option<&'a str> {
-        self.rules().flat_map(|(parts, _)| parts).find_map(|part| Some(part.json.as_ref()?.0.as_str()))
+        self.rules()
+            .flat_map(|(parts, _)| parts)
+            .find_map(|part| Some(part.json.as_ref()?.0.as_str()))
     }
 }
 
 fn test_text(pattern: &Pattern, status: u16, body: &Body) -> Matched {
     match &body.text {
-        Some(text) if pattern.matches(text) => {
-            Matched::Yes { code: status.to_string(), captured: pattern.code(text) }
-        }
+        Some(text) if pattern.matches(text) => Matched::Yes {
+            code: status.to_string(),
+            captured: pattern.code(text),
+        },
         Some(_) => Matched::No,
         None => Matched::Undecidable(NEEDS_LENGTH),
     }
 }
 
 /// Whether a damaged text may hide a refusal, while the status alone would mean success.
-pub(super) fn may_hide_refusal(rules: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
+pub(super) fn may_hide_refusal(
+    rules: RuleSet<'_>,
+    accepted: RuleSet<'_>,
+    status: u16,
+    body: &Body,
+) -> bool {
     rules.cannot_read(status, body) && accepted.bare_statuses().any(|bare| bare == status)
 }
 
 fn test_fields(parts: &[Match], status: u16, body: &Body) -> Matched {
     let found = |pointer: &str| body.json.as_ref()?.pointer(pointer);
     let mut fields = parts.iter().filter_map(|part| part.json.as_ref());
-    if fields.clone().all(|(pointer, wanted)| found(pointer).is_some_and(|found| is_among(found, wanted))) {
+    if fields
+        .clone()
+        .all(|(pointer, wanted)| found(pointer).is_some_and(|found| is_among(found, wanted)))
+    {
         let code = body.field(fields.next().map(|(pointer, _)| pointer.as_str()));
-        return Matched::Yes { code: code.unwrap_or_else(|| status.to_string()), captured: None };
+        return Matched::Yes {
+            code: code.unwrap_or_else(|| status.to_string()),
+            captured: None,
+        };
     }
-    if body.json.is_none() { Matched::Undecidable(NEEDS_JSON) } else { Matched::No }
+    if body.json.is_none() {
+        Matched::Undecidable(NEEDS_JSON)
+    } else {
+        Matched::No
+    }
 }
 
 pub(super) fn is_among(found: &Value, wanted: &[Value]) -> bool {
@@ -200,11 +240,11 @@ pub(super) fn is_among(found: &Value, wanted: &[Value]) -> bool {
 fn same(wanted: &Value, found: &Value) -> bool {
     match (wanted, found) {
         (Value::Number(wanted), Value::Number(found)) => {
-            wanted == found || ((wanted.is_f64() || found.is_f64()) && wanted.as_f64() == found.as_f64())
+            wanted == found
+                || ((wanted.is_f64() || found.is_f64()) && wanted.as_f64() == found.as_f64())
         }
-        (Value::Number(number), Value::String(text)) | (Value::String(text), Value::Number(number)) => {
-            number.to_string() == *text
-        }
+        (Value::Number(number), Value::String(text))
+        | (Value::String(text), Value::Number(number)) => number.to_string() == *text,
         _ => wanted == found,
     }
 }
@@ -212,20 +252,39 @@ fn same(wanted: &Value, found: &Value) -> bool {
 /// One part for each field that the rule tests, or one for its statuses alone.
 fn read_rule(rule: &Section<'_>, default_statuses: &'static str) -> Vec<Match> {
     let status = rule.get("status", default_statuses, list(status));
-    let first = rule.optional("json", "", json_pointer).zip(rule.optional("equals", "", list(json_value)));
-    let fields = first.into_iter().chain(rule.optional("all", "", fields).unwrap_or_default());
-    let parts: Vec<Match> = fields.map(|field| Match { status: status.clone(), json: Some(field) }).collect();
-    if parts.is_empty() { vec![Match { status, json: None }] } else { parts }
+    let first =
+        rule.optional("json", "", json_pointer)
+            .zip(rule.optional("equals", "", list(json_value)));
+    let fields = first
+        .into_iter()
+        .chain(rule.optional("all", "", fields).unwrap_or_default());
+    let parts: Vec<Match> = fields
+        .map(|field| Match {
+            status: status.clone(),
+            json: Some(field),
+        })
+        .collect();
+    if parts.is_empty() {
+        vec![Match { status, json: None }]
+    } else {
+        parts
+    }
 }
 
 fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Pattern> {
     let pattern = rule.optional("matches", "", Pattern::read)?;
     if rule.has("json") || rule.has("all") {
-        rule.problem("matches", "cannot be combined with json or all; write two rules");
+        rule.problem(
+            "matches",
+            "cannot be combined with json or all; write two rules",
+        );
     }
-    if verdict.sends_again() && ["", "<html>Bad Gateway</html>"].iter().any(|text| pattern.matches(text)) {
-        let what =
-            "also matches an empty body or a proxy's error page, so a retry could send the message twice";
+    if verdict.sends_again()
+        && ["", "<html>Bad Gateway</html>"]
+            .iter()
+            .any(|text| pattern.matches(text))
+    {
+        let what = "also matches an empty body or a proxy's error page, so a retry could send the message twice";
         rule.problem("matches", what);
     }
     Some(pattern)
@@ -233,13 +292,18 @@ fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Pattern> {
 
 fn fields(value: &DeValue<'_>) -> Result<Vec<(String, Vec<Value>)>, String> {
     let table = value.as_table().filter(|table| !table.is_empty());
-    let table = table
-        .ok_or_else(|| wrong(value, "fields and their values, like { \"/code\" = [0], \"/sent\" = [1] }"))?;
+    let table = table.ok_or_else(|| {
+        wrong(
+            value,
+            "fields and their values, like { \"/code\" = [0], \"/sent\" = [1] }",
+        )
+    })?;
     let mut fields = Vec::new();
     for (pointer, values) in table.iter() {
         let pointer = json_pointer(&DeValue::String(pointer.get_ref().clone()));
         let pointer = pointer.map_err(|what| format!("has a key that {what}"))?;
-        let values = list(json_value)(values.get_ref()).map_err(|what| format!("{pointer:?} {what}"))?;
+        let values =
+            list(json_value)(values.get_ref()).map_err(|what| format!("{pointer:?} {what}"))?;
         fields.push((pointer, values));
     }
     Ok(fields)
@@ -247,23 +311,32 @@ fn fields(value: &DeValue<'_>) -> Result<Vec<(String, Vec<Value>)>, String> {
 
 /// Parses `200` or `"2xx"`.
 fn status(value: &DeValue<'_>) -> Result<RangeInclusive<u16>, String> {
-    let class =
-        value.as_str().and_then(|text| ["2xx", "3xx", "4xx", "5xx"].iter().position(|class| *class == text));
+    let class = value.as_str().and_then(|text| {
+        ["2xx", "3xx", "4xx", "5xx"]
+            .iter()
+            .position(|class| *class == text)
+    });
     match (class, integer(value)) {
         (Some(at), _) => Ok(200 + 100 * at as u16..=299 + 100 * at as u16),
         (_, Some(status @ 200..=599)) => Ok(status as u16..=status as u16),
-        _ => Err(wrong(value, "a status from 200 to 599, or \"2xx\" to \"5xx\"")),
+        _ => Err(wrong(
+            value,
+            "a status from 200 to 599, or \"2xx\" to \"5xx\"",
+        )),
     }
 }
 
 pub(super) fn json_value(value: &DeValue<'_>) -> Result<Value, String> {
     let number = integer(value).map(Value::from);
-    let known = number.or(value.as_str().map(Value::from)).or(value.as_bool().map(Value::from));
+    let known = number
+        .or(value.as_str().map(Value::from))
+        .or(value.as_bool().map(Value::from));
     known.ok_or_else(|| wrong(value, "a string, an integer, true or false"))
 }
 
 pub(super) fn json_pointer(value: &DeValue<'_>) -> Result<String, String> {
-    text("a JSON pointer into the response, like \"/result/code\"", |text| {
-        text.starts_with('/').then(|| text.to_owned())
-    })(value)
+    text(
+        "a JSON pointer into the response, like \"/result/code\"",
+        |text| text.starts_with('/').then(|| text.to_owned()),
+    )(value)
 }

@@ -1,4 +1,5 @@
-//! The generic HTTP adapter. The settings define the POST request and classify its responses; any other response is *unknown*.
+//! The generic HTTP adapter. The settings define the POST request and classify its responses; any
+//! other response is *unknown*.
 
 mod auth;
 mod body;
@@ -65,7 +66,11 @@ impl Http {
             url: destination.url.clone(),
             region: destination.region,
             settings: settings.clone(),
-            session: settings.auth.iter().find_map(Scheme::as_oauth2).map(Session::new),
+            session: settings
+                .auth
+                .iter()
+                .find_map(Scheme::as_oauth2)
+                .map(Session::new),
             link: Link::default(),
             lookup_probe: LookupProbe::default(),
         })
@@ -77,17 +82,20 @@ impl Http {
 
     fn headers(&self, request: &Request<'_>) -> Result<Vec<Header<'_>>, Outcome> {
         let configured = self.settings.headers.iter();
-        let mut headers: Vec<Header<'_>> =
-            configured.map(|(name, value)| (name.as_str(), value.reveal().into())).collect();
+        let mut headers: Vec<Header<'_>> = configured
+            .map(|(name, value)| (name.as_str(), value.reveal().into()))
+            .collect();
         for scheme in &self.settings.auth {
-            let added = scheme.headers(request, clock::wall_ms()).ok_or_else(|| match scheme {
-                Scheme::OAuth2(_) => oauth2::token_lost(),
-                _ => {
-                    let reason =
-                        ReasonCode::Misconfigured.with("cannot sign the request; check `auth` and `url`");
-                    not_sent(NotSentKind::Denied, None, reason)
-                }
-            })?;
+            let added = scheme
+                .headers(request, clock::wall_ms())
+                .ok_or_else(|| match scheme {
+                    Scheme::OAuth2(_) => oauth2::token_lost(),
+                    _ => {
+                        let reason = ReasonCode::Misconfigured
+                            .with("cannot sign the request; check `auth` and `url`");
+                        not_sent(NotSentKind::Denied, None, reason)
+                    }
+                })?;
             headers.extend(added.into_iter().map(|(name, value)| (name, value.into())));
         }
         Ok(headers)
@@ -95,7 +103,10 @@ impl Http {
 }
 
 fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {
-    headers.iter().map(|(name, value)| (*name, value.as_ref())).collect()
+    headers
+        .iter()
+        .map(|(name, value)| (*name, value.as_ref()))
+        .collect()
 }
 
 fn login_failure(outcome: Outcome) -> String {
@@ -107,7 +118,9 @@ fn login_failure(outcome: Outcome) -> String {
 
 impl Http {
     fn log_in(&self, force: bool) -> Result<(), Box<Reply>> {
-        self.session.as_ref().map_or(Ok(()), |session| session.renew(&self.client, force))
+        self.session
+            .as_ref()
+            .map_or(Ok(()), |session| session.renew(&self.client, force))
     }
 
     fn get(
@@ -120,13 +133,21 @@ impl Http {
         let url = &lookup.url.replace("{message_id}", &encoded_id);
         // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
         let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
-        let headers =
-            self.headers(&Request { method: "GET", url, id, body: b"", token }).map_err(login_failure)?;
+        let headers = self
+            .headers(&Request {
+                method: "GET",
+                url,
+                id,
+                body: b"",
+                token,
+            })
+            .map_err(login_failure)?;
         Ok(self.client.get_once(url, &borrowed(&headers)).0)
     }
 
-    /// Looks up an id that no message has. Fails only on silence or a portal's response, so that other trouble with lookups does not stop
-    /// the sending. Returns whether the lookup was answered.
+    /// Looks up an id that no message has. Fails only on silence or a portal's response, so that
+    /// other trouble with lookups does not stop the sending. Returns whether the lookup was
+    /// answered.
     fn test_link(&self, lookup: &LookUpSettings) -> Result<bool, String> {
         match self.get(lookup, PROBE_ID, None)? {
             Exchange::Answered(answer) if answer.may_be_a_portal() => {
@@ -146,11 +167,17 @@ impl Http {
 
     /// `None` if the receiver responds but does not report having the message.
     fn ask(&self, message_id: &MessageId) -> Result<Option<LookedUp>, NoReports> {
-        let Some(lookup) = &self.settings.lookup else { return Ok(None) };
+        let Some(lookup) = &self.settings.lookup else {
+            return Ok(None);
+        };
         let failed = |reason| NoReports { reason, wait: None };
-        self.ready().map_err(|reply| failed(login_failure(reply.outcome)))?;
+        self.ready()
+            .map_err(|reply| failed(login_failure(reply.outcome)))?;
         let token = self.token();
-        let answer = match self.get(lookup, message_id.as_str(), token.as_ref()).map_err(failed)? {
+        let answer = match self
+            .get(lookup, message_id.as_str(), token.as_ref())
+            .map_err(failed)?
+        {
             Exchange::Answered(answer) => answer,
             Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
                 return Err(NoReports { reason, wait: None });
@@ -179,15 +206,22 @@ impl Vendor for Http {
 
     fn is_ready(&self) -> bool {
         let can_test_link = self.session.is_some() || self.settings.lookup.is_some();
-        self.session.as_ref().is_none_or(|session| session.tokens.is_fresh())
+        self.session
+            .as_ref()
+            .is_none_or(|session| session.tokens.is_fresh())
             && !(can_test_link && self.link.is_suspect())
     }
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
         let (id, token) = (message.message_id.as_str(), self.token());
-        let request =
-            Request { method: "POST", url: &self.url, id, body: &prepared.body, token: token.as_ref() };
+        let request = Request {
+            method: "POST",
+            url: &self.url,
+            id,
+            body: &prepared.body,
+            token: token.as_ref(),
+        };
         let credentials = match self.headers(&request) {
             Ok(headers) => headers,
             Err(outcome) => return Reply::without_answer(outcome),
@@ -196,12 +230,16 @@ impl Vendor for Http {
         headers.push(("Content-Type", &self.settings.content_type));
         for (name, value) in &prepared.headers {
             // A signature has set `webhook-id` already.
-            if !credentials.iter().any(|(set, _)| set.eq_ignore_ascii_case(name)) {
+            if !credentials
+                .iter()
+                .any(|(set, _)| set.eq_ignore_ascii_case(name))
+            {
                 headers.push((name, value));
             }
         }
         let (exchange, timing) =
-            self.client.post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
+            self.client
+                .post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
         self.link.reply(exchange, timing, |answer| {
             let outcome = rules::read(&self.settings, answer);
             if matches!(outcome, Outcome::Accepted { .. }) {
@@ -220,12 +258,14 @@ impl Vendor for Http {
 
     fn probe(&self) -> Result<String, String> {
         let connected = self.client.connect_only(&self.url)?;
-        self.log_in(self.link.is_suspect()).map_err(|reply| login_failure(reply.outcome))?;
+        self.log_in(self.link.is_suspect())
+            .map_err(|reply| login_failure(reply.outcome))?;
         let success = match &self.settings.lookup {
             _ if self.session.is_some() => Some("login accepted"),
-            Some(lookup) => {
-                self.lookup_probe.review(self.test_link(lookup))?.then_some("a lookup was answered")
-            }
+            Some(lookup) => self
+                .lookup_probe
+                .review(self.test_link(lookup))?
+                .then_some("a lookup was answered"),
             None => None,
         };
         self.link.set_suspect(false);

@@ -1,4 +1,5 @@
-//! The OAuth2 client credentials grant (RFC 6749, section 4.4). A login carries no message, so every failure is *not sent*.
+//! The OAuth2 client credentials grant (RFC 6749, section 4.4). A login carries no message, so
+//! every failure is *not sent*.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -25,7 +26,8 @@ const LIFE_MAX: Duration = Duration::from_secs(86_400);
 const TOKEN_BYTES_MAX: usize = 16 * 1024;
 /// The pause before a lost token is replaced.
 const RENEWAL_WAIT: Duration = Duration::from_millis(100);
-/// The error codes of section 5.2. Other text from the server is not repeated, because it could echo the secret.
+/// The error codes of section 5.2. Other text from the server is not repeated, because it could
+/// echo the secret.
 const ERRORS: [&str; 6] = [
     "invalid_request",
     "invalid_client",
@@ -51,7 +53,11 @@ impl OAuth2 {
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let url = |value: &DeValue<'_>| safe_url(insecure_http)(value).map(|url| url.to_string());
         Self {
-            token_url: section.required("token_url", "\"https://api.example.com/oauth/token\"", url),
+            token_url: section.required(
+                "token_url",
+                "\"https://api.example.com/oauth/token\"",
+                url,
+            ),
             client_id: section.required("client_id", "\"shop\"", identifier(secrets, |_| Ok(()))),
             client_secret: section.required(
                 "client_secret",
@@ -79,19 +85,29 @@ impl OAuth2 {
         let encoded = |text: &str| utf8_percent_encode(text, ENCODED).to_string();
         let (id, secret) = (self.client_id.reveal(), self.client_secret.reveal());
         let authorization = basic(&encoded(id), &encoded(secret));
-        let mut headers =
-            vec![("Content-Type", "application/x-www-form-urlencoded"), ("Accept", "application/json")];
-        let mut fields =
-            vec![("grant_type", "client_credentials"), ("scope", &self.scope), ("audience", &self.audience)];
+        let mut headers = vec![
+            ("Content-Type", "application/x-www-form-urlencoded"),
+            ("Accept", "application/json"),
+        ];
+        let mut fields = vec![
+            ("grant_type", "client_credentials"),
+            ("scope", &self.scope),
+            ("audience", &self.audience),
+        ];
         if self.credentials_in_body {
             fields.extend([("client_id", id), ("client_secret", secret)]);
         } else {
             headers.push(("Authorization", &authorization));
         }
         fields.retain(|(_, value)| !value.is_empty());
-        let form: Vec<String> =
-            fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-        let outcome = match client.post_once(&self.token_url, &headers, form.join("&").as_bytes()).0 {
+        let form: Vec<String> = fields
+            .iter()
+            .map(|(name, value)| format!("{name}={}", encoded(value)))
+            .collect();
+        let outcome = match client
+            .post_once(&self.token_url, &headers, form.join("&").as_bytes())
+            .0
+        {
             Exchange::Answered(answer) => match issued(&answer) {
                 Some(issued) => return Ok(issued),
                 None => refusal(&answer),
@@ -110,11 +126,15 @@ impl OAuth2 {
 }
 
 fn issued(answer: &Answer) -> Option<Issued> {
-    let json = answer.json().filter(|_| (200..300).contains(&answer.status))?;
+    let json = answer
+        .json()
+        .filter(|_| (200..300).contains(&answer.status))?;
     let token = json["access_token"].as_str()?;
     let is_usable = (1..=TOKEN_BYTES_MAX).contains(&token.len())
         && token.bytes().all(|byte| byte.is_ascii_graphic())
-        && json["token_type"].as_str().is_none_or(|kind| kind.eq_ignore_ascii_case("bearer"));
+        && json["token_type"]
+            .as_str()
+            .is_none_or(|kind| kind.eq_ignore_ascii_case("bearer"));
     // Some servers send the number as a string.
     let life = short_text(&json["expires_in"])
         .and_then(|seconds| Duration::try_from_secs_f64(seconds.parse().ok()?).ok());
@@ -128,7 +148,10 @@ fn refusal(answer: &Answer) -> Outcome {
     let (status, json) = (answer.status, answer.json().unwrap_or(Value::Null));
     let error = ERRORS.into_iter().find(|error| json["error"] == *error);
     let (kind, code) = match (status, error) {
-        (429, _) => (NotSentKind::Throttled(pace::wait_after_refusal(answer)), ReasonCode::VendorBusy),
+        (429, _) => (
+            NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            ReasonCode::VendorBusy,
+        ),
         (400 | 401 | 403, _) | (_, Some(_)) => (NotSentKind::Denied, ReasonCode::AccessDenied),
         _ => (NotSentKind::Unreachable, refusal_code(status)),
     };
@@ -148,13 +171,18 @@ pub(super) struct Session {
 
 impl Session {
     pub(super) fn new(settings: &OAuth2) -> Self {
-        Self { settings: settings.clone(), tokens: Tokens::default(), proven: Mutex::default() }
+        Self {
+            settings: settings.clone(),
+            tokens: Tokens::default(),
+            proven: Mutex::default(),
+        }
     }
 
     pub(super) fn renew(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
         self.tokens.renew_or_force(force, || {
             let issued = self.settings.log_in(client)?;
-            // A server may reissue the same token. A second 401 for it must then count as account trouble.
+            // A server may reissue the same token. A second 401 for it must then count as account
+            // trouble.
             self.proven
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
@@ -163,9 +191,16 @@ impl Session {
         })
     }
 
-    /// Drops a refused token. A 401 for a token that has worked means an early expiry, not account trouble.
+    /// Drops a refused token. A 401 for a token that has worked means an early expiry, not account
+    /// trouble.
     pub(super) fn review(&self, token: &Secret, status: u16, outcome: Outcome) -> Outcome {
-        let is_denied = matches!(outcome, Outcome::NotSent { kind: NotSentKind::Denied, .. });
+        let is_denied = matches!(
+            outcome,
+            Outcome::NotSent {
+                kind: NotSentKind::Denied,
+                ..
+            }
+        );
         if status == 401 || is_denied {
             self.tokens.forget(token);
         }
@@ -174,12 +209,17 @@ impl Session {
         if !has_worked && matches!(outcome, Outcome::Accepted { .. }) {
             *proven = Some(token.clone());
         }
-        if status == 401 && is_denied && has_worked { token_lost() } else { outcome }
+        if status == 401 && is_denied && has_worked {
+            token_lost()
+        } else {
+            outcome
+        }
     }
 }
 
 /// The message waits for the next login, and uses no attempt.
 pub(super) fn token_lost() -> Outcome {
-    let reason = ReasonCode::AccessDenied.with("the access token is no longer valid and will be renewed");
+    let reason =
+        ReasonCode::AccessDenied.with("the access token is no longer valid and will be renewed");
     not_sent(NotSentKind::Throttled(Some(RENEWAL_WAIT)), None, reason)
 }

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use super::auth::Scheme;
 use super::{Http, HttpSettings, encode};
-use crate::adapters::contract::{Adapter, AdapterType, Found, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::contract::{
+    Adapter, AdapterType, Found, Posted, Queries, WebhookError, WebhookRequest,
+};
 use crate::adapters::{
     Capabilities, DestinationSettings, Fit, Idempotency, NeutralChannels, NoReports, Unfit,
 };
@@ -27,7 +29,11 @@ pub(crate) const TYPE: AdapterType = AdapterType {
 impl Adapter for HttpSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: self.neutral.map(|_| NeutralChannels { text: true, alimtalk: false, brand: false }),
+            neutral: self.neutral.map(|_| NeutralChannels {
+                text: true,
+                alimtalk: false,
+                brand: false,
+            }),
             any_recipient: self.neutral.is_none(),
             webhook: self.reports.is_some(),
             opt_outs_by_vendor_ref: self
@@ -35,7 +41,10 @@ impl Adapter for HttpSettings {
                 .as_ref()
                 .is_some_and(|reports| reports.has_opt_outs_by_vendor_ref()),
             lookup: self.lookup.is_some(),
-            never_received_after: self.lookup.as_ref().map(|lookup| lookup.never_received_after),
+            never_received_after: self
+                .lookup
+                .as_ref()
+                .map(|lookup| lookup.never_received_after),
             distrusts_html: !self.has_accepted_rule,
             idempotency: Some(Idempotency {
                 header: self.idempotency_header.clone(),
@@ -50,11 +59,25 @@ impl Adapter for HttpSettings {
     }
 
     fn identity(&self) -> Vec<String> {
-        let headers = self.headers.iter().flat_map(|(name, value)| [name.clone(), value.reveal().to_owned()]);
-        let secrets = self.secrets.iter().flat_map(|(name, value)| [name.as_str(), value.reveal()]);
-        let credentials = self.auth.iter().flat_map(Scheme::identity).chain(secrets).map(str::to_owned);
+        let headers = self
+            .headers
+            .iter()
+            .flat_map(|(name, value)| [name.clone(), value.reveal().to_owned()]);
+        let secrets = self
+            .secrets
+            .iter()
+            .flat_map(|(name, value)| [name.as_str(), value.reveal()]);
+        let credentials = self
+            .auth
+            .iter()
+            .flat_map(Scheme::identity)
+            .chain(secrets)
+            .map(str::to_owned);
         // The body may carry credentials, too.
-        headers.chain([format!("{:?}", self.body)]).chain(credentials).collect()
+        headers
+            .chain([format!("{:?}", self.body)])
+            .chain(credentials)
+            .collect()
     }
 
     fn check(&self, destination: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
@@ -66,7 +89,10 @@ impl Adapter for HttpSettings {
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
-        self.reports.as_ref().ok_or(WebhookError::Unverified)?.receive(request)
+        self.reports
+            .as_ref()
+            .ok_or(WebhookError::Unverified)?
+            .receive(request)
     }
 
     fn build(
@@ -80,7 +106,9 @@ impl Adapter for HttpSettings {
 
 impl Queries for Http {
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
-        Ok(self.ask(&query.message.message_id)?.map_or(Found::Nothing, Found::ByRule))
+        Ok(self
+            .ask(&query.message.message_id)?
+            .map_or(Found::Nothing, Found::ByRule))
     }
 }
 
@@ -94,12 +122,17 @@ mod tests {
     fn account_hash(settings: &str, secret: &str) -> u32 {
         let folder = tempfile::tempdir().unwrap();
         let [file, key] = ["onceward.toml", "key"].map(|name| folder.path().join(name));
-        let text =
-            format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{settings}");
+        let text = format!(
+            "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{settings}"
+        );
         std::fs::write(&file, text).unwrap();
         std::fs::write(&key, secret).unwrap();
         std::fs::set_permissions(&key, PermissionsExt::from_mode(0o600)).unwrap();
-        Receiver::new(&Settings::load_with_secrets(&file).unwrap().destinations[0], "boot").account
+        Receiver::new(
+            &Settings::load_with_secrets(&file).unwrap().destinations[0],
+            "boot",
+        )
+        .account
     }
 
     #[test]
@@ -120,6 +153,9 @@ mod tests {
     /// The hash is stored with messages in doubt, so an upgrade must not change it.
     #[test]
     fn the_account_hash_is_stable() {
-        assert_eq!(account_hash("headers.Key = 'file:key'\nbody = '{{ payload }}'", "A"), 0xe8fe87dc);
+        assert_eq!(
+            account_hash("headers.Key = 'file:key'\nbody = '{{ payload }}'", "A"),
+            0xe8fe87dc
+        );
     }
 }

@@ -66,12 +66,16 @@ impl HttpSettings {
         });
         let neutral = read_neutral(section);
         let body_secrets = read_secrets(&section.table("secrets"), secrets);
-        let scope = Scope { is_neutral: neutral.is_some(), secrets: &body_secrets };
+        let scope = Scope {
+            is_neutral: neutral.is_some(),
+            secrets: &body_secrets,
+        };
         let mut more_rules = MoreRules::default();
         let settings = Self {
             body: read_body(section, &content_type, scope),
             reference_header: section.get("reference_header", "'X-Reference'", header_name_or_none),
-            reference_bytes_max: section.get("reference_bytes_max", "32", whole(30, 1_000)) as usize,
+            reference_bytes_max: section.get("reference_bytes_max", "32", whole(30, 1_000))
+                as usize,
             idempotency_header: section.get("idempotency_header", "''", header_name_or_none),
             idempotency_window: section.get("idempotency_window", "'5m'", duration("1s", "30d")),
             headers: headers::read(&section.table("headers"), secrets),
@@ -110,17 +114,29 @@ impl HttpSettings {
     }
 
     fn check_headers(&self, section: &Section<'_>) {
-        let mut used = vec![self.reference_header.as_str(), self.idempotency_header.as_str()];
-        let is_in = |used: &[&str], name: &str| used.iter().any(|used| used.eq_ignore_ascii_case(name));
+        let mut used = vec![
+            self.reference_header.as_str(),
+            self.idempotency_header.as_str(),
+        ];
+        let is_in =
+            |used: &[&str], name: &str| used.iter().any(|used| used.eq_ignore_ascii_case(name));
         for (name, _) in &self.headers {
             if is_in(&used, name) {
-                section.problem("headers", format!("sets {name}, which is already used for the message id"));
+                section.problem(
+                    "headers",
+                    format!("sets {name}, which is already used for the message id"),
+                );
             }
             used.push(name);
         }
         for name in self.auth.iter().flat_map(Scheme::header_names) {
-            // `webhook-id` is the message id, so it can also serve as the reference or the idempotency key.
-            let others = if *name == "webhook-id" { &used[2..] } else { &used };
+            // `webhook-id` is the message id, so it can also serve as the reference or the
+            // idempotency key.
+            let others = if *name == "webhook-id" {
+                &used[2..]
+            } else {
+                &used
+            };
             if is_in(others, name) {
                 section.problem(
                     "auth",
@@ -134,11 +150,17 @@ impl HttpSettings {
     fn check_rules(&self, section: &Section<'_>) {
         let [denied, not_sent, rejected, accepted] = self.rules();
         if accepted.is_empty() {
-            section.problem("accepted", "lists no status, so no message would ever become SENT");
+            section.problem(
+                "accepted",
+                "lists no status, so no message would ever become SENT",
+            );
         }
         check_overlap(section, accepted, rejected);
         // The default of `denied` is a part of the default of `not_sent`.
-        for retried in [not_sent].into_iter().chain(section.has("denied").then_some(denied)) {
+        for retried in [not_sent]
+            .into_iter()
+            .chain(section.has("denied").then_some(denied))
+        {
             check_proof(section, retried);
             check_overlap(section, accepted, retried);
             check_overlap(section, rejected, retried);
@@ -159,8 +181,9 @@ fn check_proof(section: &Section<'_>, retried: RuleSet<'_>) {
 }
 
 fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
-    if let Some(status) =
-        one.bare_statuses().find(|status| other.bare_statuses().any(|other| other == *status))
+    if let Some(status) = one
+        .bare_statuses()
+        .find(|status| other.bare_statuses().any(|other| other == *status))
     {
         let (one, other) = (one.verdict.key(), other.verdict.key());
         let what = format!(
@@ -173,23 +196,38 @@ fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
 fn read_denied(section: &Section<'_>, more_rules: &mut MoreRules) -> Match {
     let denied = more_rules.read(section, Verdict::Denied, "[401, 403]");
     // An explicit `not_sent` says which refusals are certain, and the default must not add to them.
-    if section.has("not_sent") && !section.has("denied") { Match::default() } else { denied }
+    if section.has("not_sent") && !section.has("denied") {
+        Match::default()
+    } else {
+        denied
+    }
 }
 
 fn read_body(section: &Section<'_>, content_type: &str, scope: Scope<'_>) -> Option<Template> {
-    let body = section.get("body", "'payload'", |value: &DeValue<'_>| match value.as_str() {
-        Some("payload") => Ok(None),
-        Some(source) if source.contains('{') => {
-            Template::compile_in(source, Escaping::of(content_type), scope).map(Some)
+    let body = section.get("body", "'payload'", |value: &DeValue<'_>| {
+        match value.as_str() {
+            Some("payload") => Ok(None),
+            Some(source) if source.contains('{') => {
+                Template::compile_in(source, Escaping::of(content_type), scope).map(Some)
+            }
+            _ => Err(wrong(
+                value,
+                "\"payload\" or a template like '{\"to\": {{ recipient }}}'",
+            )),
         }
-        _ => Err(wrong(value, "\"payload\" or a template like '{\"to\": {{ recipient }}}'")),
     });
     if body.is_none() && section.are_sound(&["body"]) {
         if scope.is_neutral {
-            section.problem("payload", "is \"neutral\", which requires a body template with {{ text }}");
+            section.problem(
+                "payload",
+                "is \"neutral\", which requires a body template with {{ text }}",
+            );
         }
         if !scope.secrets.is_empty() {
-            section.problem("secrets", "requires a body template with {{ secrets.NAME }}");
+            section.problem(
+                "secrets",
+                "requires a body template with {{ secrets.NAME }}",
+            );
         }
     }
     body
@@ -205,7 +243,9 @@ fn read_secrets(section: &Section<'_>, secrets: Secrets<'_>) -> BTreeMap<String,
 
 fn read_neutral(section: &Section<'_>) -> Option<Limits> {
     let format = text("\"raw\" or \"neutral\"", |name| {
-        ["raw", "neutral"].contains(&name).then_some(name == "neutral")
+        ["raw", "neutral"]
+            .contains(&name)
+            .then_some(name == "neutral")
     });
     let is_neutral = section.get("payload", "'raw'", format);
     if !is_neutral && section.has("limits") {
@@ -215,6 +255,7 @@ fn read_neutral(section: &Section<'_>) -> Option<Limits> {
     is_neutral.then_some(Limits {
         subject: limits.get("subject", "40", whole(1, 1_000)) as usize,
         sms_abroad: limits.get("sms_abroad", "140", whole(1, 65_536)) as usize,
-        lms_abroad: Some(limits.get("lms_abroad", "0", whole(0, 65_536)) as usize).filter(|bytes| *bytes > 0),
+        lms_abroad: Some(limits.get("lms_abroad", "0", whole(0, 65_536)) as usize)
+            .filter(|bytes| *bytes > 0),
     })
 }

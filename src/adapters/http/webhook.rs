@@ -80,16 +80,25 @@ impl Webhook {
         }
         let mut values = self.states.iter().flat_map(|(_, values)| values).peekable();
         if values.peek().is_none() {
-            section.problem("reports", "lists no state; for example: delivered = [\"delivered\"]");
+            section.problem(
+                "reports",
+                "lists no state; for example: delivered = [\"delivered\"]",
+            );
         }
         if let Some(value) = values.find(|value| self.meanings(value).count() > 1) {
-            section.problem("reports", format!("lists the state {value} with two meanings"));
+            section.problem(
+                "reports",
+                format!("lists the state {value} with two meanings"),
+            );
         }
     }
 
     pub(super) fn has_opt_outs_by_vendor_ref(&self) -> bool {
         self.vendor_ref.is_some()
-            && self.states.iter().any(|(meaning, values)| *meaning == Meaning::OptedOut && !values.is_empty())
+            && self
+                .states
+                .iter()
+                .any(|(meaning, values)| *meaning == Meaning::OptedOut && !values.is_empty())
     }
 
     pub(super) fn receive(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
@@ -100,13 +109,23 @@ impl Webhook {
         // A signature does not cover the query.
         let is_query = request.method == "GET" && self.signing_secret.is_none();
         let body = charset::to_utf8(request.body, request.header("content-type"));
-        let content = parse(if is_query { request.query.as_bytes() } else { &body });
-        let content =
-            content.ok_or_else(|| malformed("the report is not JSON or a form, or repeats a field"))?;
+        let content = parse(if is_query {
+            request.query.as_bytes()
+        } else {
+            &body
+        });
+        let content = content
+            .ok_or_else(|| malformed("the report is not JSON or a form, or repeats a field"))?;
         let entries = content.pointer(self.list.as_deref().unwrap_or_default());
-        let entries = entries.ok_or_else(|| malformed("the field that reports.list names is missing"))?;
-        let entries = entries.as_array().map_or(slice::from_ref(entries), Vec::as_slice);
-        let reports: Vec<VendorReport> = entries.iter().filter_map(|entry| self.report(entry)).collect();
+        let entries =
+            entries.ok_or_else(|| malformed("the field that reports.list names is missing"))?;
+        let entries = entries
+            .as_array()
+            .map_or(slice::from_ref(entries), Vec::as_slice);
+        let reports: Vec<VendorReport> = entries
+            .iter()
+            .filter_map(|entry| self.report(entry))
+            .collect();
         if reports.len() < entries.len() {
             let why = format!(
                 "{} of {} posted reports have no id or no state; check the pointers in `reports`",
@@ -119,13 +138,17 @@ impl Webhook {
                 return Err(WebhookError::Malformed(why));
             }
         }
-        Ok(Posted { reports, ..Posted::default() })
+        Ok(Posted {
+            reports,
+            ..Posted::default()
+        })
     }
 
     fn is_authentic(&self, request: &WebhookRequest<'_>) -> bool {
         let is_signed_with = |secret: &Secret| {
-            SigningKey::parse(secret.reveal())
-                .is_ok_and(|key| key.verifies(|name| request.header(name), request.now_ms, request.body))
+            SigningKey::parse(secret.reveal()).is_ok_and(|key| {
+                key.verifies(|name| request.header(name), request.now_ms, request.body)
+            })
         };
         let has_right_path = match (&self.url_secret, request.path) {
             (Some(secret), [given]) => secret.is(given),
@@ -136,7 +159,10 @@ impl Webhook {
     }
 
     fn meanings(&self, state: &Value) -> impl Iterator<Item = Meaning> {
-        self.states.iter().filter(move |(_, values)| is_among(state, values)).map(|(meaning, _)| *meaning)
+        self.states
+            .iter()
+            .filter(move |(_, values)| is_among(state, values))
+            .map(|(meaning, _)| *meaning)
     }
 
     fn report(&self, entry: &Value) -> Option<VendorReport> {
@@ -148,29 +174,49 @@ impl Webhook {
         let code = Some(code).filter(|code| meaning.is_some() || looks_like_a_code(code));
         let (progress, reason, detail) = match meaning {
             Some(Meaning::Delivered) => (Progress::Delivered, ReasonCode::Delivered, "delivered"),
-            Some(Meaning::Undelivered) => (Progress::Failed, ReasonCode::Undelivered, "not delivered"),
-            Some(Meaning::OptedOut) => {
-                (Progress::Failed, ReasonCode::RecipientBlocked, "the recipient opted out")
+            Some(Meaning::Undelivered) => {
+                (Progress::Failed, ReasonCode::Undelivered, "not delivered")
             }
-            Some(Meaning::Pending) => (Progress::Accepted, ReasonCode::Report, "delivery is in progress"),
-            None => (Progress::Uncertain, ReasonCode::UnknownReport, "the settings do not list this state"),
+            Some(Meaning::OptedOut) => (
+                Progress::Failed,
+                ReasonCode::RecipientBlocked,
+                "the recipient opted out",
+            ),
+            Some(Meaning::Pending) => (
+                Progress::Accepted,
+                ReasonCode::Report,
+                "delivery is in progress",
+            ),
+            None => (
+                Progress::Uncertain,
+                ReasonCode::UnknownReport,
+                "the settings do not list this state",
+            ),
         };
         let id = message_id.as_ref().or(vendor_ref.as_ref())?;
         Some(VendorReport {
-            item: format!("{id} {} {}", code.as_deref().unwrap_or_default(), reason.as_str()),
+            item: format!(
+                "{id} {} {}",
+                code.as_deref().unwrap_or_default(),
+                reason.as_str()
+            ),
             message_id: message_id.map(MessageId::new),
             vendor_ref,
             progress,
             code,
             text: reason.with(detail),
             // The channel of an arbitrary receiver is not known, so the opt-out covers all of them.
-            opt_out: (meaning == Some(Meaning::OptedOut)).then_some(OptOutScope { channel: "", class: None }),
+            opt_out: (meaning == Some(Meaning::OptedOut)).then_some(OptOutScope {
+                channel: "",
+                class: None,
+            }),
             ..VendorReport::default()
         })
     }
 }
 
-/// JSON, or a form as an object. The content decides, because vendors label their requests unreliably.
+/// JSON, or a form as an object. The content decides, because vendors label their requests
+/// unreliably.
 fn parse(content: &[u8]) -> Option<Value> {
     let content = content.trim_ascii();
     if matches!(content.first()?, b'{' | b'[') {
@@ -182,7 +228,8 @@ fn parse(content: &[u8]) -> Option<Value> {
     is_unique.then_some(Value::Object(fields))
 }
 
-/// An unlisted state could be free text or a phone number, which must not be stored with the report.
+/// An unlisted state could be free text or a phone number, which must not be stored with the
+/// report.
 fn looks_like_a_code(state: &str) -> bool {
     state.len() <= 40 && !state.contains([' ', '@']) && state.matches(char::is_numeric).count() < 7
 }

@@ -23,8 +23,7 @@ pub(crate) fn falls_back_after(code: &str) -> bool {
 
 pub(crate) fn code_tables() -> Vec<CodeTable> {
     const SMS: &str = "TOAST-DOCS/SMS, `ko/error-code.md`, 4af1fe8 of 2026-06-23";
-    const ALIMTALK: &str =
-        "TOAST-DOCS/Alimtalk, `ko/error-code.md`, 8dc8f5c of 2026-06-23; -1017 from its earlier revisions";
+    const ALIMTALK: &str = "TOAST-DOCS/Alimtalk, `ko/error-code.md`, 8dc8f5c of 2026-06-23; -1017 from its earlier revisions";
     vec![
         SMS_REFUSALS.table("Responses to a text message", SMS),
         SMS_RESULTS.table("Results of a text message", SMS),

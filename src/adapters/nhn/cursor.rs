@@ -1,9 +1,11 @@
-//! The position in NHN's results, which are listed by the time of their last update and never acknowledged.
+//! The position in NHN's results, which are listed by the time of their last update and never
+//! acknowledged.
 
 use serde::{Deserialize, Serialize};
 
 const HOUR_MS: i64 = 3_600_000;
-/// Each period reaches this far into the previous one, for rows that appear late or move between pages.
+/// Each period reaches this far into the previous one, for rows that appear late or move between
+/// pages.
 const OVERLAP_MS: i64 = 120_000;
 /// NHN allows a day.
 const PERIOD_MAX_MS: i64 = 23 * HOUR_MS;
@@ -23,12 +25,21 @@ pub(super) struct Cursor {
 impl Cursor {
     pub fn resume(stored: Option<&str>, now_ms: i64) -> Self {
         let start_ms = match stored.and_then(|stored| serde_json::from_str::<Self>(stored).ok()) {
-            Some(cursor) if cursor.page > 1 && cursor.start_ms >= now_ms - HISTORY_MS => return cursor,
-            Some(cursor) => cursor.start_ms.clamp(now_ms - HISTORY_MS, now_ms - OVERLAP_MS),
+            Some(cursor) if cursor.page > 1 && cursor.start_ms >= now_ms - HISTORY_MS => {
+                return cursor;
+            }
+            Some(cursor) => cursor
+                .start_ms
+                .clamp(now_ms - HISTORY_MS, now_ms - OVERLAP_MS),
             None => now_ms - HOUR_MS,
         };
         let end_ms = now_ms.min(start_ms + PERIOD_MAX_MS);
-        Self { start_ms, end_ms, page: 1, complete_until_ms: end_ms }
+        Self {
+            start_ms,
+            end_ms,
+            page: 1,
+            complete_until_ms: end_ms,
+        }
     }
 
     /// Keeps a clock that runs fast from skipping results.

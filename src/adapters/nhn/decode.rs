@@ -9,28 +9,42 @@ use crate::model::message::Outcome;
 use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
 
-/// Where the endpoints put their rows. For SMS results, the guide's example and its table of fields disagree.
-const LISTS: [&str; 4] =
-    ["/body/data/resultUpdateList", "/body/data", "/messages", "/messageSearchResultResponse/messages"];
+/// Where the endpoints put their rows. For SMS results, the guide's example and its table of fields
+/// disagree.
+const LISTS: [&str; 4] = [
+    "/body/data/resultUpdateList",
+    "/body/data",
+    "/messages",
+    "/messageSearchResultResponse/messages",
+];
 
-/// The request and its recipient each have a code. If they contradict each other, the outcome is unknown.
+/// The request and its recipient each have a code. If they contradict each other, the outcome is
+/// unknown.
 ///
-/// If a recipient is refused but its fallback can be sent, NHN sends that, and reports success for the request.
+/// If a recipient is refused but its fallback can be sent, NHN sends that, and reports success for
+/// the request.
 pub(super) fn outcome(product: Product, has_fallback: bool, answer: &Answer) -> Outcome {
     let body = answer.json().unwrap_or_default();
     let (receipt, recipients) = match product {
         Product::Sms => (&body["body"]["data"], "sendResultList"),
         Product::Alimtalk => (&body["message"], "sendResults"),
     };
-    let (request, recipient) = (header_code(&body), rest::code(&receipt[recipients][0]["resultCode"]));
+    let (request, recipient) = (
+        header_code(&body),
+        rest::code(&receipt[recipients][0]["resultCode"]),
+    );
     let has_failed = rest::code(&receipt["statusCode"]).as_deref() == Some("3");
     match (request.as_deref(), recipient.as_deref()) {
         (Some(SUCCESS), Some(SUCCESS)) if !has_failed => {
             rest::accepted(answer, SUCCESS, &receipt["requestId"])
         }
         (_, Some(SUCCESS)) => rest::unclear(answer, request),
-        (Some(SUCCESS), Some(code)) if has_fallback => rest::accepted(answer, code, &receipt["requestId"]),
-        (Some(code), _) if has_fallback && codes::falls_back_after(code) => rest::unclear(answer, request),
+        (Some(SUCCESS), Some(code)) if has_fallback => {
+            rest::accepted(answer, code, &receipt["requestId"])
+        }
+        (Some(code), _) if has_fallback && codes::falls_back_after(code) => {
+            rest::unclear(answer, request)
+        }
         (Some(SUCCESS | ALL_RECIPIENTS_FAILED), Some(_)) => {
             codes::refusals(product).outcome(answer, recipient)
         }
@@ -46,10 +60,9 @@ pub(super) fn query(product: Product, answer: &Answer) -> Result<Value, NoReport
         Some(SERVER_ERROR) => Some(ReasonCode::VendorBusy.with("the vendor had a server error")),
         // The SMS guide has no code for a wrong secret key.
         Some(code) => codes::refusals(product).account_reason(code).or_else(|| {
-            Some(
-                ReasonCode::VendorRefused
-                    .with(format_args!("a query failed with code {code}; check app_key and secret_key")),
-            )
+            Some(ReasonCode::VendorRefused.with(format_args!(
+                "a query failed with code {code}; check app_key and secret_key"
+            )))
         }),
     };
     Err(rest::query_failed(answer, reason))
@@ -57,7 +70,10 @@ pub(super) fn query(product: Product, answer: &Answer) -> Result<Value, NoReport
 
 pub(super) fn rows(product: Product, answer: &Answer) -> Result<Vec<Value>, NoReports> {
     let mut body = query(product, answer)?;
-    match LISTS.iter().find_map(|list| body.pointer_mut(list).map(Value::take)) {
+    match LISTS
+        .iter()
+        .find_map(|list| body.pointer_mut(list).map(Value::take))
+    {
         Some(Value::Array(rows)) => Ok(rows),
         // The guides mark the lists as nullable.
         Some(Value::Null) | None => Ok(Vec::new()),

@@ -21,7 +21,10 @@ impl Request<'_> {
 
 const QUICK_REPLIES_MAX: usize = 5;
 
-pub(super) fn request<'a>(settings: &'a NhnSettings, message: &Message) -> Result<Request<'a>, Unfit> {
+pub(super) fn request<'a>(
+    settings: &'a NhnSettings,
+    message: &Message,
+) -> Result<Request<'a>, Unfit> {
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;
     let mut request = match (&content.alimtalk, content.sms(&to, &Limits::COMMON)?) {
@@ -33,7 +36,12 @@ pub(super) fn request<'a>(settings: &'a NhnSettings, message: &Message) -> Resul
     Ok(request)
 }
 
-fn text_message<'a>(settings: &'a NhnSettings, to: &Number, sms: &Sms, class: Class) -> Request<'a> {
+fn text_message<'a>(
+    settings: &'a NhnSettings,
+    to: &Number,
+    sms: &Sms,
+    class: Class,
+) -> Request<'a> {
     // The advertising endpoints check the 080 list, and demand the marks of Korean law.
     let endpoint = match (sms.kind, class == Class::Advertising && to.is_korean()) {
         (SmsType::Sms, false) => "sender/sms",
@@ -46,7 +54,11 @@ fn text_message<'a>(settings: &'a NhnSettings, to: &Number, sms: &Sms, class: Cl
     if sms.kind == SmsType::Lms {
         body["title"] = sms.required_subject(&Limits::COMMON).into();
     }
-    Request { app: &settings.sms, endpoint, body }
+    Request {
+        app: &settings.sms,
+        endpoint,
+        body,
+    }
 }
 
 fn kakao_message<'a>(
@@ -56,18 +68,31 @@ fn kakao_message<'a>(
     sms: Option<Sms>,
 ) -> Result<Request<'a>, Unfit> {
     let kakao = settings.kakao.as_ref().ok_or_else(rest::no_kakao_channel)?;
-    let number = if to.is_korean() { to.national() } else { to.e164().replace('+', "") };
-    let mut recipient =
-        json!({"recipientNo": number, "content": alimtalk.text, "resendParameter": fallback(settings, sms)});
+    let number = if to.is_korean() {
+        to.national()
+    } else {
+        to.e164().replace('+', "")
+    };
+    let mut recipient = json!({"recipientNo": number, "content": alimtalk.text, "resendParameter": fallback(settings, sms)});
     add_parts(&mut recipient, alimtalk)?;
-    let body =
-        json!({"senderKey": kakao.channel, "templateCode": alimtalk.template, "recipientList": [recipient]});
-    Ok(Request { app: &kakao.app, endpoint: "raw-messages", body })
+    let body = json!({"senderKey": kakao.channel, "templateCode": alimtalk.template, "recipientList": [recipient]});
+    Ok(Request {
+        app: &kakao.app,
+        endpoint: "raw-messages",
+        body,
+    })
 }
 
 fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
-    if let Some(index) = alimtalk.buttons.iter().position(|button| button.kind == "MP") {
-        return Err(rest::cannot_carry("NHN Cloud", format_args!("buttons[{index}], of the type MP")));
+    if let Some(index) = alimtalk
+        .buttons
+        .iter()
+        .position(|button| button.kind == "MP")
+    {
+        return Err(rest::cannot_carry(
+            "NHN Cloud",
+            format_args!("buttons[{index}], of the type MP"),
+        ));
     }
     if alimtalk.quick_replies.len() > QUICK_REPLIES_MAX {
         return Err(rest::cannot_carry(
@@ -87,10 +112,19 @@ fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
         ("buttons", buttons(&alimtalk.buttons)),
         ("quickReplies", buttons(&alimtalk.quick_replies)),
         ("templateTitle", alimtalk.title.as_deref().map(Value::from)),
-        ("templateHeader", alimtalk.header.as_deref().map(Value::from)),
+        (
+            "templateHeader",
+            alimtalk.header.as_deref().map(Value::from),
+        ),
         ("templateItem", alimtalk.item_list()),
-        ("templateItemHighlight", alimtalk.highlight.as_ref().map(|item| json!(item))),
-        ("templateRepresentLink", alimtalk.link.as_ref().map(|link| link.to_json(field_name))),
+        (
+            "templateItemHighlight",
+            alimtalk.highlight.as_ref().map(|item| json!(item)),
+        ),
+        (
+            "templateRepresentLink",
+            alimtalk.link.as_ref().map(|link| link.to_json(field_name)),
+        ),
     ];
     parts
         .into_iter()
@@ -119,7 +153,9 @@ fn field_name(neutral: &'static str) -> &'static str {
 
 /// `isResend` is always given, because a setting in NHN's console decides otherwise.
 fn fallback(settings: &NhnSettings, sms: Option<Sms>) -> Value {
-    let Some(sms) = sms else { return json!({"isResend": false}) };
+    let Some(sms) = sms else {
+        return json!({"isResend": false});
+    };
     let mut fields = json!({"isResend": true, "resendType": "SMS", "resendContent": sms.text, "resendSendNo": settings.from});
     if sms.kind == SmsType::Lms {
         fields["resendType"] = "LMS".into();

@@ -1,6 +1,8 @@
-//! NHN Cloud: SMS and Alimtalk, which are separate products with their own hosts, keys and codes. Our message id is the grouping key.
+//! NHN Cloud: SMS and Alimtalk, which are separate products with their own hosts, keys and codes.
+//! Our message id is the grouping key.
 //!
-//! Alimtalk's idempotency key is not used: it lasts only 10 minutes, and a repeat does not tell the first outcome.
+//! Alimtalk's idempotency key is not used: it lasts only 10 minutes, and a repeat does not tell the
+//! first outcome.
 
 mod codes;
 mod cursor;
@@ -49,31 +51,61 @@ impl Nhn {
         page: u32,
     ) -> Result<Answer, NoReports> {
         let (page, size) = (page.to_string(), PAGE_SIZE.to_string());
-        let query = rest::url_encoded(&[filter, &[("pageNum", &page), ("pageSize", &size)]].concat());
+        let query =
+            rest::url_encoded(&[filter, &[("pageNum", &page), ("pageSize", &size)]].concat());
         let url = app.product.url(self.api.url(), &app.key, endpoint);
-        self.api.get(&format!("{url}?{query}"), ("X-Secret-Key", app.secret.reveal()))
+        self.api.get(
+            &format!("{url}?{query}"),
+            ("X-Secret-Key", app.secret.reveal()),
+        )
     }
 
-    fn results(&self, app: &App, start_ms: i64, end_ms: i64, page: u32) -> Result<Answer, NoReports> {
-        let [start, end] = app.product.period(rest::timestamp(start_ms), rest::timestamp(end_ms));
-        self.get(app, "message-results", &[("startUpdateDate", &start), ("endUpdateDate", &end)], page)
+    fn results(
+        &self,
+        app: &App,
+        start_ms: i64,
+        end_ms: i64,
+        page: u32,
+    ) -> Result<Answer, NoReports> {
+        let [start, end] = app
+            .product
+            .period(rest::timestamp(start_ms), rest::timestamp(end_ms));
+        self.get(
+            app,
+            "message-results",
+            &[("startUpdateDate", &start), ("endUpdateDate", &end)],
+            page,
+        )
     }
 
-    /// The results of the text messages that rows of Alimtalks name as their fallbacks. Each costs a request, so this reads only a few.
-    /// The others, and those without a result yet, come with the results of the SMS product, under our grouping key.
+    /// The results of the text messages that rows of Alimtalks name as their fallbacks. Each costs
+    /// a request, so this reads only a few. The others, and those without a result yet, come with
+    /// the results of the SMS product, under our grouping key.
     fn fallback_results(&self, rows: &[Value]) -> Vec<VendorReport> {
-        let fallbacks = rows.iter().filter(|row| row["resendStatus"] == "RSC04").take(FALLBACKS_MAX);
-        fallbacks.map_while(|row| self.fallback_result(row).ok()).flatten().collect()
+        let fallbacks = rows
+            .iter()
+            .filter(|row| row["resendStatus"] == "RSC04")
+            .take(FALLBACKS_MAX);
+        fallbacks
+            .map_while(|row| self.fallback_result(row).ok())
+            .flatten()
+            .collect()
     }
 
     fn fallback_result(&self, row: &Value) -> Result<Option<VendorReport>, NoReports> {
-        let id = row["resendRequestId"].as_str().filter(|id| rest::keys::is_identifier(id));
+        let id = row["resendRequestId"]
+            .as_str()
+            .filter(|id| rest::keys::is_identifier(id));
         let (Some(id), Some(vendor_ref)) = (id, super::short_text(&row["requestId"])) else {
             return Ok(None);
         };
         for list in Product::Sms.lists() {
-            let answer =
-                self.get(&self.settings.sms, &format!("{list}/{id}"), &[("recipientSeq", "1")], 1)?;
+            let answer = self.get(
+                &self.settings.sms,
+                &format!("{list}/{id}"),
+                &[("recipientSeq", "1")],
+                1,
+            )?;
             match decode::query(Product::Sms, &answer)
                 .map(|body| reports::read(Product::Sms, &body["body"]["data"]))
             {
@@ -95,9 +127,16 @@ impl Nhn {
     /// The rows of one list that carry this message's id.
     fn search(&self, app: &App, list: &str, query: &LookupQuery) -> Result<Vec<Value>, NoReports> {
         let (id, search) = (query.message.message_id.as_str(), Search::of(query));
-        let earliest = search.end.checked_sub(SEARCH_PERIOD_MAX).unwrap_or(search.start);
+        let earliest = search
+            .end
+            .checked_sub(SEARCH_PERIOD_MAX)
+            .unwrap_or(search.start);
         let [start, end] = app.product.period(search.start.max(earliest), search.end);
-        let filter = [("senderGroupingKey", id), ("startCreateDate", &start), ("endCreateDate", &end)];
+        let filter = [
+            ("senderGroupingKey", id),
+            ("startCreateDate", &start),
+            ("endCreateDate", &end),
+        ];
         let mut rows = decode::rows(app.product, &self.get(app, list, &filter, 1)?)?;
         rows.retain(|row| row["senderGroupingKey"] == id);
         Ok(rows)
@@ -106,7 +145,8 @@ impl Nhn {
 
 impl Vendor for Nhn {
     fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
-        encode::request(&self.settings, message).map(|request| rest::prepared(request.body.to_string()))
+        encode::request(&self.settings, message)
+            .map(|request| rest::prepared(request.body.to_string()))
     }
 
     fn is_ready(&self) -> bool {
@@ -118,41 +158,64 @@ impl Vendor for Nhn {
         // `Prepared` has no place for the endpoint, which depends on the content.
         let request = match encode::request(&self.settings, message) {
             Ok(request) => request,
-            Err(unfit) => return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason)),
+            Err(unfit) => {
+                return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason));
+            }
         };
         let app = request.app;
         let url = app.product.url(self.api.url(), &app.key, request.endpoint);
-        let headers =
-            [("Content-Type", "application/json;charset=UTF-8"), ("X-Secret-Key", app.secret.reveal())];
-        self.api.submit(prepared.begin_before, &url, &headers, &prepared.body, |answer| {
-            decode::outcome(app.product, request.has_fallback(), answer)
-        })
+        let headers = [
+            ("Content-Type", "application/json;charset=UTF-8"),
+            ("X-Secret-Key", app.secret.reveal()),
+        ];
+        self.api.submit(
+            prepared.begin_before,
+            &url,
+            &headers,
+            &prepared.body,
+            |answer| decode::outcome(app.product, request.has_fallback(), answer),
+        )
     }
 
     fn probe(&self) -> Result<String, String> {
         let now_ms = clock::wall_ms();
-        let log_in = |app: &App| decode::query(app.product, &self.results(app, now_ms, now_ms, 1)?).map(drop);
+        let log_in = |app: &App| {
+            decode::query(app.product, &self.results(app, now_ms, now_ms, 1)?).map(drop)
+        };
         self.api.probed(self.settings.apps().try_for_each(log_in))
     }
 }
 
 impl Queries for Nhn {
-    fn poll_reports(&self, cursor: Option<&str>, now_ms: i64) -> Result<Page<VendorReport>, NoReports> {
+    fn poll_reports(
+        &self,
+        cursor: Option<&str>,
+        now_ms: i64,
+    ) -> Result<Page<VendorReport>, NoReports> {
         let mut cursor = Cursor::resume(cursor, now_ms);
         let (mut items, mut is_full) = (Vec::new(), false);
         for app in self.settings.apps() {
             let answer = self.results(app, cursor.start_ms, cursor.end_ms, cursor.page)?;
             let rows = decode::rows(app.product, &answer)?;
             is_full |= rows.len() >= PAGE_SIZE;
-            items.extend(rows.iter().filter_map(|row| reports::read(app.product, row)));
+            items.extend(
+                rows.iter()
+                    .filter_map(|row| reports::read(app.product, row)),
+            );
             items.extend(self.fallback_results(&rows));
             cursor.note_vendor_time(pace::their_now_ms(&answer));
         }
         let more = cursor.advance(is_full);
-        Ok(Page { items, cursor: serde_json::to_string(&cursor).ok(), more, ..Page::default() })
+        Ok(Page {
+            items,
+            cursor: serde_json::to_string(&cursor).ok(),
+            more,
+            ..Page::default()
+        })
     }
 
-    /// Searches every list, because retention may have removed the payload that tells the message's type.
+    /// Searches every list, because retention may have removed the payload that tells the message's
+    /// type.
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
         let mut found = Found::Nothing;
         for app in self.settings.apps() {
@@ -167,7 +230,11 @@ impl Queries for Nhn {
         Ok(found)
     }
 
-    fn poll_opt_outs(&self, cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorOptOut>, NoReports> {
+    fn poll_opt_outs(
+        &self,
+        cursor: Option<&str>,
+        _now_ms: i64,
+    ) -> Result<Page<VendorOptOut>, NoReports> {
         let page = cursor.and_then(|page| page.parse().ok()).unwrap_or(1);
         let answer = self.get(&self.settings.sms, "blockservice/recipients", &[], page)?;
         if decode::has_no_opt_out_service(&answer) {
@@ -176,6 +243,11 @@ impl Queries for Nhn {
         let rows = decode::rows(Product::Sms, &answer)?;
         let items = rest::korean_opt_outs(&rows, "recipientNo", "requestDate")?;
         let more = rows.len() >= PAGE_SIZE;
-        Ok(Page { items, cursor: more.then(|| (page + 1).to_string()), more, ..Page::default() })
+        Ok(Page {
+            items,
+            cursor: more.then(|| (page + 1).to_string()),
+            more,
+            ..Page::default()
+        })
     }
 }

@@ -12,12 +12,17 @@ pub(super) enum Product {
 }
 
 impl Product {
-    /// A `base` other than NHN's own serves both products, so that a test setup can never send a real Alimtalk.
+    /// A `base` other than NHN's own serves both products, so that a test setup can never send a
+    /// real Alimtalk.
     pub fn url(self, base: &str, app_key: &str, endpoint: &str) -> String {
         match self {
             Self::Sms => format!("{base}/sms/v3.0/appKeys/{app_key}/{endpoint}"),
             Self::Alimtalk => {
-                let base = if base == SMS_HOST { ALIMTALK_HOST } else { base };
+                let base = if base == SMS_HOST {
+                    ALIMTALK_HOST
+                } else {
+                    base
+                };
                 format!("{base}/alimtalk/v2.3/appkeys/{app_key}/{endpoint}")
             }
         }
@@ -37,6 +42,11 @@ impl Product {
             Self::Alimtalk => ("%Y-%m-%d %H:%M", SignedDuration::from_mins(1)),
         };
         let end = end.checked_add(precision).unwrap_or(end);
-        [start, end].map(|time| jiff::tz::offset(9).to_datetime(time).strftime(format).to_string())
+        [start, end].map(|time| {
+            jiff::tz::offset(9)
+                .to_datetime(time)
+                .strftime(format)
+                .to_string()
+        })
     }
 }

@@ -11,22 +11,31 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{Progress, Resemblance, VendorReport};
 use crate::settings::secret::Secret;
 
-/// NHN also lists requests that it refused, and such a message is retried under the same id. A row therefore names our message only
-/// if its status, a network's result code or a fallback that has begun shows that the request was accepted.
+/// NHN also lists requests that it refused, and such a message is retried under the same id. A row
+/// therefore names our message only if its status, a network's result code or a fallback that has
+/// begun shows that the request was accepted.
 pub(super) fn read(product: Product, row: &Value) -> Option<VendorReport> {
-    let is_accepted = matches!(status(row).as_deref(), Some("1" | "2" | "3" | "7" | "COMPLETED"));
+    let is_accepted = matches!(
+        status(row).as_deref(),
+        Some("1" | "2" | "3" | "7" | "COMPLETED")
+    );
     let code = rest::code(&row["resultCode"]).or_else(|| is_accepted.then(|| OPEN.to_owned()));
-    let has_fallen_back = matches!(row["resendStatus"].as_str(), Some("RSC03" | "RSC04" | "RSC05"));
+    let has_fallen_back = matches!(
+        row["resendStatus"].as_str(),
+        Some("RSC03" | "RSC04" | "RSC05")
+    );
     let is_refusal = |code: &String| code.starts_with('-') || has_fallen_back && code == "MRC02";
-    let code =
-        code.filter(|code| !is_refusal(code)).or_else(|| has_fallen_back.then(|| REFUSED.to_owned()))?;
+    let code = code
+        .filter(|code| !is_refusal(code))
+        .or_else(|| has_fallen_back.then(|| REFUSED.to_owned()))?;
     let is_from_network = code.len() == 4 && code.bytes().all(|byte| byte.is_ascii_digit());
     let id = short_text(&row["requestId"])?;
     let mut report = match product {
         Product::Sms => SMS_RESULTS.report(id, &code, Progress::FailedOn("sms")),
-        Product::Alimtalk => {
-            with_fallback(ALIMTALK_RESULTS.report(id, &code, Progress::FailedOn("kakao")), row)
-        }
+        Product::Alimtalk => with_fallback(
+            ALIMTALK_RESULTS.report(id, &code, Progress::FailedOn("kakao")),
+            row,
+        ),
     };
     report.message_id = rest::message_id(&row["senderGroupingKey"])
         .filter(|_| is_accepted || is_from_network || has_fallen_back);
@@ -39,46 +48,81 @@ fn status(row: &Value) -> Option<String> {
 
 /// Combines Kakao's result with the state of the fallback, which lists have and webhooks lack.
 fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
-    let Some(state) = rest::code(&row["resendStatus"]) else { return report };
-    // The guide describes this as the code of the request for the text, but a network's code is understood too.
-    let (code, refusals) = (rest::code(&row["resendResultCode"]), codes::refusals(Product::Sms));
+    let Some(state) = rest::code(&row["resendStatus"]) else {
+        return report;
+    };
+    // The guide describes this as the code of the request for the text, but a network's code is
+    // understood too.
+    let (code, refusals) = (
+        rest::code(&row["resendResultCode"]),
+        codes::refusals(Product::Sms),
+    );
     let sms = code.as_deref().map(|code| match refusals.has(code) {
         true => Progress::Failed,
-        false => SMS_RESULTS.report(String::new(), code, Progress::Failed).progress,
+        false => {
+            SMS_RESULTS
+                .report(String::new(), code, Progress::Failed)
+                .progress
+        }
     });
     let (progress, text) = match (report.progress, state.as_str(), sms) {
         (Progress::Delivered, ..) => return report,
         // The SMS product has taken the request. The text has a result of its own.
         (progress, "RSC04", _) => (progress, report.text),
-        (Progress::FailedOn(_), "RSC02" | "RSC03", _) => {
-            (Progress::Accepted, ReasonCode::Report.with("the fallback text is on its way"))
-        }
-        (Progress::FailedOn(_), "RSC01", _) | (Progress::FailedOn(_), "RSC05", Some(Progress::Failed)) => {
+        (Progress::FailedOn(_), "RSC02" | "RSC03", _) => (
+            Progress::Accepted,
+            ReasonCode::Report.with("the fallback text is on its way"),
+        ),
+        (Progress::FailedOn(_), "RSC01", _)
+        | (Progress::FailedOn(_), "RSC05", Some(Progress::Failed)) => {
             (Progress::Failed, report.text)
         }
         // NHN also calls a timeout a failure.
-        (Progress::FailedOn(_), "RSC05", Some(_)) => {
-            (Progress::Uncertain, ReasonCode::DeliveryUncertain.with("the fallback text was not confirmed"))
-        }
+        (Progress::FailedOn(_), "RSC05", Some(_)) => (
+            Progress::Uncertain,
+            ReasonCode::DeliveryUncertain.with("the fallback text was not confirmed"),
+        ),
         _ => return report,
     };
     report.item = format!("{} {state}", report.item);
-    match code.and_then(|code| refusals.account_reason(&code)).filter(|_| progress == Progress::Failed) {
-        Some(text) => VendorReport { progress, text, account_trouble: true, ..report },
-        None => VendorReport { progress, text, ..report },
+    match code
+        .and_then(|code| refusals.account_reason(&code))
+        .filter(|_| progress == Progress::Failed)
+    {
+        Some(text) => VendorReport {
+            progress,
+            text,
+            account_trouble: true,
+            ..report
+        },
+        None => VendorReport {
+            progress,
+            text,
+            ..report
+        },
     }
 }
 
 /// Classifies the rows that carry our id.
 pub(super) fn found(product: Product, rows: &[Value]) -> Found {
     let resemblance = |row: &Value| {
-        Some(Resemblance { vendor_ref: short_text(&row["requestId"])?, at_ms: None, status: status(row)? })
+        Some(Resemblance {
+            vendor_ref: short_text(&row["requestId"])?,
+            at_ms: None,
+            status: status(row)?,
+        })
     };
-    rest::found(rows.iter().filter_map(|row| read(product, row)), rows.iter().filter_map(resemblance))
+    rest::found(
+        rows.iter().filter_map(|row| read(product, row)),
+        rows.iter().filter_map(resemblance),
+    )
 }
 
 /// NHN's "signature" is a fixed text that the customer chooses.
-pub(super) fn webhook(secret: &Secret, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
+pub(super) fn webhook(
+    secret: &Secret,
+    request: &WebhookRequest<'_>,
+) -> Result<Posted, WebhookError> {
     if !secret.is(rest::webhook_header(request, "X-Toast-Webhook-Signature")?) {
         return Err(WebhookError::Unverified);
     }
@@ -86,13 +130,18 @@ pub(super) fn webhook(secret: &Secret, request: &WebhookRequest<'_>) -> Result<P
     let hooks = body["hooks"]
         .as_array()
         .ok_or_else(|| WebhookError::Malformed("expected JSON with a list of hooks".into()))?;
-    let product =
-        |hook: &Value| if hook["kakaoMessageType"].is_string() { Product::Alimtalk } else { Product::Sms };
+    let product = |hook: &Value| {
+        if hook["kakaoMessageType"].is_string() {
+            Product::Alimtalk
+        } else {
+            Product::Sms
+        }
+    };
     let mut posted = Posted::default();
     match body["event"].as_str() {
-        Some("MESSAGE_RESULT_UPDATE") => {
-            posted.reports.extend(hooks.iter().filter_map(|hook| read(product(hook), hook)))
-        }
+        Some("MESSAGE_RESULT_UPDATE") => posted
+            .reports
+            .extend(hooks.iter().filter_map(|hook| read(product(hook), hook))),
         Some("UNSUBSCRIBE") => {
             posted.opt_outs = rest::korean_opt_outs(hooks, "recipientNo", "createdDateTime")
                 .map_err(|_| WebhookError::Malformed("the hooks have no recipientNo".into()))?;

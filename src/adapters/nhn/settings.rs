@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::{Nhn, Product, codes, encode, reports};
 use crate::adapters::code_tables::CodeTable;
-use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::contract::{
+    Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest,
+};
 use crate::adapters::rest::{Api, keys};
 use crate::adapters::{Capabilities, DestinationSettings, Fit, NeutralChannels, Reports, Unfit};
 use crate::model::message::Message;
@@ -44,7 +46,11 @@ impl App {
         Self {
             product,
             key: section.required("app_key", "\"YOUR_APP_KEY\"", keys::identifier),
-            secret: section.required("secret_key", "\"file:nhn.secret\"", secrets.get(keys::api_secret)),
+            secret: section.required(
+                "secret_key",
+                "\"file:nhn.secret\"",
+                secrets.get(keys::api_secret),
+            ),
         }
     }
 }
@@ -62,10 +68,15 @@ impl Kakao {
             return None;
         }
         if channel.is_none() && section.are_sound(&["kakao_channel"]) {
-            section
-                .missing("kakao_channel", "is required with alimtalk: the sender key of your Kakao channel");
+            section.missing(
+                "kakao_channel",
+                "is required with alimtalk: the sender key of your Kakao channel",
+            );
         }
-        Some(Self { app: App::read(Product::Alimtalk, &table, secrets), channel: channel? })
+        Some(Self {
+            app: App::read(Product::Alimtalk, &table, secrets),
+            channel: channel?,
+        })
     }
 }
 
@@ -98,7 +109,11 @@ impl NhnSettings {
 impl Adapter for NhnSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: true, brand: false }),
+            neutral: Some(NeutralChannels {
+                text: true,
+                alimtalk: true,
+                brand: false,
+            }),
             kakao_channel: self.kakao.is_some(),
             poll_reports: keys::report_interval(&self.reports),
             webhook: matches!(self.reports, Reports::Webhook(_)),
@@ -126,7 +141,10 @@ impl Adapter for NhnSettings {
         destination: &DestinationSettings,
         client: &ClientSettings,
     ) -> Result<Arc<dyn Queries>, String> {
-        Ok(Arc::new(Nhn { api: Api::new(destination, client)?, settings: self.clone() }))
+        Ok(Arc::new(Nhn {
+            api: Api::new(destination, client)?,
+            settings: self.clone(),
+        }))
     }
 
     fn opt_out_in_refusal(&self, code: &str) -> Option<OptOutScope> {
@@ -138,7 +156,9 @@ impl Adapter for NhnSettings {
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
-        let Reports::Webhook(secret) = &self.reports else { return Err(WebhookError::Unverified) };
+        let Reports::Webhook(secret) = &self.reports else {
+            return Err(WebhookError::Unverified);
+        };
         reports::webhook(secret, request)
     }
 }

@@ -31,7 +31,11 @@ fn both_codes_of_a_response_count_and_each_product_has_its_own() {
             Alimtalk => json!({"message": {"requestId": "R1", "sendResults": results}}),
         };
         body["header"] = json!({"resultCode": request});
-        assert_eq!(class(&decode::outcome(product, false, &answer(200, &body))), expected, "{body}");
+        assert_eq!(
+            class(&decode::outcome(product, false, &answer(200, &body))),
+            expected,
+            "{body}"
+        );
     }
 }
 
@@ -42,7 +46,12 @@ fn an_alimtalk_has_failed_only_if_both_channels_certainly_have() {
         ("3019", None, None, Progress::FailedOn("kakao")),
         ("3019", Some("RSC01"), None, Progress::Failed),
         ("3019", Some("RSC03"), None, Progress::Accepted),
-        ("3019", Some("RSC04"), Some("0"), Progress::FailedOn("kakao")),
+        (
+            "3019",
+            Some("RSC04"),
+            Some("0"),
+            Progress::FailedOn("kakao"),
+        ),
         ("-3010", Some("RSC03"), None, Progress::Accepted),
         ("-3010", Some("RSC05"), Some("3001"), Progress::Failed),
         ("3019", Some("RSC05"), Some("3001"), Progress::Failed),
@@ -52,10 +61,13 @@ fn an_alimtalk_has_failed_only_if_both_channels_certainly_have() {
         ("3019", Some("RSC05"), None, Progress::FailedOn("kakao")),
         ("3005", Some("RSC05"), Some("3001"), Progress::Uncertain),
     ] {
-        let row =
-            json!({"requestId": "R1", "resultCode": kakao, "resendStatus": state, "resendResultCode": sms});
+        let row = json!({"requestId": "R1", "resultCode": kakao, "resendStatus": state, "resendResultCode": sms});
         let report = reports::read(Alimtalk, &row).unwrap();
-        assert_eq!((report.progress, report.account_trouble), (expected, sms == Some("-2052")), "{row}");
+        assert_eq!(
+            (report.progress, report.account_trouble),
+            (expected, sms == Some("-2052")),
+            "{row}"
+        );
     }
 }
 
@@ -68,30 +80,51 @@ fn the_row_of_a_refused_attempt_settles_nothing() {
         ("0", Some("3001"), true),
         ("2", None, true),
     ] {
-        let row =
-            json!({"requestId": "R1", "senderGroupingKey": "ow-1", "msgStatus": status, "resultCode": code});
-        assert_eq!(matches!(reports::found(Sms, &[row]), Found::Ours(_)), settles, "{status} {code:?}");
+        let row = json!({"requestId": "R1", "senderGroupingKey": "ow-1", "msgStatus": status, "resultCode": code});
+        assert_eq!(
+            matches!(reports::found(Sms, &[row]), Found::Ours(_)),
+            settles,
+            "{status} {code:?}"
+        );
     }
 }
 
 #[test]
 fn an_opt_out_is_the_same_entry_in_the_list_and_in_the_webhook() {
-    let hook = json!({"recipientNo": "01000000001", "createdDateTime": "2026-01-02T03:04:05.000+09:00"});
+    let hook =
+        json!({"recipientNo": "01000000001", "createdDateTime": "2026-01-02T03:04:05.000+09:00"});
     let body = json!({"event": "UNSUBSCRIBE", "hooks": [hook]}).to_string();
     let headers = [("X-Toast-Webhook-Signature".to_owned(), "secret".to_owned())];
-    let request =
-        WebhookRequest { method: "POST", headers: &headers, body: body.as_bytes(), ..Default::default() };
-    let posted = reports::webhook(&Secret::new("secret".into()), &request).unwrap().opt_outs;
+    let request = WebhookRequest {
+        method: "POST",
+        headers: &headers,
+        body: body.as_bytes(),
+        ..Default::default()
+    };
+    let posted = reports::webhook(&Secret::new("secret".into()), &request)
+        .unwrap()
+        .opt_outs;
     let rows = [json!({"recipientNo": "01000000001", "requestDate": "2026-01-02 03:04:05.0"})];
     assert_eq!(posted[0].recipient, "+821000000001");
-    assert_eq!(rest::korean_opt_outs(&rows, "recipientNo", "requestDate"), Ok(posted));
+    assert_eq!(
+        rest::korean_opt_outs(&rows, "recipientNo", "requestDate"),
+        Ok(posted)
+    );
 }
 
 #[test]
 fn alimtalk_uses_its_own_host_only_with_the_default_url() {
     let default = TYPE.default_url.unwrap().trim_matches('\'');
-    assert!(Alimtalk.url(default, "K", "messages").starts_with("https://kakaotalk-bizmessage."));
-    assert!(Alimtalk.url("http://127.0.0.1:1", "K", "messages").starts_with("http://127.0.0.1:1/"));
+    assert!(
+        Alimtalk
+            .url(default, "K", "messages")
+            .starts_with("https://kakaotalk-bizmessage.")
+    );
+    assert!(
+        Alimtalk
+            .url("http://127.0.0.1:1", "K", "messages")
+            .starts_with("http://127.0.0.1:1/")
+    );
 }
 
 const DAY_MS: i64 = 86_400_000;

@@ -35,7 +35,8 @@ impl Api {
         })
     }
 
-    /// For a vendor whose documented response to a wrong key is a certain refusal, so that the first message needs no probe.
+    /// For a vendor whose documented response to a wrong key is a certain refusal, so that the
+    /// first message needs no probe.
     pub fn verified(self) -> Self {
         self.link.set_suspect(false);
         self
@@ -57,14 +58,17 @@ impl Api {
     ) -> Reply {
         let (exchange, timing) = self.client.post_before(begin_before, url, headers, body);
         let is_from_api = matches!(&exchange, Exchange::Answered(answer) if answer.status < 500);
-        let mut reply = self.link.reply(exchange, timing, |answer| match answer.status {
-            // These two ask for the same request to be made elsewhere.
-            status @ (307 | 308) => {
-                let reason = ReasonCode::Misconfigured.with("the vendor redirected the request; check url");
-                not_sent(NotSentKind::Refused, Some(status.to_string()), reason)
-            }
-            _ => read(answer),
-        });
+        let mut reply = self
+            .link
+            .reply(exchange, timing, |answer| match answer.status {
+                // These two ask for the same request to be made elsewhere.
+                status @ (307 | 308) => {
+                    let reason = ReasonCode::Misconfigured
+                        .with("the vendor redirected the request; check url");
+                    not_sent(NotSentKind::Refused, Some(status.to_string()), reason)
+                }
+                _ => read(answer),
+            });
         if is_from_api && matches!(reply.outcome, Outcome::Unknown { .. }) {
             match reply.http_status {
                 Some(429) => reply.pause = reply.pause.or(Some(RATE_LIMIT_PAUSE)),
@@ -83,8 +87,9 @@ impl Api {
         }
     }
 
-    /// Whether a probe has succeeded since the start and since the last undocumented error. That error might mean a wrong key or a
-    /// broken link, which would otherwise leave one message after another in ERROR.
+    /// Whether a probe has succeeded since the start and since the last undocumented error. That
+    /// error might mean a wrong key or a broken link, which would otherwise leave one message after
+    /// another in ERROR.
     pub fn is_verified(&self) -> bool {
         !self.link.is_suspect()
     }
@@ -101,13 +106,17 @@ impl Api {
 pub(crate) fn query_failed(answer: &Answer, reason: Option<String>) -> NoReports {
     let by_status = || match answer.status {
         200 => unexpected("is not in the documented format").reason,
-        status @ (401 | 403) => ReasonCode::AccessDenied
-            .with(format_args!("HTTP {status}; check the credentials in the settings")),
-        status => {
-            refusal_code(status).with(format_args!("the vendor responded to a query with HTTP {status}"))
-        }
+        status @ (401 | 403) => ReasonCode::AccessDenied.with(format_args!(
+            "HTTP {status}; check the credentials in the settings"
+        )),
+        status => refusal_code(status).with(format_args!(
+            "the vendor responded to a query with HTTP {status}"
+        )),
     };
-    NoReports { reason: reason.unwrap_or_else(by_status), wait: pace::pause(answer) }
+    NoReports {
+        reason: reason.unwrap_or_else(by_status),
+        wait: pace::pause(answer),
+    }
 }
 
 /// A response to a query that cannot be used. It must not pass for an empty list.
@@ -119,6 +128,8 @@ pub(crate) fn unexpected(problem: impl Display) -> NoReports {
 }
 
 pub(crate) fn url_encoded(fields: &[(&str, &str)]) -> String {
-    let fields = fields.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ENCODED)));
+    let fields = fields
+        .iter()
+        .map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ENCODED)));
     fields.collect::<Vec<_>>().join("&")
 }

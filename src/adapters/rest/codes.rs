@@ -1,4 +1,5 @@
-//! Tables of a vendor's codes. A code that is not listed never proves that a message was not sent or not delivered.
+//! Tables of a vendor's codes. A code that is not listed never proves that a message was not sent
+//! or not delivered.
 
 use serde_json::Value;
 
@@ -18,7 +19,8 @@ type Row<Class> = (&'static str, Class, ReasonCode, &'static str);
 pub(crate) enum Refusal {
     /// This message, permanently.
     Message,
-    /// A setting at the vendor that only some messages need. They are retried and then parked, while the others are sent.
+    /// A setting at the vendor that only some messages need. They are retried and then parked,
+    /// while the others are sent.
     Setup,
     /// The whole account, so the destination stops.
     Account,
@@ -33,10 +35,20 @@ impl Refusals {
     /// A server error or a redirect proves nothing, whatever code its body has.
     pub fn outcome(&self, answer: &Answer, code: Option<String>) -> Outcome {
         let is_definite = matches!(answer.status, 200..300 | 400..500) && answer.status != 408;
-        let known = code.as_deref().filter(|_| is_definite).and_then(|code| find(self.0, code));
-        let Some((refusal, reason)) = known else { return unclear(answer, code) };
+        let known = code
+            .as_deref()
+            .filter(|_| is_definite)
+            .and_then(|code| find(self.0, code));
+        let Some((refusal, reason)) = known else {
+            return unclear(answer, code);
+        };
         let kind = match refusal {
-            Refusal::Message => return Outcome::Rejected { code: code.unwrap_or_default(), reason },
+            Refusal::Message => {
+                return Outcome::Rejected {
+                    code: code.unwrap_or_default(),
+                    reason,
+                };
+            }
             Refusal::Setup => NotSentKind::Refused,
             Refusal::Account => NotSentKind::Denied,
             Refusal::Rate => NotSentKind::Throttled(pace::wait_after_refusal(answer)),
@@ -51,7 +63,12 @@ impl Refusals {
             Refusal::Account => class::ACCOUNT,
             Refusal::Rate => class::THROTTLED,
         };
-        CodeTable { title, source, is_of_reports: false, rows: rows(self.0, class) }
+        CodeTable {
+            title,
+            source,
+            is_of_reports: false,
+            rows: rows(self.0, class),
+        }
     }
 
     pub fn has(&self, code: &str) -> bool {
@@ -60,7 +77,9 @@ impl Refusals {
 
     /// The reason for a code that applies to queries as well as messages.
     pub fn account_reason(&self, code: &str) -> Option<String> {
-        find(self.0, code).filter(|(refusal, _)| *refusal == Refusal::Account).map(|(_, reason)| reason)
+        find(self.0, code)
+            .filter(|(refusal, _)| *refusal == Refusal::Account)
+            .map(|(_, reason)| reason)
     }
 }
 
@@ -90,7 +109,12 @@ impl Results {
             Verdict::AccountFailed => class::ACCOUNT,
             Verdict::OptedOut(_) => class::OPTED_OUT,
         };
-        CodeTable { title, source, is_of_reports: true, rows: rows(self.0, class) }
+        CodeTable {
+            title,
+            source,
+            is_of_reports: true,
+            rows: rows(self.0, class),
+        }
     }
 
     pub fn has(&self, code: &str) -> bool {
@@ -101,14 +125,19 @@ impl Results {
         match find(self.0, code)?.0 {
             Verdict::Open | Verdict::Uncertain => None,
             Verdict::Arrived => Some(Delivery::Delivered),
-            Verdict::Failed | Verdict::AccountFailed | Verdict::OptedOut(_) => Some(Delivery::Undelivered),
+            Verdict::Failed | Verdict::AccountFailed | Verdict::OptedOut(_) => {
+                Some(Delivery::Undelivered)
+            }
         }
     }
 
     /// A report without our message id. `failure` is the progress that a failed channel stands for.
     pub fn report(&self, vendor_ref: String, code: &str, failure: Progress) -> VendorReport {
         let unknown = || {
-            (Verdict::Uncertain, ReasonCode::UnknownReport.with(format_args!("unknown result code {code}")))
+            (
+                Verdict::Uncertain,
+                ReasonCode::UnknownReport.with(format_args!("unknown result code {code}")),
+            )
         };
         let (verdict, text) = find(self.0, code).unwrap_or_else(unknown);
         VendorReport {
@@ -124,7 +153,11 @@ impl Results {
             code: Some(code.to_owned()),
             text,
             account_trouble: verdict == Verdict::AccountFailed,
-            opt_out: if let Verdict::OptedOut(scope) = verdict { Some(scope) } else { None },
+            opt_out: if let Verdict::OptedOut(scope) = verdict {
+                Some(scope)
+            } else {
+                None
+            },
         }
     }
 }
@@ -140,15 +173,21 @@ fn rows<Class: Copy>(rows: &[Row<Class>], name: impl Fn(Class) -> &'static str) 
 }
 
 fn find<Class: Copy>(rows: &[Row<Class>], code: &str) -> Option<(Class, String)> {
-    let lists_it = |codes: &str| codes.split(' ').any(|known| known.eq_ignore_ascii_case(code));
+    let lists_it = |codes: &str| {
+        codes
+            .split(' ')
+            .any(|known| known.eq_ignore_ascii_case(code))
+    };
     let (_, class, reason, meaning) = rows.iter().find(|(codes, ..)| lists_it(codes))?;
     Some((*class, reason.with(format_args!("{meaning} ({code})"))))
 }
 
-/// A vendor's code. Codes are logged, so anything that might be a sentence or a phone number is dropped.
+/// A vendor's code. Codes are logged, so anything that might be a sentence or a phone number is
+/// dropped.
 pub(crate) fn code(value: &Value) -> Option<String> {
     short_text(value).filter(|code| {
-        code.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+        code.bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
             && code.bytes().filter(u8::is_ascii_digit).count() <= 6
     })
 }
@@ -156,15 +195,25 @@ pub(crate) fn code(value: &Value) -> Option<String> {
 /// A response with a success code. Without the vendor's id, it is not the documented one.
 pub(crate) fn accepted(answer: &Answer, code: &str, id: &Value) -> Outcome {
     match short_text(id).filter(|_| (200..300).contains(&answer.status)) {
-        Some(id) => Outcome::Accepted { code: code.to_owned(), vendor_ref: Some(id) },
+        Some(id) => Outcome::Accepted {
+            code: code.to_owned(),
+            vendor_ref: Some(id),
+        },
         None => unclear(answer, None),
     }
 }
 
 pub(crate) fn unclear(answer: &Answer, code: Option<String>) -> Outcome {
     let status = answer.status;
-    let with_code = code.as_ref().map(|code| format!(" with code {code}")).unwrap_or_default();
-    let reason = ReasonCode::UnclearResponse
-        .with(format_args!("HTTP {status}{with_code} does not tell whether the message was sent"));
-    Outcome::Unknown { code: code.or_else(|| Some(status.to_string())), reason }
+    let with_code = code
+        .as_ref()
+        .map(|code| format!(" with code {code}"))
+        .unwrap_or_default();
+    let reason = ReasonCode::UnclearResponse.with(format_args!(
+        "HTTP {status}{with_code} does not tell whether the message was sent"
+    ));
+    Outcome::Unknown {
+        code: code.or_else(|| Some(status.to_string())),
+        reason,
+    }
 }

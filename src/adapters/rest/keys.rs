@@ -13,31 +13,39 @@ pub(crate) const MISSED_WEBHOOK: Duration = Duration::from_secs(300);
 
 /// A key or an id from the vendor's console. It is safe in a URL and in a header.
 pub(crate) fn identifier(value: &DeValue<'_>) -> Result<String, String> {
-    text("1 to 100 letters, digits, - and _", |text| is_identifier(text).then(|| text.to_owned()))(value)
+    text("1 to 100 letters, digits, - and _", |text| {
+        is_identifier(text).then(|| text.to_owned())
+    })(value)
 }
 
 pub(crate) fn is_identifier(text: &str) -> bool {
     (1..=100).contains(&text.len())
-        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+        && text
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
 /// Catches a secret that was pasted with the text around it.
 pub(crate) fn api_secret(secret: &str) -> Result<(), String> {
     match secret.bytes().all(|byte| byte.is_ascii_graphic()) {
         true => Ok(()),
-        false => {
-            Err("has spaces or non-ASCII characters; copy only the secret from the vendor's console"
-                .to_owned())
-        }
+        false => Err(
+            "has spaces or non-ASCII characters; copy only the secret from the vendor's console"
+                .to_owned(),
+        ),
     }
 }
 
 /// `from` at a Korean vendor.
 pub(crate) fn sender_number(section: &Section<'_>) -> String {
-    let digits = text("a registered sender number, digits only, in quotes", |text| {
-        let fits = (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-        fits.then(|| text.to_owned())
-    });
+    let digits = text(
+        "a registered sender number, digits only, in quotes",
+        |text| {
+            let fits =
+                (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
+            fits.then(|| text.to_owned())
+        },
+    );
     section.required("from", "\"0212345678\"", digits)
 }
 

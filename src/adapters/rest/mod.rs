@@ -1,4 +1,5 @@
-//! Shared parts of adapters for REST APIs that take neutral payloads: the HTTP client, code tables and common settings.
+//! Shared parts of adapters for REST APIs that take neutral payloads: the HTTP client, code tables
+//! and common settings.
 
 mod api;
 mod codes;
@@ -33,11 +34,20 @@ pub(super) struct Search {
 }
 
 impl Search {
-    pub fn of(LookupQuery { message, earliest_ms, latest_ms, .. }: &LookupQuery) -> Self {
+    pub fn of(
+        LookupQuery {
+            message,
+            earliest_ms,
+            latest_ms,
+            ..
+        }: &LookupQuery,
+    ) -> Self {
         Self {
             start: timestamp(earliest_ms.saturating_sub(CLOCK_SKEW_MS)),
             end: timestamp(latest_ms.saturating_add(CLOCK_SKEW_MS)),
-            to: Neutral::required(message).and_then(|content| content.recipient(message)).ok(),
+            to: Neutral::required(message)
+                .and_then(|content| content.recipient(message))
+                .ok(),
         }
     }
 }
@@ -47,12 +57,19 @@ pub(super) fn found(
     reports: impl IntoIterator<Item = VendorReport>,
     similar: impl IntoIterator<Item = Resemblance>,
 ) -> Found {
-    let ours: Vec<_> = reports.into_iter().filter(|report| report.message_id.is_some()).collect();
+    let ours: Vec<_> = reports
+        .into_iter()
+        .filter(|report| report.message_id.is_some())
+        .collect();
     if !ours.is_empty() {
         return Found::Ours(ours);
     }
     let similar = Vec::from_iter(similar);
-    if similar.is_empty() { Found::Nothing } else { Found::Similar(similar) }
+    if similar.is_empty() {
+        Found::Nothing
+    } else {
+        Found::Similar(similar)
+    }
 }
 
 pub(super) fn timestamp(ms: i64) -> Timestamp {
@@ -60,7 +77,11 @@ pub(super) fn timestamp(ms: i64) -> Timestamp {
 }
 
 pub(super) fn prepared(body: String) -> Prepared {
-    Prepared { body: body.into_bytes(), headers: Vec::new(), begin_before: None }
+    Prepared {
+        body: body.into_bytes(),
+        headers: Vec::new(),
+        begin_before: None,
+    }
 }
 
 pub(super) fn message_id(value: &Value) -> Option<MessageId> {
@@ -82,16 +103,23 @@ pub(super) fn refuse_fields(
         .iter()
         .enumerate()
         .find_map(|(index, button)| Some((index, fields.iter().find(|field| button.has(field))?)));
-    found.map_or(Ok(()), |(index, field)| Err(cannot_carry(vendor, format_args!("{part}[{index}].{field}"))))
+    found.map_or(Ok(()), |(index, field)| {
+        Err(cannot_carry(
+            vendor,
+            format_args!("{part}[{index}].{field}"),
+        ))
+    })
 }
 
 pub(super) fn no_kakao_channel() -> Unfit {
     Unfit::new(
-        ReasonCode::Misconfigured.with("an Alimtalk needs kakao_channel in the destination's settings"),
+        ReasonCode::Misconfigured
+            .with("an Alimtalk needs kakao_channel in the destination's settings"),
     )
 }
 
-/// The rows of an 080 list, given the names of their fields. A blank row does not hold up the others.
+/// The rows of an 080 list, given the names of their fields. A blank row does not hold up the
+/// others.
 pub(super) fn korean_opt_outs(
     rows: &[Value],
     number: &str,
@@ -100,14 +128,18 @@ pub(super) fn korean_opt_outs(
     if !rows.is_empty() && rows.iter().all(|row| row.get(number).is_none()) {
         return Err(unexpected(format_args!("has opt-outs without {number}")));
     }
-    Ok(rows.iter().filter_map(|row| korean_opt_out(&row[number], &row[time])).collect())
+    Ok(rows
+        .iter()
+        .filter_map(|row| korean_opt_out(&row[number], &row[time]))
+        .collect())
 }
 
 /// Only the digits of `time` count, because a vendor's list and its webhook format it differently.
 fn korean_opt_out(number: &Value, time: &Value) -> Option<VendorOptOut> {
     let number = short_text(number)?;
     Some(VendorOptOut {
-        recipient: Number::parse(&number, Region::KOREA).map_or(number, |number| number.e164().to_owned()),
+        recipient: Number::parse(&number, Region::KOREA)
+            .map_or(number, |number| number.e164().to_owned()),
         scope: OptOutScope::ADVERTISING,
         entry: time
             .as_str()
@@ -125,5 +157,8 @@ pub(super) fn webhook_header<'a>(
     name: &str,
 ) -> Result<&'a str, WebhookError> {
     let is_post = request.method == "POST" && request.path.is_empty();
-    request.header(name).filter(|value| is_post && !value.is_empty()).ok_or(WebhookError::Unverified)
+    request
+        .header(name)
+        .filter(|value| is_post && !value.is_empty())
+        .ok_or(WebhookError::Unverified)
 }

@@ -14,12 +14,17 @@ use crate::model::reports::{Balance, Progress, Resemblance, VendorOptOut, Vendor
 use crate::net::client::Answer;
 use crate::settings::secret::Secret;
 
-/// Status 200 may be a refusal. A response that lists the message as both registered and refused proves nothing.
+/// Status 200 may be a refusal. A response that lists the message as both registered and refused
+/// proves nothing.
 pub(super) fn outcome(answer: &Answer) -> Outcome {
     let body = answer.json().unwrap_or_default();
     let list = |name: &str| body[name].as_array().map_or(&[][..], Vec::as_slice);
     let status = |row: &Value| rest::code(&row["statusCode"]);
-    match (list("messageList"), list("failedMessageList"), rest::code(&body["errorCode"])) {
+    match (
+        list("messageList"),
+        list("failedMessageList"),
+        rest::code(&body["errorCode"]),
+    ) {
         (_, _, None) if group_failure(&body["groupInfo"]) == Some(OVER_QUOTA) => {
             REFUSALS.outcome(answer, Some(OVER_QUOTA.into()))
         }
@@ -46,40 +51,59 @@ pub(super) fn query(answer: &Answer) -> Result<Value, NoReports> {
 }
 
 pub(super) fn rows(page: &Value) -> Result<impl Iterator<Item = &Value>, NoReports> {
-    Ok(page["messageList"].as_object().ok_or_else(|| rest::unexpected("has no messageList"))?.values())
+    Ok(page["messageList"]
+        .as_object()
+        .ok_or_else(|| rest::unexpected("has no messageList"))?
+        .values())
 }
 
 pub(super) fn next_key(page: &Value) -> Option<String> {
-    page["nextKey"].as_str().filter(|key| !key.is_empty()).map(str::to_owned)
+    page["nextKey"]
+        .as_str()
+        .filter(|key| !key.is_empty())
+        .map(str::to_owned)
 }
 
 /// A row of a list or of a webhook. Codes 1xxx are refused requests, not results.
 pub(super) fn report(row: &Value) -> Option<VendorReport> {
     let code = rest::code(&row["statusCode"]).filter(|code| !code.starts_with('1'))?;
     let mut report = RESULTS.report(short_text(&row["messageId"])?, &code, failure(row, &code));
-    // A request that was refused for lack of credit can leave such a row behind, and its message is retried under the same id.
-    let may_be_refused_request = code == REGISTERED || (code.starts_with('2') && report.account_trouble);
-    report.message_id = rest::message_id(&row["customFields"][ID_FIELD]).filter(|_| !may_be_refused_request);
+    // A request that was refused for lack of credit can leave such a row behind, and its message is
+    // retried under the same id.
+    let may_be_refused_request =
+        code == REGISTERED || (code.starts_with('2') && report.account_trouble);
+    report.message_id =
+        rest::message_id(&row["customFields"][ID_FIELD]).filter(|_| !may_be_refused_request);
     Some(report)
 }
 
 /// The group of a message that is registered, but has not been passed on.
 pub(super) fn waiting_group(row: &Value) -> Option<&str> {
     row["groupId"].as_str().filter(|id| {
-        rest::code(&row["statusCode"]).as_deref() == Some(REGISTERED) && rest::keys::is_identifier(id)
+        rest::code(&row["statusCode"]).as_deref() == Some(REGISTERED)
+            && rest::keys::is_identifier(id)
     })
 }
 
-/// A group can fail after its messages were registered, and they then keep the code 2000. Only its log says why.
+/// A group can fail after its messages were registered, and they then keep the code 2000. Only its
+/// log says why.
 pub(super) fn group_report(row: &Value, group: &Value) -> Option<VendorReport> {
-    Some(RESULTS.report(short_text(&row["messageId"])?, group_failure(group)?, Progress::Failed))
+    Some(RESULTS.report(
+        short_text(&row["messageId"])?,
+        group_failure(group)?,
+        Progress::Failed,
+    ))
 }
 
 fn group_failure(group: &Value) -> Option<&'static str> {
     let has_sent = ["sentTotal", "sentSuccess", "sentPending", "sentReplacement"]
         .iter()
         .any(|count| group["count"][count].as_u64() > Some(0));
-    let mut log = group["log"].as_array().into_iter().flatten().filter_map(|entry| entry["message"].as_str());
+    let mut log = group["log"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|entry| entry["message"].as_str());
     Some(match group["status"].as_str()? {
         "FAILED" | "DELETED"
             if !has_sent && log.any(|text| text.contains("발송량") && text.contains("초과")) =>
@@ -92,14 +116,16 @@ fn group_failure(group: &Value) -> Option<&'static str> {
     })
 }
 
-/// A row has a single code, so the failure of an Alimtalk says nothing about its fallback, and the reverse.
+/// A row has a single code, so the failure of an Alimtalk says nothing about its fallback, and the
+/// reverse.
 fn failure(row: &Value, code: &str) -> Progress {
     let has_fallen_back = row["replacement"] == true || row["replacement"] == 1;
     let is_kakao = code.starts_with("31") || (row["type"] == "ATA" && !has_fallen_back);
     Progress::FailedOn(if is_kakao { "kakao" } else { "sms" })
 }
 
-/// Classifies the rows that carry our id. Those that may come from an earlier, refused attempt are only shown to an operator.
+/// Classifies the rows that carry our id. Those that may come from an earlier, refused attempt are
+/// only shown to an operator.
 pub(super) fn found(rows: &[Value]) -> Found {
     let resemblance = |row: &Value| {
         Some(Resemblance {
@@ -111,32 +137,61 @@ pub(super) fn found(rows: &[Value]) -> Found {
             status: rest::code(&row["statusCode"])?,
         })
     };
-    rest::found(rows.iter().filter_map(report), rows.iter().filter_map(resemblance))
+    rest::found(
+        rows.iter().filter_map(report),
+        rows.iter().filter_map(resemblance),
+    )
 }
 
 /// Points pay for messages just as the balance does.
 pub(super) fn balance(body: &Value) -> Result<Balance, NoReports> {
-    let cash = body["balance"].as_f64().ok_or_else(|| rest::unexpected("has no balance"))?;
-    Ok(Balance { amount: cash + body["point"].as_f64().unwrap_or(0.0), unit: "KRW".to_owned() })
+    let cash = body["balance"]
+        .as_f64()
+        .ok_or_else(|| rest::unexpected("has no balance"))?;
+    Ok(Balance {
+        amount: cash + body["point"].as_f64().unwrap_or(0.0),
+        unit: "KRW".to_owned(),
+    })
 }
 
 pub(super) fn opt_outs(page: &Value) -> Result<Page<VendorOptOut>, NoReports> {
-    let rows = page["blackList"].as_array().ok_or_else(|| rest::unexpected("has no blackList"))?;
+    let rows = page["blackList"]
+        .as_array()
+        .ok_or_else(|| rest::unexpected("has no blackList"))?;
     let items = rest::korean_opt_outs(rows, "recipientNumber", "dateCreated")?;
     let cursor = next_key(page);
-    Ok(Page { items, more: cursor.is_some(), cursor, ..Page::default() })
+    Ok(Page {
+        items,
+        more: cursor.is_some(),
+        cursor,
+        ..Page::default()
+    })
 }
 
-pub(super) fn webhook(secret: &Secret, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
-    let hash = digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, secret.reveal().as_bytes());
+pub(super) fn webhook(
+    secret: &Secret,
+    request: &WebhookRequest<'_>,
+) -> Result<Posted, WebhookError> {
+    let hash = digest::digest(
+        &digest::SHA1_FOR_LEGACY_USE_ONLY,
+        secret.reveal().as_bytes(),
+    );
     let given = rest::webhook_header(request, "X-Solapi-Secret")?.to_ascii_lowercase();
     if secret.reveal().is_empty() || !Secret::new(hex::encode(hash)).is(&given) {
         return Err(WebhookError::Unverified);
     }
     let Some(Value::Array(events)) = json::strict(request.body) else {
-        return Err(WebhookError::Malformed("expected a JSON array of reports".into()));
+        return Err(WebhookError::Malformed(
+            "expected a JSON array of reports".into(),
+        ));
     };
     // The SDK's model wraps each report in `data`, while receivers in the field read it flat.
-    let reports = events.iter().filter_map(|event| report(event.get("data").unwrap_or(event))).collect();
-    Ok(Posted { reports, ..Posted::default() })
+    let reports = events
+        .iter()
+        .filter_map(|event| report(event.get("data").unwrap_or(event)))
+        .collect();
+    Ok(Posted {
+        reports,
+        ..Posted::default()
+    })
 }

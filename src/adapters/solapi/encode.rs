@@ -13,13 +13,18 @@ pub(super) fn authorization(settings: &SolapiSettings, now: Timestamp, salt: &st
     let date = format!("{now:.0}");
     let key = hmac::Key::new(hmac::HMAC_SHA256, settings.api_secret.reveal().as_bytes());
     let signature = hex::encode(hmac::sign(&key, format!("{date}{salt}").as_bytes()));
-    format!("HMAC-SHA256 apiKey={}, date={date}, salt={salt}, signature={signature}", settings.api_key)
+    format!(
+        "HMAC-SHA256 apiKey={}, date={date}, salt={salt}, signature={signature}",
+        settings.api_key
+    )
 }
 
 pub(super) fn body(settings: &SolapiSettings, message: &Message) -> Result<Value, Unfit> {
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;
-    let sms = content.sms(&to, &Limits::COMMON)?.map(|sms| text_message(settings, &to, sms));
+    let sms = content
+        .sms(&to, &Limits::COMMON)?
+        .map(|sms| text_message(settings, &to, sms));
     let mut fields = match &content.alimtalk {
         Some(alimtalk) => kakao_message(settings, &to, alimtalk, sms)?,
         None => sms.ok_or_else(|| Unfit::missing_field("the text is empty"))?,
@@ -33,7 +38,15 @@ fn envelope(settings: &SolapiSettings, to: &Number, kind: &str) -> Value {
 }
 
 fn text_message(settings: &SolapiSettings, to: &Number, sms: Sms) -> Value {
-    let mut fields = envelope(settings, to, if sms.kind == SmsType::Lms { "LMS" } else { "SMS" });
+    let mut fields = envelope(
+        settings,
+        to,
+        if sms.kind == SmsType::Lms {
+            "LMS"
+        } else {
+            "SMS"
+        },
+    );
     fields["text"] = sms.text.into();
     if let Some(subject) = sms.subject {
         fields["subject"] = subject.into();
@@ -48,11 +61,17 @@ fn kakao_message(
     alimtalk: &Alimtalk,
     fallback: Option<Value>,
 ) -> Result<Value, Unfit> {
-    let channel = settings.kakao_channel.as_ref().ok_or_else(rest::no_kakao_channel)?;
+    let channel = settings
+        .kakao_channel
+        .as_ref()
+        .ok_or_else(rest::no_kakao_channel)?;
     check_buttons("buttons", &alimtalk.buttons)?;
     check_buttons("quick_replies", &alimtalk.quick_replies)?;
-    let variables: Value =
-        alimtalk.variables.iter().map(|(name, value)| (format!("#{{{name}}}"), value.as_str())).collect();
+    let variables: Value = alimtalk
+        .variables
+        .iter()
+        .map(|(name, value)| (format!("#{{{name}}}"), value.as_str()))
+        .collect();
     let mut fields = envelope(settings, to, "ATA");
     fields["kakaoOptions"] = json!({
         "pfId": channel,
@@ -69,7 +88,12 @@ fn kakao_message(
 /// These are the types that Solapi's SDK of April 2026 knows.
 fn check_buttons(part: &str, buttons: &[Button]) -> Result<(), Unfit> {
     // These are no part of a registered template.
-    rest::refuse_fields("Solapi", part, buttons, &["chat_extra", "chat_event", "target"])?;
+    rest::refuse_fields(
+        "Solapi",
+        part,
+        buttons,
+        &["chat_extra", "chat_event", "target"],
+    )?;
     match buttons
         .iter()
         .position(|button| !["WL", "AL", "BK", "MD", "DS", "BC", "BT", "AC"].contains(&button.kind))

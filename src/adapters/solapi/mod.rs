@@ -1,4 +1,5 @@
-//! Solapi: SMS, LMS and Alimtalk. Our message id travels in a custom field, which comes back in lists and webhooks.
+//! Solapi: SMS, LMS and Alimtalk. Our message id travels in a custom field, which comes back in
+//! lists and webhooks.
 
 mod codes;
 mod decode;
@@ -38,7 +39,11 @@ impl Solapi {
     fn authorization(&self) -> String {
         let mut salt = [0; 16];
         getrandom::fill(&mut salt).expect("the kernel provides random bytes");
-        encode::authorization(&self.settings, rest::timestamp(clock::wall_ms()), &hex::encode(salt))
+        encode::authorization(
+            &self.settings,
+            rest::timestamp(clock::wall_ms()),
+            &hex::encode(salt),
+        )
     }
 
     fn get(&self, target: &str) -> Result<Value, NoReports> {
@@ -46,19 +51,37 @@ impl Solapi {
             std::thread::sleep(reads.reserve(clock::mono()));
         }
         let url = format!("{}{target}", self.api.url());
-        decode::query(&self.api.get(&url, ("Authorization", &self.authorization()))?)
+        decode::query(
+            &self
+                .api
+                .get(&url, ("Authorization", &self.authorization()))?,
+        )
     }
 
-    fn page(&self, path: &str, filter: &[(&str, &str)], start: Option<&str>) -> Result<Value, NoReports> {
-        let query = [filter, &[PAGE_SIZE], start.map(|key| ("startKey", key)).as_slice()].concat();
+    fn page(
+        &self,
+        path: &str,
+        filter: &[(&str, &str)],
+        start: Option<&str>,
+    ) -> Result<Value, NoReports> {
+        let query = [
+            filter,
+            &[PAGE_SIZE],
+            start.map(|key| ("startKey", key)).as_slice(),
+        ]
+        .concat();
         self.get(&format!("{path}?{}", rest::url_encoded(&query)))
     }
 
-    /// The official SDK repeats `messageIds`, and the manual asks for one JSON array. Whichever form finds the messages is right.
+    /// The official SDK repeats `messageIds`, and the manual asks for one JSON array. Whichever
+    /// form finds the messages is right.
     fn rows_with_ids(&self, ids: &[&str]) -> Result<Vec<Value>, NoReports> {
         let ask = |filter: &[(&str, &str)]| -> Result<Vec<Value>, NoReports> {
             let is_wanted = |row: &&Value| ids.iter().any(|id| row["messageId"] == *id);
-            Ok(decode::rows(&self.page(LIST, filter, None)?)?.filter(is_wanted).cloned().collect())
+            Ok(decode::rows(&self.page(LIST, filter, None)?)?
+                .filter(is_wanted)
+                .cloned()
+                .collect())
         };
         if let [id] = ids {
             return ask(&[("messageId", id)]);
@@ -66,8 +89,15 @@ impl Solapi {
         match ask(&Vec::from_iter(ids.iter().map(|id| ("messageIds", *id)))) {
             Ok(rows) if rows.len() == ids.len() => Ok(rows),
             Err(error) if error.wait.is_some() => Err(error),
-            repeated => match (repeated, ask(&[("messageIds", &Value::from(ids).to_string())])) {
-                (Ok(first), Ok(second)) => Ok(if first.len() > second.len() { first } else { second }),
+            repeated => match (
+                repeated,
+                ask(&[("messageIds", &Value::from(ids).to_string())]),
+            ) {
+                (Ok(first), Ok(second)) => Ok(if first.len() > second.len() {
+                    first
+                } else {
+                    second
+                }),
                 (first, second) => first.or(second),
             },
         }
@@ -87,8 +117,17 @@ impl Vendor for Solapi {
         must_be_claimed(sending, message);
         let url = format!("{}/messages/v4/send-many/detail", self.api.url());
         let authorization = self.authorization();
-        let headers = [("Content-Type", "application/json"), ("Authorization", &authorization)];
-        self.api.submit(prepared.begin_before, &url, &headers, &prepared.body, decode::outcome)
+        let headers = [
+            ("Content-Type", "application/json"),
+            ("Authorization", &authorization),
+        ];
+        self.api.submit(
+            prepared.begin_before,
+            &url,
+            &headers,
+            &prepared.body,
+            decode::outcome,
+        )
     }
 
     fn probe(&self) -> Result<String, String> {
@@ -98,33 +137,50 @@ impl Vendor for Solapi {
 
 impl Queries for Solapi {
     fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
-        let rows =
-            self.rows_with_ids(&Vec::from_iter(messages.iter().map(|message| message.vendor_ref.as_str())))?;
+        let rows = self.rows_with_ids(&Vec::from_iter(
+            messages.iter().map(|message| message.vendor_ref.as_str()),
+        ))?;
         // A group that cannot be read now is read again with the next request for its message.
         let of_group = |row: &Value| {
-            decode::group_report(row, &self.get(&format!("{GROUPS}/{}", decode::waiting_group(row)?)).ok()?)
+            decode::group_report(
+                row,
+                &self
+                    .get(&format!("{GROUPS}/{}", decode::waiting_group(row)?))
+                    .ok()?,
+            )
         };
-        Ok(rows.iter().filter_map(|row| of_group(row).or_else(|| decode::report(row))).collect())
+        Ok(rows
+            .iter()
+            .filter_map(|row| of_group(row).or_else(|| decode::report(row)))
+            .collect())
     }
 
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
         let search = Search::of(query);
         let (start, end) = (format!("{:.0}", search.start), format!("{:.0}", search.end));
         let to = search.to.map(|to| to.national());
-        let mut filter = vec![("dateType", "CREATED"), ("startDate", &start), ("endDate", &end)];
+        let mut filter = vec![
+            ("dateType", "CREATED"),
+            ("startDate", &start),
+            ("endDate", &end),
+        ];
         filter.extend(to.as_deref().map(|to| ("to", to)));
 
         let ids = || query.related_ids.iter().chain([&query.message.message_id]);
         let (mut ours, mut next) = (Vec::new(), None);
         for _ in 0..LOOKUP_PAGES_MAX {
             let page = self.page(LIST, &filter, next.as_deref())?;
-            let is_ours = |row: &&Value| ids().any(|id| row["customFields"][ID_FIELD] == id.as_str());
+            let is_ours =
+                |row: &&Value| ids().any(|id| row["customFields"][ID_FIELD] == id.as_str());
             ours.extend(decode::rows(&page)?.filter(is_ours).cloned());
             next = decode::next_key(&page);
             let found = decode::found(&ours);
-            let is_wanted =
-                |report: &VendorReport| report.message_id.as_ref() == Some(&query.message.message_id);
-            if next.is_none() || matches!(&found, Found::Ours(reports) if reports.iter().any(is_wanted)) {
+            let is_wanted = |report: &VendorReport| {
+                report.message_id.as_ref() == Some(&query.message.message_id)
+            };
+            if next.is_none()
+                || matches!(&found, Found::Ours(reports) if reports.iter().any(is_wanted))
+            {
                 return Ok(found);
             }
         }
@@ -135,7 +191,11 @@ impl Queries for Solapi {
         decode::balance(&self.get("/cash/v1/balance")?).map(Some)
     }
 
-    fn poll_opt_outs(&self, cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorOptOut>, NoReports> {
+    fn poll_opt_outs(
+        &self,
+        cursor: Option<&str>,
+        _now_ms: i64,
+    ) -> Result<Page<VendorOptOut>, NoReports> {
         decode::opt_outs(&self.page("/iam/v1/black", &[("type", "DENIAL")], cursor)?)
     }
 }

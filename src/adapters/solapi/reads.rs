@@ -1,4 +1,5 @@
-//! Solapi limits reads separately from sends. The figure is from the manual of its sister brand CoolSMS.
+//! Solapi limits reads separately from sends. The figure is from the manual of its sister brand
+//! CoolSMS.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
@@ -16,7 +17,11 @@ impl ReadLimit {
     /// Reserves the next free place, and returns how long to wait for it.
     pub(super) fn reserve(&self, now: Instant) -> Duration {
         let mut latest = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let oldest = if latest.len() == READS { latest.pop_front() } else { None };
+        let oldest = if latest.len() == READS {
+            latest.pop_front()
+        } else {
+            None
+        };
         let start = oldest.map_or(now, |oldest| now.max(oldest + PERIOD));
         latest.push_back(start);
         start - now

@@ -5,9 +5,13 @@ use std::time::Duration;
 
 use super::{Solapi, codes, decode, encode};
 use crate::adapters::code_tables::CodeTable;
-use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::contract::{
+    Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest,
+};
 use crate::adapters::rest::{Api, keys};
-use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit};
+use crate::adapters::{
+    Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit,
+};
 use crate::model::message::Message;
 use crate::model::reports::{Delivery, OptOutScope};
 use crate::net::client::ClientSettings;
@@ -61,9 +65,16 @@ impl SolapiSettings {
 impl Adapter for SolapiSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: true, brand: false }),
+            neutral: Some(NeutralChannels {
+                text: true,
+                alimtalk: true,
+                brand: false,
+            }),
             kakao_channel: self.kakao_channel.is_some(),
-            follow_up: keys::report_interval(&self.reports).map(|after| FollowUp { after, batch: BATCH }),
+            follow_up: keys::report_interval(&self.reports).map(|after| FollowUp {
+                after,
+                batch: BATCH,
+            }),
             webhook: matches!(self.reports, Reports::Webhook(_)),
             lookup: true,
             looks_up_by_recipient: true,
@@ -107,7 +118,9 @@ impl Adapter for SolapiSettings {
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
-        let Reports::Webhook(secret) = &self.reports else { return Err(WebhookError::Unverified) };
+        let Reports::Webhook(secret) = &self.reports else {
+            return Err(WebhookError::Unverified);
+        };
         decode::webhook(secret, request)
     }
 }

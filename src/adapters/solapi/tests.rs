@@ -13,25 +13,48 @@ fn row(code: &str) -> Value {
 #[test]
 fn only_a_consistent_and_documented_response_proves_anything() {
     for (status, body, expected) in [
-        (200, json!({"messageList": [row("2000")], "failedMessageList": []}), "Accepted"),
-        (200, json!({"messageList": [row("2000")], "failedMessageList": [row("1030")]}), "Unknown"),
-        (200, json!({"messageList": [row("1030")], "failedMessageList": [row("1030")]}), "Denied"),
+        (
+            200,
+            json!({"messageList": [row("2000")], "failedMessageList": []}),
+            "Accepted",
+        ),
+        (
+            200,
+            json!({"messageList": [row("2000")], "failedMessageList": [row("1030")]}),
+            "Unknown",
+        ),
+        (
+            200,
+            json!({"messageList": [row("1030")], "failedMessageList": [row("1030")]}),
+            "Denied",
+        ),
         (200, json!({"failedMessageList": []}), "Unknown"),
         (200, json!({"failedMessageList": [row("1024")]}), "Unknown"),
-        (400, json!({"failedMessageList": [row("1061")], "errorCode": "Failed"}), "Rejected"),
+        (
+            400,
+            json!({"failedMessageList": [row("1061")], "errorCode": "Failed"}),
+            "Rejected",
+        ),
         (500, json!({"failedMessageList": [row("1030")]}), "Unknown"),
         (402, json!({"errorCode": "NotEnoughBalance"}), "Denied"),
         (403, json!({"errorCode": "RequestTimeTooSkewed"}), "Denied"),
         (403, json!({"errorCode": "DuplicatedSignature"}), "Unknown"),
     ] {
-        assert_eq!(class(&decode::outcome(&answer(status, &body))), expected, "{status} {body}");
+        assert_eq!(
+            class(&decode::outcome(&answer(status, &body))),
+            expected,
+            "{status} {body}"
+        );
     }
 }
 
 #[test]
 fn the_row_of_a_refused_attempt_settles_nothing() {
     for code in ["1030", "2000", "2230"] {
-        assert!(matches!(decode::found(&[row(code)]), Found::Similar(_)), "{code}");
+        assert!(
+            matches!(decode::found(&[row(code)]), Found::Similar(_)),
+            "{code}"
+        );
         assert!(
             matches!(decode::found(&[row(code), row("3000")]), Found::Ours(reports) if reports.len() == 1)
         );
@@ -59,9 +82,14 @@ fn a_webhook_needs_the_hash_of_the_secret_and_may_be_flat_or_wrapped() {
     let body = json!([row("4000"), {"data": row("3032")}]).to_string();
     let post = |given: &str| {
         let headers = [("x-solapi-secret".to_owned(), given.to_owned())];
-        let request =
-            WebhookRequest { method: "POST", headers: &headers, body: body.as_bytes(), ..Default::default() };
-        decode::webhook(&Secret::new("test-secret".into()), &request).map(|posted| posted.reports.len())
+        let request = WebhookRequest {
+            method: "POST",
+            headers: &headers,
+            body: body.as_bytes(),
+            ..Default::default()
+        };
+        decode::webhook(&Secret::new("test-secret".into()), &request)
+            .map(|posted| posted.reports.len())
     };
     assert_eq!(post("fe1bae27cb7c1fb823f496f286e78f1d2ae87734"), Ok(2));
     assert_eq!(post("test-secret"), Err(WebhookError::Unverified));

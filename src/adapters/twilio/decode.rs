@@ -23,7 +23,10 @@ pub(super) fn query(answer: &Answer) -> Result<Value, NoReports> {
     if answer.status == 200 && body.is_object() {
         return Ok(body);
     }
-    Err(rest::query_failed(answer, rest::code(&body["code"]).and_then(|code| REFUSALS.account_reason(&code))))
+    Err(rest::query_failed(
+        answer,
+        rest::code(&body["code"]).and_then(|code| REFUSALS.account_reason(&code)),
+    ))
 }
 
 /// Whether Twilio itself, rather than a proxy, says that the resource does not exist.
@@ -32,26 +35,38 @@ pub(super) fn is_missing(answer: &Answer) -> bool {
 }
 
 pub(super) fn has_test_credentials(answer: &Answer) -> bool {
-    answer.status == 403 && answer.json().is_some_and(|body| body["code"] == TEST_CREDENTIALS)
+    answer.status == 403
+        && answer
+            .json()
+            .is_some_and(|body| body["code"] == TEST_CREDENTIALS)
 }
 
-/// The status decides. Twilio keeps adding error codes, so an unlisted one still counts as a failure.
+/// The status decides. Twilio keeps adding error codes, so an unlisted one still counts as a
+/// failure.
 pub(super) fn report(sid: &Value, status: &Value, error: &Value) -> Option<VendorReport> {
     let sid = short_text(sid)?;
     let report = STATUSES.report(sid.clone(), &rest::code(status)?, Progress::Failed);
-    Some(match rest::code(error).filter(|_| report.progress == Progress::Failed) {
-        Some(error) if ERRORS.has(&error) => ERRORS.report(sid, &error, Progress::Failed),
-        Some(error) => VendorReport { code: Some(error), ..report },
-        None => report,
-    })
+    Some(
+        match rest::code(error).filter(|_| report.progress == Progress::Failed) {
+            Some(error) if ERRORS.has(&error) => ERRORS.report(sid, &error, Progress::Failed),
+            Some(error) => VendorReport {
+                code: Some(error),
+                ..report
+            },
+            None => report,
+        },
+    )
 }
 
 /// The outgoing messages of a page that were created in the period.
 pub(super) fn resemblances(page: &Value, search: &Search) -> Result<Vec<Resemblance>, NoReports> {
-    let rows = page["messages"].as_array().ok_or_else(|| rest::unexpected("has no messages"))?;
+    let rows = page["messages"]
+        .as_array()
+        .ok_or_else(|| rest::unexpected("has no messages"))?;
     let period = search.start.as_millisecond()..=search.end.as_millisecond();
-    let is_near =
-        |row: &&Value| row["direction"] != "inbound" && created_ms(row).is_none_or(|ms| period.contains(&ms));
+    let is_near = |row: &&Value| {
+        row["direction"] != "inbound" && created_ms(row).is_none_or(|ms| period.contains(&ms))
+    };
     let resemblance = |row: &Value| {
         Some(Resemblance {
             vendor_ref: short_text(&row["sid"])?,
@@ -59,14 +74,21 @@ pub(super) fn resemblances(page: &Value, search: &Search) -> Result<Vec<Resembla
             status: rest::code(&row["status"])?,
         })
     };
-    Ok(rows.iter().filter(is_near).filter_map(resemblance).collect())
+    Ok(rows
+        .iter()
+        .filter(is_near)
+        .filter_map(resemblance)
+        .collect())
 }
 
-/// The query of the next page, unless this page reaches back before the period. The response never chooses where our token goes.
+/// The query of the next page, unless this page reaches back before the period. The response never
+/// chooses where our token goes.
 pub(super) fn next_query<'a>(page: &'a Value, search: &Search) -> Option<&'a str> {
     let oldest_ms = created_ms(page["messages"].as_array()?.last()?);
     let (_, query) = page["next_page_uri"].as_str()?.split_once('?')?;
-    oldest_ms.is_none_or(|ms| ms >= search.start.as_millisecond()).then_some(query)
+    oldest_ms
+        .is_none_or(|ms| ms >= search.start.as_millisecond())
+        .then_some(query)
 }
 
 fn created_ms(row: &Value) -> Option<i64> {

@@ -19,23 +19,37 @@ const BODY_CHARS_MAX: usize = 1_600;
 const VALIDITY_MAX: Duration = Duration::from_secs(36_000);
 
 pub(super) fn authorization(settings: &TwilioSettings) -> String {
-    format!("Basic {}", BASE64.encode(format!("{}:{}", settings.account_sid, settings.auth_token.reveal())))
+    format!(
+        "Basic {}",
+        BASE64.encode(format!(
+            "{}:{}",
+            settings.account_sid,
+            settings.auth_token.reveal()
+        ))
+    )
 }
 
 pub(super) fn form(settings: &TwilioSettings, message: &Message) -> Result<String, Unfit> {
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;
-    let text = content
-        .text
-        .ok_or_else(|| Unfit::missing_field("Twilio sends no Alimtalk, so the payload needs a text"))?;
+    let text = content.text.ok_or_else(|| {
+        Unfit::missing_field("Twilio sends no Alimtalk, so the payload needs a text")
+    })?;
     let text = normalize::for_unicode(&text);
     let length = text.encode_utf16().count();
     if length > BODY_CHARS_MAX {
         let detail = format!("the text has {length} characters, {BODY_CHARS_MAX} are allowed");
         return Err(Unfit::new(ReasonCode::TooLong.with(detail)));
     }
-    let sender = if is_sid("MG", &settings.from) { "MessagingServiceSid" } else { "From" };
-    let callback = settings.callback_url.as_ref().map(|url| callback::url(url, &message.message_id));
+    let sender = if is_sid("MG", &settings.from) {
+        "MessagingServiceSid"
+    } else {
+        "From"
+    };
+    let callback = settings
+        .callback_url
+        .as_ref()
+        .map(|url| callback::url(url, &message.message_id));
     let mut fields = vec![("To", to.e164()), (sender, &settings.from), ("Body", &text)];
     fields.extend(callback.as_deref().map(|url| ("StatusCallback", url)));
     Ok(rest::url_encoded(&fields))

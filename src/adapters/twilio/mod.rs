@@ -1,4 +1,5 @@
-//! Twilio: SMS. Twilio stores no reference of ours, so our message id travels only in the URL of the status callback.
+//! Twilio: SMS. Twilio stores no reference of ours, so our message id travels only in the URL of
+//! the status callback.
 
 mod callback;
 mod codes;
@@ -26,11 +27,18 @@ struct Twilio {
 
 impl Twilio {
     fn url(&self, resource: &str) -> String {
-        format!("{}/2010-04-01/Accounts/{}/{resource}", self.api.url(), self.settings.account_sid)
+        format!(
+            "{}/2010-04-01/Accounts/{}/{resource}",
+            self.api.url(),
+            self.settings.account_sid
+        )
     }
 
     fn get(&self, resource: &str) -> Result<Answer, NoReports> {
-        self.api.get(&self.url(resource), ("Authorization", &encode::authorization(&self.settings)))
+        self.api.get(
+            &self.url(resource),
+            ("Authorization", &encode::authorization(&self.settings)),
+        )
     }
 }
 
@@ -45,28 +53,44 @@ impl Vendor for Twilio {
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         must_be_claimed(sending, message);
-        let time_left =
-            sending.deliver_before.map(|deadline| deadline.saturating_duration_since(clock::mono()));
+        let time_left = sending
+            .deliver_before
+            .map(|deadline| deadline.saturating_duration_since(clock::mono()));
         let body = encode::with_validity(&prepared.body, time_left);
         let authorization = encode::authorization(&self.settings);
-        let headers =
-            [("Content-Type", "application/x-www-form-urlencoded"), ("Authorization", &authorization)];
-        self.api.submit(prepared.begin_before, &self.url("Messages.json"), &headers, &body, decode::outcome)
+        let headers = [
+            ("Content-Type", "application/x-www-form-urlencoded"),
+            ("Authorization", &authorization),
+        ];
+        self.api.submit(
+            prepared.begin_before,
+            &self.url("Messages.json"),
+            &headers,
+            &body,
+            decode::outcome,
+        )
     }
 
     fn probe(&self) -> Result<String, String> {
         let answer = self.get("Messages.json?PageSize=1");
         if answer.as_ref().is_ok_and(decode::has_test_credentials) {
-            return self.api.probed(Ok(())).map(|_| super::TEST_CREDENTIALS.to_owned());
+            return self
+                .api
+                .probed(Ok(()))
+                .map(|_| super::TEST_CREDENTIALS.to_owned());
         }
-        self.api.probed(answer.and_then(|answer| decode::query(&answer)))
+        self.api
+            .probed(answer.and_then(|answer| decode::query(&answer)))
     }
 }
 
 impl Queries for Twilio {
     fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
         let mut reports = Vec::new();
-        for message in messages.iter().filter(|message| keys::is_identifier(&message.vendor_ref)) {
+        for message in messages
+            .iter()
+            .filter(|message| keys::is_identifier(&message.vendor_ref))
+        {
             let answer = self.get(&format!("Messages/{}.json", message.vendor_ref))?;
             if !decode::is_missing(&answer) && !decode::has_test_credentials(&answer) {
                 let body = decode::query(&answer)?;
@@ -77,10 +101,13 @@ impl Queries for Twilio {
         Ok(reports)
     }
 
-    /// Twilio filters only by the date sent, which would miss a queued message. The times are therefore compared here.
+    /// Twilio filters only by the date sent, which would miss a queued message. The times are
+    /// therefore compared here.
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
         let search = Search::of(query);
-        let Some(to) = &search.to else { return Ok(Found::Nothing) };
+        let Some(to) = &search.to else {
+            return Ok(Found::Nothing);
+        };
         let mut filter = rest::url_encoded(&[("To", to.e164()), ("PageSize", "200")]);
         let mut similar = Vec::new();
         for _ in 0..LOOKUP_PAGES_MAX {

@@ -7,7 +7,9 @@ use toml::de::DeValue;
 
 use super::{Twilio, callback, codes, encode};
 use crate::adapters::code_tables::CodeTable;
-use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::contract::{
+    Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest,
+};
 use crate::adapters::rest::{Api, keys};
 use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Unfit};
 use crate::model::content::Limits;
@@ -49,15 +51,19 @@ pub(super) struct TwilioSettings {
 
 impl TwilioSettings {
     fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        let account_sid =
-            text("AC followed by 32 hex digits", |text| is_sid("AC", text).then(|| text.to_owned()));
-        let senders =
-            "a number such as \"+12025550100\", a short code, a sender name or a Messaging Service SID";
+        let account_sid = text("AC followed by 32 hex digits", |text| {
+            is_sid("AC", text).then(|| text.to_owned())
+        });
+        let senders = "a number such as \"+12025550100\", a short code, a sender name or a Messaging Service SID";
         let reports = (!section.is_off("reports")).then(|| section.table("reports"));
-        let callback_url =
-            reports.as_ref().and_then(|reports| reports.optional("callback_url", "", public_url));
-        let default_poll =
-            if callback_url.is_some() { keys::MISSED_WEBHOOK } else { Duration::from_secs(30) };
+        let callback_url = reports
+            .as_ref()
+            .and_then(|reports| reports.optional("callback_url", "", public_url));
+        let default_poll = if callback_url.is_some() {
+            keys::MISSED_WEBHOOK
+        } else {
+            Duration::from_secs(30)
+        };
         Self {
             account_sid: section.required("account_sid", "\"AC...\"", account_sid),
             auth_token: section.required(
@@ -68,7 +74,9 @@ impl TwilioSettings {
             from: section.required("from", "\"+12025550100\"", text(senders, sender)),
             callback_url,
             poll: reports.map(|reports| {
-                reports.optional("poll", "'30s'", duration("1s", "1h")).unwrap_or(default_poll)
+                reports
+                    .optional("poll", "'30s'", duration("1s", "1h"))
+                    .unwrap_or(default_poll)
             }),
         }
     }
@@ -85,7 +93,8 @@ fn sender(text: &str) -> Option<String> {
         Some(digits) => is_digits(digits) && (7..=15).contains(&digits.len()),
         None if is_digits(text) => (3..=8).contains(&text.len()),
         None => {
-            is_sid("MG", text) || (text.len() <= 11 && text.is_ascii() && text.contains(char::is_alphabetic))
+            is_sid("MG", text)
+                || (text.len() <= 11 && text.is_ascii() && text.contains(char::is_alphabetic))
         }
     };
     is_valid.then(|| text.to_owned())
@@ -94,7 +103,9 @@ fn sender(text: &str) -> Option<String> {
 fn public_url(value: &DeValue<'_>) -> Result<String, String> {
     let text = value.as_str().unwrap_or_default();
     if url(text)?.path() == "/" || text.contains(['?', '#', '@']) {
-        return Err("must have a path and no query, like \"https://shop.example/v1/reports/twilio\"".into());
+        return Err(
+            "must have a path and no query, like \"https://shop.example/v1/reports/twilio\"".into(),
+        );
     }
     Ok(text.to_owned())
 }
@@ -102,8 +113,15 @@ fn public_url(value: &DeValue<'_>) -> Result<String, String> {
 impl Adapter for TwilioSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: false, brand: false }),
-            follow_up: self.poll.map(|after| FollowUp { after, batch: BATCH }),
+            neutral: Some(NeutralChannels {
+                text: true,
+                alimtalk: false,
+                brand: false,
+            }),
+            follow_up: self.poll.map(|after| FollowUp {
+                after,
+                batch: BATCH,
+            }),
             webhook: self.callback_url.is_some(),
             lookup: true,
             looks_up_by_recipient: true,
@@ -130,7 +148,10 @@ impl Adapter for TwilioSettings {
         destination: &DestinationSettings,
         client: &ClientSettings,
     ) -> Result<Arc<dyn Queries>, String> {
-        Ok(Arc::new(Twilio { api: Api::new(destination, client)?.verified(), settings: self.clone() }))
+        Ok(Arc::new(Twilio {
+            api: Api::new(destination, client)?.verified(),
+            settings: self.clone(),
+        }))
     }
 
     fn opt_out_in_refusal(&self, code: &str) -> Option<OptOutScope> {
@@ -142,6 +163,10 @@ impl Adapter for TwilioSettings {
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
-        callback::read(self.callback_url.as_ref().ok_or(WebhookError::Unverified)?, &self.auth_token, request)
+        callback::read(
+            self.callback_url.as_ref().ok_or(WebhookError::Unverified)?,
+            &self.auth_token,
+            request,
+        )
     }
 }

@@ -1,7 +1,8 @@
 //! All clock reads, and the decision whether the wall clock can be trusted.
 //!
-//! It is trusted when the system reports a synchronised clock, when the clock of a database server or a vendor agrees, or after ten
-//! minutes without a jump. Waits are measured by [`mono`], which never jumps.
+//! It is trusted when the system reports a synchronised clock, when the clock of a database server
+//! or a vendor agrees, or after ten minutes without a jump. Waits are measured by [`mono`], which
+//! never jumps.
 
 #[cfg(debug_assertions)]
 #[doc(hidden)]
@@ -37,7 +38,11 @@ pub struct Now {
 impl Now {
     /// A trusted reading.
     pub fn sure(ms: i64) -> Self {
-        Self { ms, trusted: true, trusted_from_ms: ms }
+        Self {
+            ms,
+            trusted: true,
+            trusted_from_ms: ms,
+        }
     }
 }
 
@@ -48,11 +53,16 @@ pub fn wall_ms() -> i64 {
     if let Some(now) = simulated::now() {
         return now.ms;
     }
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    ms(since).saturating_add(TestFile::Offset.value()).saturating_add(ms(skipped()))
+    let since = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default();
+    ms(since)
+        .saturating_add(TestFile::Offset.value())
+        .saturating_add(ms(skipped()))
 }
 
-/// The monotonic clock. Unlike `Instant::now`, it keeps running while the machine is suspended, so that leases expire.
+/// The monotonic clock. Unlike `Instant::now`, it keeps running while the machine is suspended, so
+/// that leases expire.
 pub fn mono() -> Instant {
     #[cfg(debug_assertions)]
     if let Some(mono) = simulated::mono() {
@@ -62,7 +72,8 @@ pub fn mono() -> Instant {
     begin + since_boot().saturating_sub(at_begin) + skipped()
 }
 
-/// Converts a [`mono`] instant to milliseconds since boot, which stay valid across restarts with the same [`boot_id`].
+/// Converts a [`mono`] instant to milliseconds since boot, which stay valid across restarts with
+/// the same [`boot_id`].
 pub(crate) fn uptime_ms(moment: Instant) -> i64 {
     let (begin, at_begin) = begin();
     ms((at_begin + moment.saturating_duration_since(begin))
@@ -72,10 +83,14 @@ pub(crate) fn uptime_ms(moment: Instant) -> i64 {
 /// Identifies this boot of the machine or, failing that, this process.
 pub(crate) fn boot_id() -> &'static str {
     static ID: OnceLock<String> = OnceLock::new();
-    ID.get_or_init(|| match std::fs::read_to_string("/proc/sys/kernel/random/boot_id") {
-        Ok(id) if !id.trim().is_empty() && TestFile::Rebooted.value() == 0 => id.trim().to_owned(),
-        _ => format!("{}-{}", std::process::id(), since_boot().as_nanos()),
-    })
+    ID.get_or_init(
+        || match std::fs::read_to_string("/proc/sys/kernel/random/boot_id") {
+            Ok(id) if !id.trim().is_empty() && TestFile::Rebooted.value() == 0 => {
+                id.trim().to_owned()
+            }
+            _ => format!("{}-{}", std::process::id(), since_boot().as_nanos()),
+        },
+    )
 }
 
 /// A reference point, as an `Instant` and as time since boot.
@@ -100,10 +115,15 @@ pub fn now() -> Now {
     let watch = watch.get_or_insert_with(|| Watch::new(mono, wall_ms));
     let trusted = watch.trusts(mono, wall_ms, kernel_clock::is_synchronised);
     let steady_for = mono.saturating_duration_since(watch.steady_since);
-    Now { ms: wall_ms, trusted, trusted_from_ms: wall_ms + ms(STEADY.saturating_sub(steady_for)) }
+    Now {
+        ms: wall_ms,
+        trusted,
+        trusted_from_ms: wall_ms + ms(STEADY.saturating_sub(steady_for)),
+    }
 }
 
-/// Records a comparison with another machine's clock. Agreement counts as ten minutes without a jump; a mismatch restarts that wait.
+/// Records a comparison with another machine's clock. Agreement counts as ten minutes without a
+/// jump; a mismatch restarts that wait.
 pub fn compared(is_same: bool) {
     set_steady_for(if is_same { STEADY } else { Duration::ZERO });
     if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
@@ -111,23 +131,28 @@ pub fn compared(is_same: bool) {
     }
 }
 
-/// Whether the kernel or another machine vouches for the wall clock. Steadiness does not count, because a wrong clock is steady too.
+/// Whether the kernel or another machine vouches for the wall clock. Steadiness does not count,
+/// because a wrong clock is steady too.
 pub(crate) fn is_confirmed() -> bool {
     if !now().trusted {
         return false;
     }
 
     let mut watch = WATCH.lock().unwrap_or_else(PoisonError::into_inner);
-    let Some(watch) = &mut *watch else { return false };
+    let Some(watch) = &mut *watch else {
+        return false;
+    };
     let asks_kernel = TestFile::Steady.value() == 0;
-    watch.agrees_with_another || asks_kernel && watch.is_synchronised(mono(), kernel_clock::is_synchronised)
+    watch.agrees_with_another
+        || asks_kernel && watch.is_synchronised(mono(), kernel_clock::is_synchronised)
 }
 
 /// The clock is known not to have jumped for this long, perhaps since before this process started.
 pub(crate) fn set_steady_for(span: Duration) {
-    if let (Some(watch), Some(since)) =
-        (&mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner), mono().checked_sub(span))
-    {
+    if let (Some(watch), Some(since)) = (
+        &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner),
+        mono().checked_sub(span),
+    ) {
         watch.steady_since = since;
     }
 }
@@ -151,11 +176,19 @@ struct Watch {
 
 impl Watch {
     fn new(mono: Instant, wall_ms: i64) -> Self {
-        Self { last: (mono, wall_ms), steady_since: mono, sync_status: None, agrees_with_another: false }
+        Self {
+            last: (mono, wall_ms),
+            steady_since: mono,
+            sync_status: None,
+            agrees_with_another: false,
+        }
     }
 
     fn trusts(&mut self, mono: Instant, wall_ms: i64, is_synchronised: impl Fn() -> bool) -> bool {
-        let expected_ms = self.last.1.saturating_add(ms(mono.saturating_duration_since(self.last.0)));
+        let expected_ms = self
+            .last
+            .1
+            .saturating_add(ms(mono.saturating_duration_since(self.last.0)));
         if (wall_ms - expected_ms).abs() > JUMP_MS {
             self.steady_since = mono;
             self.sync_status = None;
@@ -175,7 +208,9 @@ impl Watch {
 
     fn is_synchronised(&mut self, mono: Instant, ask_kernel: impl Fn() -> bool) -> bool {
         match self.sync_status {
-            Some((at, answer)) if mono.saturating_duration_since(at) < Duration::from_secs(1) => answer,
+            Some((at, answer)) if mono.saturating_duration_since(at) < Duration::from_secs(1) => {
+                answer
+            }
             _ => {
                 let answer = ask_kernel();
                 self.sync_status = Some((mono, answer));
@@ -189,14 +224,19 @@ impl Watch {
 pub fn built_ms() -> i64 {
     static BUILT: OnceLock<i64> = OnceLock::new();
     *BUILT.get_or_init(|| match TestFile::Built.value() {
-        0 => env!("ONCEWARD_BUILT_S").parse::<i64>().unwrap_or(0).saturating_mul(1_000),
+        0 => env!("ONCEWARD_BUILT_S")
+            .parse::<i64>()
+            .unwrap_or(0)
+            .saturating_mul(1_000),
         built_ms => built_ms,
     })
 }
 
 /// Converts UTC milliseconds to local time.
 pub fn local(ms: i64, zone: &TimeZone) -> ZonedDateTime {
-    Timestamp::from_millisecond(ms).unwrap_or_default().to_zoned_datetime(zone.clone())
+    Timestamp::from_millisecond(ms)
+        .unwrap_or_default()
+        .to_zoned_datetime(zone.clone())
 }
 
 /// A duration in milliseconds.

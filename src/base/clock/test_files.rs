@@ -33,7 +33,11 @@ static PATHS: LazyLock<[Option<PathBuf>; 5]> = LazyLock::new(|| {
 
 impl TestFile {
     fn path(self) -> Option<&'static PathBuf> {
-        if cfg!(debug_assertions) { PATHS[self as usize].as_ref() } else { None }
+        if cfg!(debug_assertions) {
+            PATHS[self as usize].as_ref()
+        } else {
+            None
+        }
     }
 
     /// The number in the file, or zero.
@@ -59,10 +63,16 @@ pub(crate) fn next_skip() -> Option<Receiver<()>> {
         Mutex::new(bounded(0))
     });
     TestFile::Skipped.path()?;
-    Some(NEXT.lock().unwrap_or_else(PoisonError::into_inner).1.clone())
+    Some(
+        NEXT.lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .1
+            .clone(),
+    )
 }
 
-/// Calls `wake` whenever the skipped time may have changed. Without inotify, waits simply take their real time.
+/// Calls `wake` whenever the skipped time may have changed. Without inotify, waits simply take
+/// their real time.
 fn watch_skips(wake: impl Fn()) -> Option<()> {
     let path = TestFile::Skipped.path()?;
     let events = inotify::init(inotify::CreateFlags::CLOEXEC).ok()?;

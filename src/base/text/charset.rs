@@ -9,17 +9,25 @@ pub(crate) fn to_utf8<'a>(body: &'a [u8], content_type: Option<&str>) -> Cow<'a,
     let found = Encoding::for_bom(body).or_else(|| {
         // Many servers declare a default charset, and send UTF-8 anyway.
         let is_utf8 = str::from_utf8(body).is_ok() && !body.contains(&0);
-        if is_utf8 { None } else { Some((declared(content_type?)?, 0)) }
+        if is_utf8 {
+            None
+        } else {
+            Some((declared(content_type?)?, 0))
+        }
     });
     let decoded = found.and_then(|(encoding, mark_bytes)| {
         encoding.decode_without_bom_handling_and_without_replacement(&body[mark_bytes..])
     });
     let unchanged = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-    decoded.map_or(unchanged.into(), |text| text.into_owned().into_bytes().into())
+    decoded.map_or(unchanged.into(), |text| {
+        text.into_owned().into_bytes().into()
+    })
 }
 
 fn declared(content_type: &str) -> Option<&'static Encoding> {
-    let mut parameters = content_type.split(';').filter_map(|parameter| parameter.split_once('='));
+    let mut parameters = content_type
+        .split(';')
+        .filter_map(|parameter| parameter.split_once('='));
     let (_, label) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
     match label.trim().trim_matches('"').to_ascii_lowercase().as_str() {
         // Common in Korea, but not labels of the Encoding Standard.

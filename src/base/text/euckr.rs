@@ -1,7 +1,8 @@
 //! Measures text in bytes of EUC-KR, the unit of Korean vendors' limits.
 //!
-//! The encoder (CP949) has all 11,172 Hangul syllables, and strict KS X 1001 only 2,350. The others are counted separately, because vendors
-//! treat them differently and BizPpurio does not document how.
+//! The encoder (CP949) has all 11,172 Hangul syllables, and strict KS X 1001 only 2,350. The others
+//! are counted separately, because vendors treat them differently and BizPpurio does not document
+//! how.
 
 use encoding_rs::{EUC_KR, EncoderResult};
 
@@ -12,13 +13,18 @@ pub struct Measured {
     pub bytes: usize,
     /// Number of characters that are in CP949 but not in KS X 1001, such as `똠`.
     pub outside_ksx1001: usize,
-    /// The first character that cannot be encoded (emoji, decomposed Hangul, `é`). Each counts as 2 bytes.
+    /// The first character that cannot be encoded (emoji, decomposed Hangul, `é`). Each counts as 2
+    /// bytes.
     pub unencodable: Option<char>,
 }
 
 /// Measures a text, even one that cannot be encoded.
 pub fn measure(text: &str) -> Measured {
-    let mut measured = Measured { bytes: 0, outside_ksx1001: 0, unencodable: None };
+    let mut measured = Measured {
+        bytes: 0,
+        outside_ksx1001: 0,
+        unencodable: None,
+    };
     let mut encoder = EUC_KR.new_encoder();
     let mut source = [0_u8; 4];
     let mut encoded = [0_u8; 16];
@@ -34,7 +40,8 @@ pub fn measure(text: &str) -> Measured {
             continue;
         }
         let piece = character.encode_utf8(&mut source);
-        let (result, _, written) = encoder.encode_from_utf8_without_replacement(piece, &mut encoded, false);
+        let (result, _, written) =
+            encoder.encode_from_utf8_without_replacement(piece, &mut encoded, false);
         match (result, written) {
             (EncoderResult::InputEmpty, 1) => measured.bytes += 1,
             (EncoderResult::InputEmpty, 2) => {
@@ -53,13 +60,17 @@ pub fn measure(text: &str) -> Measured {
     measured
 }
 
-/// Bytes of an international SMS: one per character if all are in the GSM 7-bit alphabet (two for its extension), and otherwise two per
-/// UTF-16 unit (vendor's guide, 2026-07).
+/// Bytes of an international SMS: one per character if all are in the GSM 7-bit alphabet (two for
+/// its extension), and otherwise two per UTF-16 unit (vendor's guide, 2026-07).
 pub fn measure_abroad(text: &str) -> usize {
-    text.chars().map(gsm_size).sum::<Option<usize>>().unwrap_or_else(|| text.encode_utf16().count() * 2)
+    text.chars()
+        .map(gsm_size)
+        .sum::<Option<usize>>()
+        .unwrap_or_else(|| text.encode_utf16().count() * 2)
 }
 
-/// The parts into which a network splits an SMS. Each part of a long one has a header, and no character is split (3GPP TS 23.040).
+/// The parts into which a network splits an SMS. Each part of a long one has a header, and no
+/// character is split (3GPP TS 23.040).
 pub(crate) fn segments_abroad(text: &str) -> u32 {
     let (sizes, alone, in_part) = match text.chars().map(gsm_size).collect::<Option<Vec<_>>>() {
         Some(sizes) => (sizes, 160, 153),
@@ -70,12 +81,13 @@ pub(crate) fn segments_abroad(text: &str) -> u32 {
     }
     sizes
         .iter()
-        .fold(
-            (1, 0),
-            |(parts, used), size| {
-                if used + size > in_part { (parts + 1, *size) } else { (parts, used + size) }
-            },
-        )
+        .fold((1, 0), |(parts, used), size| {
+            if used + size > in_part {
+                (parts + 1, *size)
+            } else {
+                (parts, used + size)
+            }
+        })
         .0
 }
 
@@ -95,7 +107,15 @@ mod tests {
 
     #[track_caller]
     fn check(text: &str, bytes: usize, outside_ksx1001: usize, unencodable: Option<char>) {
-        assert_eq!(measure(text), Measured { bytes, outside_ksx1001, unencodable }, "{text:?}");
+        assert_eq!(
+            measure(text),
+            Measured {
+                bytes,
+                outside_ksx1001,
+                unencodable
+            },
+            "{text:?}"
+        );
     }
 
     #[test]

@@ -35,7 +35,11 @@ pub fn count(number: u32, one: &str, many: &str) -> String {
 pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
     let (at, now) = (clock::local(ms, zone), clock::local(now_ms, zone));
     let clock = at.strftime("%H:%M").to_string();
-    match now.date().until((Unit::Day, at.date())).map(|days| days.get_days()) {
+    match now
+        .date()
+        .until((Unit::Day, at.date()))
+        .map(|days| days.get_days())
+    {
         Ok(0) => clock,
         Ok(1) => format!("tomorrow {clock}"),
         Ok(-1) => format!("yesterday {clock}"),
@@ -50,8 +54,12 @@ mod tests {
     #[test]
     fn times_are_as_short_as_they_can_be() {
         let zone = TimeZone::get("Asia/Seoul").expect("known");
-        let ms =
-            |text: &str| format!("{text}+09:00").parse::<jiff::Timestamp>().expect("a time").as_millisecond();
+        let ms = |text: &str| {
+            format!("{text}+09:00")
+                .parse::<jiff::Timestamp>()
+                .expect("a time")
+                .as_millisecond()
+        };
         let now = ms("2026-12-31T23:30:00");
         for (at, said) in [
             ("2026-12-31T08:05:59", "08:05"),

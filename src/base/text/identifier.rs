@@ -3,6 +3,8 @@
 /// False for whatever could be a phone number, an address, a sentence or markup.
 pub(crate) fn is_plain(name: &str) -> bool {
     name.chars().count() <= 40
-        && name.chars().all(|character| character.is_alphanumeric() || "_-.".contains(character))
+        && name
+            .chars()
+            .all(|character| character.is_alphanumeric() || "_-.".contains(character))
         && name.matches(char::is_numeric).count() < 7
 }

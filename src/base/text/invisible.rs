@@ -1,12 +1,17 @@
 //! Characters that come along when a value is pasted, and that its author cannot see.
 
-/// Names the first one, such as `the invisible character U+200B`. Ordinary spaces and line breaks do not count.
+/// Names the first one, such as `the invisible character U+200B`. Ordinary spaces and line breaks
+/// do not count.
 pub(crate) fn character(text: &str) -> Option<String> {
     let is_invisible = |character: &char| {
         let is_format = matches!(character, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{3164}' | '\u{feff}');
-        is_format || (character.is_whitespace() || character.is_control()) && !character.is_ascii_whitespace()
+        is_format
+            || (character.is_whitespace() || character.is_control())
+                && !character.is_ascii_whitespace()
     };
-    text.chars().find(is_invisible).map(|found| format!("the invisible character U+{:04X}", u32::from(found)))
+    text.chars()
+        .find(is_invisible)
+        .map(|found| format!("the invisible character U+{:04X}", u32::from(found)))
 }
 
 /// Like [`character`], but also finds a blank at either end. It never quotes the value.

@@ -40,7 +40,9 @@ impl Limit {
 
     pub(crate) fn check(self, subject: &str, bytes: u64) -> io::Result<()> {
         if bytes > self.0 {
-            return Err(invalid(format!("{subject} is too large: the limit is {self}")));
+            return Err(invalid(format!(
+                "{subject} is too large: the limit is {self}"
+            )));
         }
         Ok(())
     }

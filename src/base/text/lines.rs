@@ -1,4 +1,5 @@
-//! Reads lines in any supported encoding and with any line ending, in bounded memory. Every text file is read through here.
+//! Reads lines in any supported encoding and with any line ending, in bounded memory. Every text
+//! file is read through here.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -51,7 +52,8 @@ impl<'a> Lines<'a> {
         let mut start = Vec::new();
         input.by_ref().take(START_BYTES).read_to_end(&mut start)?;
         let utf16 = encoding::detect_utf16(&start);
-        // Fills the first sample with what is available, without waiting for a slow pipe to fill it completely.
+        // Fills the first sample with what is available, without waiting for a slow pipe to fill it
+        // completely.
         let has_more = start.len() as u64 == START_BYTES;
         if has_more {
             start.extend_from_slice(BufReader::with_capacity(BUFFER_BYTES, &mut input).fill_buf()?);
@@ -105,9 +107,14 @@ impl<'a> Lines<'a> {
         }
         self.number += 1;
         if self.is_cp949.is_none() && !bytes.is_ascii() {
-            self.is_cp949 = Some(encoding::is_cp949(&[&bytes[..], b"\n", self.input.buffer()].concat()));
+            self.is_cp949 = Some(encoding::is_cp949(
+                &[&bytes[..], b"\n", self.input.buffer()].concat(),
+            ));
         }
-        Ok(Some(Line { number: self.number, text: self.decode(&bytes) }))
+        Ok(Some(Line {
+            number: self.number,
+            text: self.decode(&bytes),
+        }))
     }
 
     fn decode(&self, mut bytes: &[u8]) -> Result<String, LineError> {
@@ -122,7 +129,9 @@ impl<'a> Lines<'a> {
         let bytes = bytes.strip_suffix(b"\x1a").unwrap_or(bytes);
         encoding::decode_line(bytes, self.is_cp949 == Some(true))
             .filter(|text| !(self.is_utf16 && text.contains(char::REPLACEMENT_CHARACTER)))
-            .ok_or_else(|| LineError::Encoding { lossy: String::from_utf8_lossy(bytes).into_owned() })
+            .ok_or_else(|| LineError::Encoding {
+                lossy: String::from_utf8_lossy(bytes).into_owned(),
+            })
     }
 }
 
@@ -156,7 +165,8 @@ pub(crate) fn read_file(path: &Path) -> io::Result<String> {
 pub(crate) mod tests {
     use super::*;
 
-    /// Checks a property for many seeds. The last seed in a failed test's output reproduces the failure.
+    /// Checks a property for many seeds. The last seed in a failed test's output reproduces the
+    /// failure.
     pub(crate) fn for_seeds(count: u64, property: impl Fn(&mut fastrand::Rng)) {
         for seed in 0..count {
             println!("seed {seed}");
@@ -167,7 +177,11 @@ pub(crate) mod tests {
     /// Saves text with a random encoding and line ending.
     pub(crate) fn save(text: &str, random: &mut fastrand::Rng) -> Vec<u8> {
         let text = text.replace('\n', ["\n", "\r\n", "\r"][random.usize(..3)]);
-        let marked = if random.bool() { format!("\u{feff}{text}") } else { text.clone() };
+        let marked = if random.bool() {
+            format!("\u{feff}{text}")
+        } else {
+            text.clone()
+        };
         match random.u8(..4) {
             0 => marked.into_bytes(),
             1 => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
@@ -177,17 +191,33 @@ pub(crate) mod tests {
     }
 
     fn read(input: impl Read) -> Vec<Result<String, LineError>> {
-        Lines::new(input, limits::TABLE_FILE).unwrap().map(|line| line.unwrap().text).collect()
+        Lines::new(input, limits::TABLE_FILE)
+            .unwrap()
+            .map(|line| line.unwrap().text)
+            .collect()
     }
 
     #[test]
     fn lines_survive_any_encoding_line_ending_and_read_boundary() {
         for_seeds(300, |random| {
-            let choices = ["", "order:1842", "예약 확인 2026-12-01", "똠방각하 010-0000-2001"];
-            let lines: Vec<&str> = (0..random.usize(1..200)).map(|_| choices[random.usize(..4)]).collect();
+            let choices = [
+                "",
+                "order:1842",
+                "예약 확인 2026-12-01",
+                "똠방각하 010-0000-2001",
+            ];
+            let lines: Vec<&str> = (0..random.usize(1..200))
+                .map(|_| choices[random.usize(..4)])
+                .collect();
             let bytes = save(&(lines.join("\n") + "\n"), random);
             let (first, second) = bytes.split_at(random.usize(..bytes.len()));
-            assert_eq!(read(first.chain(second)).into_iter().map(Result::unwrap).collect::<Vec<_>>(), lines);
+            assert_eq!(
+                read(first.chain(second))
+                    .into_iter()
+                    .map(Result::unwrap)
+                    .collect::<Vec<_>>(),
+                lines
+            );
         });
     }
 
@@ -195,14 +225,22 @@ pub(crate) mod tests {
     fn cp949_that_is_also_valid_utf8_follows_the_rest_of_the_file() {
         let padding = " ".repeat(1_000);
         let text = format!("홍\n{padding}예약\n");
-        assert_eq!(read(&*encoding_rs::EUC_KR.encode(&text).0)[0], Ok("홍".into()));
+        assert_eq!(
+            read(&*encoding_rs::EUC_KR.encode(&text).0)[0],
+            Ok("홍".into())
+        );
         assert_eq!(read("café\n예약\n".as_bytes())[0], Ok("café".into()));
     }
 
     #[test]
     fn a_bad_line_does_not_affect_its_neighbours() {
         let long = vec![b'1'; 3 * limits::LINE.0 as usize];
-        for bad in [&long[..], &long[..=limits::LINE.0 as usize], b"\xa1Hola!", &"예약".as_bytes()[..4]] {
+        for bad in [
+            &long[..],
+            &long[..=limits::LINE.0 as usize],
+            b"\xa1Hola!",
+            &"예약".as_bytes()[..4],
+        ] {
             let lines = read(&[b"a\r\n", bad, b"\r\nb"].concat()[..]);
             assert!(matches!(&lines[..], [Ok(a), Err(_), Ok(b)] if a == "a" && b == "b"));
         }
@@ -210,6 +248,10 @@ pub(crate) mod tests {
 
     #[test]
     fn endless_input_stops_at_the_limit() {
-        assert!(Lines::new(io::repeat(b'1'), Limit(1 << 20)).unwrap().any(|line| line.is_err()));
+        assert!(
+            Lines::new(io::repeat(b'1'), Limit(1 << 20))
+                .unwrap()
+                .any(|line| line.is_err())
+        );
     }
 }

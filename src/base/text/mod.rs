@@ -1,4 +1,5 @@
-//! Text as people type, paste and save it: encodings, line endings, invisible characters, dates and times.
+//! Text as people type, paste and save it: encodings, line endings, invisible characters, dates and
+//! times.
 
 pub(crate) mod charset;
 pub(crate) mod encoding;

@@ -1,16 +1,22 @@
-//! Replaces characters that look like ordinary text but are not: decomposed Hangul from macOS, and the special spaces and
-//! hyphens of word processors. Never applied to keys, fingerprint input or raw HTTP bodies.
+//! Replaces characters that look like ordinary text but are not: decomposed Hangul from macOS, and
+//! the special spaces and hyphens of word processors. Never applied to keys, fingerprint input or
+//! raw HTTP bodies.
 
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::compose;
 
-/// Message text for a channel that carries Unicode. Keeps joiners and direction marks, which emoji and some scripts need.
+/// Message text for a channel that carries Unicode. Keeps joiners and direction marks, which emoji
+/// and some scripts need.
 ///
-/// This only composes. Full NFC would also replace Hanja and unit signs that EUC-KR has, such as the Ångström sign.
+/// This only composes. Full NFC would also replace Hanja and unit signs that EUC-KR has, such as
+/// the Ångström sign.
 pub(crate) fn for_unicode(text: &str) -> String {
     let mut normalized = String::with_capacity(text.len());
     for character in text.chars().filter_map(replace_look_alike) {
-        let composed = normalized.chars().next_back().and_then(|last| compose(last, character));
+        let composed = normalized
+            .chars()
+            .next_back()
+            .and_then(|last| compose(last, character));
         if composed.is_some() {
             normalized.pop();
         }
@@ -39,7 +45,9 @@ pub(crate) fn for_parsing(text: &str) -> String {
     if text.is_ascii() {
         return text.trim().to_owned();
     }
-    for_euc_kr(&text.nfkc().collect::<String>()).trim().replace('\u{2015}', "-")
+    for_euc_kr(&text.nfkc().collect::<String>())
+        .trim()
+        .replace('\u{2015}', "-")
 }
 
 fn replace_look_alike(character: char) -> Option<char> {
@@ -64,8 +72,12 @@ mod tests {
 
     #[test]
     fn visible_text_that_a_channel_carries_is_unchanged() {
-        let is_encodable = |c: &char| *c != '\u{ad}' && !encoding_rs::EUC_KR.encode(&c.to_string()).2;
-        let all: String = (' '..'\u{3400}').chain('\u{f900}'..='\u{ffff}').filter(is_encodable).collect();
+        let is_encodable =
+            |c: &char| *c != '\u{ad}' && !encoding_rs::EUC_KR.encode(&c.to_string()).2;
+        let all: String = (' '..'\u{3400}')
+            .chain('\u{f900}'..='\u{ffff}')
+            .filter(is_encodable)
+            .collect();
         assert_eq!(for_euc_kr(&all), all);
         let emoji = "👩\u{200d}⚕\u{fe0f}";
         assert_eq!(for_unicode(emoji), emoji);

@@ -21,6 +21,12 @@ macro_rules! is_match {
 pub(crate) use is_match;
 
 /// The number in a capture group, or zero if the group did not match.
-pub(super) fn number<T: std::str::FromStr + Default>(found: &regex_lite::Captures<'_>, group: usize) -> T {
-    found.get(group).and_then(|digits| digits.as_str().parse().ok()).unwrap_or_default()
+pub(super) fn number<T: std::str::FromStr + Default>(
+    found: &regex_lite::Captures<'_>,
+    group: usize,
+) -> T {
+    found
+        .get(group)
+        .and_then(|digits| digits.as_str().parse().ok())
+        .unwrap_or_default()
 }

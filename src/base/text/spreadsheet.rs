@@ -1,4 +1,5 @@
-//! Writes CSV that spreadsheets open unchanged. Quoting alone does not stop them from evaluating or converting a cell.
+//! Writes CSV that spreadsheets open unchanged. Quoting alone does not stop them from evaluating or
+//! converting a cell.
 
 use super::pattern::captures;
 
@@ -28,7 +29,8 @@ impl Cell {
     }
 }
 
-/// Whether a spreadsheet shows this text as it is, rather than as a formula, date or rounded number.
+/// Whether a spreadsheet shows this text as it is, rather than as a formula, date or rounded
+/// number.
 fn stays_unchanged(text: &str) -> bool {
     /// Excel switches to scientific notation at twelve.
     const DIGITS_MAX: usize = 11;
@@ -46,10 +48,14 @@ fn stays_unchanged(text: &str) -> bool {
 
 /// One line for each row, ending in CRLF.
 pub(crate) fn lines(rows: impl IntoIterator<Item = Vec<Cell>>) -> String {
-    let mut writer =
-        csv::WriterBuilder::new().flexible(true).terminator(csv::Terminator::CRLF).from_writer(Vec::new());
+    let mut writer = csv::WriterBuilder::new()
+        .flexible(true)
+        .terminator(csv::Terminator::CRLF)
+        .from_writer(Vec::new());
     for row in rows {
-        writer.write_record(row.into_iter().map(Cell::into_field)).expect("writing to memory cannot fail");
+        writer
+            .write_record(row.into_iter().map(Cell::into_field))
+            .expect("writing to memory cannot fail");
     }
     String::from_utf8(writer.into_inner().expect("writing to memory cannot fail"))
         .expect("all cells are UTF-8")
@@ -81,6 +87,9 @@ mod tests {
         for text in ["", "1000", "ORDER:7", "예약", "MARKETING"] {
             assert_eq!(Cell::text(text).into_field(), text);
         }
-        assert_eq!(lines([vec![Cell::text("a\r=1,\""), Cell::text("\t=1")]]), "\"a =1,\"\"\",' =1\r\n");
+        assert_eq!(
+            lines([vec![Cell::text("a\r=1,\""), Cell::text("\t=1")]]),
+            "\"a =1,\"\"\",' =1\r\n"
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! The options of each database's own client. They override its option files, and the server's time zone and character set.
+//! The options of each database's own client. They override its option files, and the server's time
+//! zone and character set.
 
 use std::fs::File;
 use std::io::{self, Seek, Write};
@@ -29,8 +30,11 @@ pub(super) fn query(file: &JobFile) -> Result<Command, Refusal> {
 
     // MySQL 9 has no `source` command, so the query is the standard input.
     let input = in_memory(&file.sql);
-    command
-        .stdin(input.map_err(|error| Refusal::new(Kind::Io, format!("cannot pass on the query: {error}")))?);
+    command.stdin(
+        input.map_err(|error| {
+            Refusal::new(Kind::Io, format!("cannot pass on the query: {error}"))
+        })?,
+    );
     Ok(command)
 }
 
@@ -57,7 +61,12 @@ pub(super) fn hint(file: &JobFile) -> Option<&'static str> {
 fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     let database = &file.database;
     let mut command = Command::new(program);
-    command.args(["--no-defaults", "--batch", "--default-character-set=utf8mb4", "--connect-timeout=30"]);
+    command.args([
+        "--no-defaults",
+        "--batch",
+        "--default-character-set=utf8mb4",
+        "--connect-timeout=30",
+    ]);
     // GROUP_CONCAT would cut a text after 1,024 bytes.
     command.arg(format!(
         "--init-command=SET time_zone = '{}', group_concat_max_len = 1048576",
@@ -68,7 +77,11 @@ fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     }
 
     command.args(database.host.iter().map(|host| {
-        let option = if host.starts_with('/') { "socket" } else { "host" };
+        let option = if host.starts_with('/') {
+            "socket"
+        } else {
+            "host"
+        };
         format!("--{option}={host}")
     }));
     command.args(database.port.map(|port| format!("--port={port}")));
@@ -76,33 +89,61 @@ fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     command.arg(format!("--database={}", database.name));
 
     // Other users can read a process's arguments, but not its environment.
-    command.envs(database.password.iter().map(|password| ("MYSQL_PWD", password.reveal())));
+    command.envs(
+        database
+            .password
+            .iter()
+            .map(|password| ("MYSQL_PWD", password.reveal())),
+    );
     command
 }
 
 fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     let database = &file.database;
     let mut command = Command::new(program);
-    command.args(["--no-psqlrc", "--no-password", "--quiet", "--set=ON_ERROR_STOP=1", "--file=-"]);
+    command.args([
+        "--no-psqlrc",
+        "--no-password",
+        "--quiet",
+        "--set=ON_ERROR_STOP=1",
+        "--file=-",
+    ]);
     if file.reminders.is_none() {
         command.args(["--no-align", "--tuples-only", "--pset=null=NULL"]);
     } else {
         command.arg("--csv");
     }
-    command.envs([("PGCLIENTENCODING", "UTF8"), ("PGDATESTYLE", "ISO, YMD"), ("PGCONNECT_TIMEOUT", "30")]);
+    command.envs([
+        ("PGCLIENTENCODING", "UTF8"),
+        ("PGDATESTYLE", "ISO, YMD"),
+        ("PGCONNECT_TIMEOUT", "30"),
+    ]);
     command.env("PGTZ", zone.for_posix());
 
     command.env("PGDATABASE", &database.name);
     command.envs(database.host.iter().map(|host| ("PGHOST", host)));
     command.envs(database.port.map(|port| ("PGPORT", port.to_string())));
     command.env("PGUSER", &database.user);
-    command.envs(database.password.iter().map(|password| ("PGPASSWORD", password.reveal())));
+    command.envs(
+        database
+            .password
+            .iter()
+            .map(|password| ("PGPASSWORD", password.reveal())),
+    );
     command
 }
 
 fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     let mut command = Command::new(program);
-    command.args(["-init", "/dev/null", "-readonly", "-batch", "-bail", "-cmd", ".timeout 5000"]);
+    command.args([
+        "-init",
+        "/dev/null",
+        "-readonly",
+        "-batch",
+        "-bail",
+        "-cmd",
+        ".timeout 5000",
+    ]);
     if file.reminders.is_none() {
         command.args(["-list", "-noheader", "-nullvalue", "NULL"]);
     } else {
@@ -116,8 +157,9 @@ fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
 /// The first of these programs that is on `PATH`.
 fn find(names: &[&str]) -> Result<PathBuf, Refusal> {
     let folders = std::env::var_os("PATH").unwrap_or_default();
-    let mut paths =
-        names.iter().flat_map(|name| std::env::split_paths(&folders).map(move |folder| folder.join(name)));
+    let mut paths = names
+        .iter()
+        .flat_map(|name| std::env::split_paths(&folders).map(move |folder| folder.join(name)));
 
     paths.find(|path| path.is_file()).ok_or_else(|| {
         Refusal::not_found(format!(
@@ -134,7 +176,8 @@ fn in_memory(text: &str) -> io::Result<File> {
     Ok(file)
 }
 
-/// MySQL knows the names of zones only if somebody has loaded them, so a zone without daylight saving time is given as its offset.
+/// MySQL knows the names of zones only if somebody has loaded them, so a zone without daylight
+/// saving time is given as its offset.
 enum Zone {
     Fixed(Offset),
     Named(String),
@@ -142,9 +185,13 @@ enum Zone {
 
 impl Zone {
     fn of(zone: &TimeZone) -> Self {
-        let a_year_ago = Timestamp::from_millisecond(clock::wall_ms() - YEAR_MS).unwrap_or_default();
+        let a_year_ago =
+            Timestamp::from_millisecond(clock::wall_ms() - YEAR_MS).unwrap_or_default();
         let offset = zone.to_offset(a_year_ago);
-        let has_other_offset = zone.following(a_year_ago).take(2).any(|change| change.offset() != offset);
+        let has_other_offset = zone
+            .following(a_year_ago)
+            .take(2)
+            .any(|change| change.offset() != offset);
 
         match zone.iana_name() {
             Some(name) if has_other_offset => Self::Named(name.to_owned()),

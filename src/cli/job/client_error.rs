@@ -1,4 +1,5 @@
-//! The errors of database clients. A pipeline or a script can exit with 0 after one, and so do `mariadb -e 'source FILE'` and `psql -f`.
+//! The errors of database clients. A pipeline or a script can exit with 0 after one, and so do
+//! `mariadb -e 'source FILE'` and `psql -f`.
 
 use crate::base::text::pattern::is_match;
 
@@ -10,7 +11,8 @@ pub(super) enum ClientError {
 }
 
 impl ClientError {
-    /// Only words that a client uses count, because a script may log an error that it has dealt with.
+    /// Only words that a client uses count, because a script may log an error that it has dealt
+    /// with.
     pub(super) fn in_line(line: &str) -> Option<Self> {
         let line = console::strip_ansi_codes(line);
         if is_connection_error(&line) {
@@ -29,8 +31,14 @@ fn is_connection_error(line: &str) -> bool {
         r"^(psql:.*: )?(error: )?(connection to server was lost|server closed the connection)",
         line
     );
-    let of_mysql = is_match!(r"^ERROR 2\d{3} |^\S*(mysql|mariadb)\S*: (\[ERROR\]|Got error)", line);
-    let of_sqlite = is_match!(r"^(Error|sqlite3: Error): (unable to open|cannot open)", line);
+    let of_mysql = is_match!(
+        r"^ERROR 2\d{3} |^\S*(mysql|mariadb)\S*: (\[ERROR\]|Got error)",
+        line
+    );
+    let of_sqlite = is_match!(
+        r"^(Error|sqlite3: Error): (unable to open|cannot open)",
+        line
+    );
     let is_not_started = is_match!(
         r"\b(psql|mysql|mariadb|sqlite3): ((command )?not found|No such file or directory)$",
         line
@@ -49,9 +57,14 @@ fn is_connection_error(line: &str) -> bool {
 }
 
 fn is_sql_error(line: &str) -> bool {
-    let of_psql = is_match!(r"^(psql:.*: )?(ERROR|오류):  |^psql:.*:\d+: (error|오류): ", line);
-    let of_mysql =
-        is_match!(r"^ERROR (\d+ \(\w{5}\)|(\d+ )?at line \d+)|^(ERROR: )?Failed to open file '", line);
+    let of_psql = is_match!(
+        r"^(psql:.*: )?(ERROR|오류):  |^psql:.*:\d+: (error|오류): ",
+        line
+    );
+    let of_mysql = is_match!(
+        r"^ERROR (\d+ \(\w{5}\)|(\d+ )?at line \d+)|^(ERROR: )?Failed to open file '",
+        line
+    );
     let of_sqlite = is_match!(r"^(Parse|Runtime) error( near line \d+| in .*)?: ", line)
         || is_match!(
             r"^Error: (near |in prepare, |stepping, |no such (table|column)|database |file is not a database)",

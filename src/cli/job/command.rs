@@ -40,13 +40,25 @@ pub(in crate::cli) struct Args {
 }
 
 pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
-    let Args { name, dry_run, json, in_unit } = args;
+    let Args {
+        name,
+        dry_run,
+        json,
+        in_unit,
+    } = args;
     if *dry_run && !in_unit && unit::can_run(settings) {
         let flags: &[&str] = if *json { &["--json"] } else { &[] };
-        return unit::run_like(name, &[&["job", name, "--dry-run", "--in-unit"], flags].concat());
+        return unit::run_like(
+            name,
+            &[&["job", name, "--dry-run", "--in-unit"], flags].concat(),
+        );
     }
 
-    let job = Job { settings, dry_run: *dry_run, json: *json };
+    let job = Job {
+        settings,
+        dry_run: *dry_run,
+        json: *json,
+    };
     // A person sees the error, and may only have mistyped the name.
     let is_attended = *dry_run || std::io::stderr().is_terminal();
     let file = match JobFile::read(settings, name) {
@@ -69,11 +81,20 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
         run.session.time_zone = Some(client::zone_of(&file));
         return job.enqueue(run);
     };
-    job.send(run, &ListOptions { format: Some(client::format(file.database.kind)), ..options.clone() })
+    job.send(
+        run,
+        &ListOptions {
+            format: Some(client::format(file.database.kind)),
+            ..options.clone()
+        },
+    )
 }
 
 /// Records a failed run, because a timer's output alerts nobody.
 fn fail(job: &Job<'_>, name: &str, refusal: &Refusal, cause: &str) -> Result<(), Refusal> {
     errln!("{refusal}");
-    job.enqueue(JobRun { output: Err(cause.to_owned()), ..begin_run(name, DEFAULT_OVERDUE) })
+    job.enqueue(JobRun {
+        output: Err(cause.to_owned()),
+        ..begin_run(name, DEFAULT_OVERDUE)
+    })
 }

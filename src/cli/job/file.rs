@@ -81,7 +81,11 @@ impl JobFile {
 
     fn parse(text: &str, name: &str, folder: &Path, agent_zone: TimeZone) -> Result<Self, String> {
         let (header, sql) = split(text)?;
-        let reminders = header.reminders.as_ref().map(|table| list_options(table, name)).transpose()?;
+        let reminders = header
+            .reminders
+            .as_ref()
+            .map(|table| list_options(table, name))
+            .transpose()?;
 
         // A list's times are read in the agent's zone. A key must not follow that setting.
         let time_zone = match (&header.time_zone, &reminders) {
@@ -102,12 +106,19 @@ impl JobFile {
             None => DEFAULT_OVERDUE,
         };
 
-        Ok(Self { database: header.into_database(folder)?, time_zone, overdue, reminders, sql })
+        Ok(Self {
+            database: header.into_database(folder)?,
+            time_zone,
+            overdue,
+            reminders,
+            sql,
+        })
     }
 }
 
 fn split(text: &str) -> Result<(Header, String), String> {
-    let Some(comment) = captures!(r"(?s)^\s*/\*(.*?)\*/", text).and_then(|found| found.get(1)) else {
+    let Some(comment) = captures!(r"(?s)^\s*/\*(.*?)\*/", text).and_then(|found| found.get(1))
+    else {
         return Err(
             "must begin with a comment between /* and */ that names the database. See `onceward job --help`"
                 .into(),
@@ -124,12 +135,23 @@ fn split(text: &str) -> Result<(Header, String), String> {
     if query.trim().is_empty() {
         return Err("has no query after its comment".into());
     }
-    Ok((header, "\n".repeat(line_breaks_before(comment.end())) + query))
+    Ok((
+        header,
+        "\n".repeat(line_breaks_before(comment.end())) + query,
+    ))
 }
 
 impl Header {
     fn into_database(self, folder: &Path) -> Result<Database, String> {
-        let Self { kind, database, host, port, user, password, .. } = self;
+        let Self {
+            kind,
+            database,
+            host,
+            port,
+            user,
+            password,
+            ..
+        } = self;
         if database.is_empty() {
             return Err("database is empty".into());
         }
@@ -142,12 +164,22 @@ impl Header {
             );
         }
 
-        // With a port alone, MySQL's client would use its socket, and so reach another server than the container's.
+        // With a port alone, MySQL's client would use its socket, and so reach another server than
+        // the container's.
         let host = host.filter(|host| host != "localhost" || port.is_none());
         let host = host.or_else(|| port.map(|_| "127.0.0.1".to_owned()));
-        let password = password.map(|place| read_password(&place, folder)).transpose()?;
+        let password = password
+            .map(|place| read_password(&place, folder))
+            .transpose()?;
         let user = user.unwrap_or_else(|| user::JOB_USER.to_owned());
-        Ok(Database { kind, name: database, host, port, user, password })
+        Ok(Database {
+            kind,
+            name: database,
+            host,
+            port,
+            user,
+            password,
+        })
     }
 }
 
@@ -155,7 +187,10 @@ fn read_password(place: &Value, folder: &Path) -> Result<Secret, String> {
     let place = DeValue::String(place.as_str().unwrap_or_default().into());
     Secrets::new(Reading::All, folder).get(|_| Ok(()))(&place).map_err(|why| {
         let is_denied = why.contains("Permission denied");
-        let remedy = format!(". The file must belong to the job's user, by default {}", user::JOB_USER);
+        let remedy = format!(
+            ". The file must belong to the job's user, by default {}",
+            user::JOB_USER
+        );
         format!("password {why}{}", if is_denied { &remedy } else { "" })
     })
 }
@@ -163,10 +198,17 @@ fn read_password(place: &Value, folder: &Path) -> Result<Secret, String> {
 fn time_zone(text: &str) -> Result<TimeZone, String> {
     let offset = captures!(r"^([-+])(\d\d):([0-5]\d)$", text).and_then(|found| {
         let minutes = found[2].parse::<i32>().ok()? * 60 + found[3].parse::<i32>().ok()?;
-        Offset::from_seconds(if &found[1] == "-" { -60 * minutes } else { 60 * minutes }).ok()
+        Offset::from_seconds(if &found[1] == "-" {
+            -60 * minutes
+        } else {
+            60 * minutes
+        })
+        .ok()
     });
 
-    let zone = offset.map(TimeZone::fixed).or_else(|| TimeZone::get(text).ok());
+    let zone = offset
+        .map(TimeZone::fixed)
+        .or_else(|| TimeZone::get(text).ok());
     zone.ok_or_else(|| {
         "time_zone must be a zone such as \"Asia/Seoul\", or an offset such as \"+09:00\"".into()
     })
@@ -181,14 +223,25 @@ struct Reminders {
 
 /// The keys of `[reminders]` are the options of `send`, so its parser checks them.
 fn list_options(table: &Table, name: &str) -> Result<ListOptions, String> {
-    let defaults = [("batch", Value::from(name)), ("update", true.into()), ("cancel_most", true.into())];
+    let defaults = [
+        ("batch", Value::from(name)),
+        ("update", true.into()),
+        ("cancel_most", true.into()),
+    ];
     let mut options = Table::from_iter(defaults.map(|(key, value)| (key.to_owned(), value)));
-    options.extend(table.iter().map(|(key, value)| (key.replace('-', "_"), value.clone())));
+    options.extend(
+        table
+            .iter()
+            .map(|(key, value)| (key.replace('-', "_"), value.clone())),
+    );
 
     let mut words = Vec::new();
     for (key, value) in &options {
         let option = format!("--{}", key.replace('_', "-"));
-        for value in value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice) {
+        for value in value
+            .as_array()
+            .map_or(std::slice::from_ref(value), Vec::as_slice)
+        {
             match value {
                 Value::Boolean(is_set) => words.extend(is_set.then(|| option.clone())),
                 Value::String(text) => words.push(format!("{option}={text}")),
@@ -200,7 +253,11 @@ fn list_options(table: &Table, name: &str) -> Result<ListOptions, String> {
 
     let reminders = Reminders::try_parse_from(words).map_err(|error| {
         let text = error.to_string();
-        let why = text.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default();
+        let why = text
+            .trim_start_matches("error: ")
+            .split("\n\n")
+            .next()
+            .unwrap_or_default();
         format!("[reminders] takes the options of `onceward send`: {why}")
     })?;
     Ok(reminders.options)
@@ -220,17 +277,26 @@ mod tests {
     #[test]
     fn the_query_keeps_its_line_numbers_and_a_port_means_loopback() {
         let file = parse(GOOD).expect("valid");
-        assert_eq!(file.sql.lines().position(|line| line == "SELECT 1;"), Some(7));
+        assert_eq!(
+            file.sql.lines().position(|line| line == "SELECT 1;"),
+            Some(7)
+        );
         assert_eq!(file.database.host.as_deref(), Some("127.0.0.1"));
     }
 
     #[test]
     fn reminders_follow_their_query_under_the_jobs_name() {
-        let table = "[reminders]\ntext = '-#{Name}'\nat_column = ['Day', 'Time']\ncancel-most = false";
-        let options =
-            parse(&GOOD.replace("time_zone = '+09:00'", table)).expect("valid").reminders.expect("some");
+        let table =
+            "[reminders]\ntext = '-#{Name}'\nat_column = ['Day', 'Time']\ncancel-most = false";
+        let options = parse(&GOOD.replace("time_zone = '+09:00'", table))
+            .expect("valid")
+            .reminders
+            .expect("some");
 
-        assert_eq!((options.batch.as_str(), options.update, options.cancel_most), ("visits", true, false));
+        assert_eq!(
+            (options.batch.as_str(), options.update, options.cancel_most),
+            ("visits", true, false)
+        );
         assert_eq!(options.at_columns, ["Day", "Time"]);
         assert_eq!(options.text.as_deref(), Some("-#{Name}"));
     }
@@ -252,7 +318,10 @@ mod tests {
             ("*/", "password = hunter2\n*/", "line 7"),
         ] {
             let error = parse(&GOOD.replace(from, to)).err().expect(to);
-            assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
+            assert!(
+                error.contains(expected) && !error.contains("hunter2"),
+                "{error}"
+            );
         }
     }
 }

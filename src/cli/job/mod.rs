@@ -1,4 +1,5 @@
-//! Watched jobs. `enqueue --job` and `send --job` take a program, and `job` makes one from a SQL file.
+//! Watched jobs. `enqueue --job` and `send --job` take a program, and `job` makes one from a SQL
+//! file.
 //!
 //! A journal keeps what a run prints, so only a dry run and `--json` show texts or names.
 
@@ -20,7 +21,9 @@ use super::reach::Context;
 use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
-use crate::jobs::{EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Session, Succeeded};
+use crate::jobs::{
+    EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Session, Succeeded,
+};
 use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
 use crate::operations::text::file::FileBytes;
@@ -35,22 +38,25 @@ pub(super) struct JobArgs {
     /// Take the input from the program after --, and watch its runs under this name
     #[arg(long, value_name = "NAME", value_parser = name)]
     pub(super) job: Option<String>,
-    /// Raise an alert if no run of the job succeeds for this long, such as 15m. A run may take as long, but at most 10m
+    /// Raise an alert if no run of the job succeeds for this long, such as 15m. A run may take as
+    /// long, but at most 10m
     #[arg(long, value_name = "SPAN", requires = "job", value_parser = overdue)]
     overdue: Option<Duration>,
 }
 
 fn name(text: &str) -> Result<String, &'static str> {
     let is_allowed = |character: char| character.is_alphanumeric() || "-_.".contains(character);
-    let is_valid =
-        text.starts_with(char::is_alphanumeric) && text.chars().count() <= 40 && text.chars().all(is_allowed);
+    let is_valid = text.starts_with(char::is_alphanumeric)
+        && text.chars().count() <= 40
+        && text.chars().all(is_allowed);
     is_valid
         .then(|| text.to_owned())
         .ok_or("use up to 40 letters, digits, -, _ and ., and start with a letter or digit")
 }
 
 fn overdue(text: &str) -> Result<Duration, &'static str> {
-    let span = parse_duration(text).filter(|span| (Duration::from_secs(1)..=OVERDUE_MAX).contains(span));
+    let span =
+        parse_duration(text).filter(|span| (Duration::from_secs(1)..=OVERDUE_MAX).contains(span));
     span.ok_or("must be a duration from 1s to 400d, such as 15m")
 }
 
@@ -58,17 +64,27 @@ fn overdue(text: &str) -> Result<Duration, &'static str> {
 pub(super) fn only_file(input: &[OsString]) -> Result<Option<&Path>, Refusal> {
     match input {
         [] | [_] => Ok(input.first().map(Path::new)),
-        _ => Err(Refusal::new(Kind::Usage, "specify only one file. A program needs --job and --overdue")),
+        _ => Err(Refusal::new(
+            Kind::Usage,
+            "specify only one file. A program needs --job and --overdue",
+        )),
     }
 }
 
 impl JobArgs {
-    /// Runs the program after `--`. Call this before loading the settings, when root switches to the agent's user.
+    /// Runs the program after `--`. Call this before loading the settings, when root switches to
+    /// the agent's user.
     pub(super) fn run_program(&self, words: &[OsString], dry_run: bool) -> Result<JobRun, Refusal> {
         // A file that somebody meant as the input must not be executed.
-        let after_dashes = std::env::args_os().skip_while(|word| word != "--").skip(1).count();
+        let after_dashes = std::env::args_os()
+            .skip_while(|word| word != "--")
+            .skip(1)
+            .count();
         if words.is_empty() || words.len() != after_dashes {
-            return Err(Refusal::new(Kind::Usage, "--job needs a program after --, and takes no file"));
+            return Err(Refusal::new(
+                Kind::Usage,
+                "--job needs a program after --, and takes no file",
+            ));
         }
         let Some(overdue) = self.overdue.or(dry_run.then_some(TIMEOUT_MAX)) else {
             return Err(Refusal::new(
@@ -79,7 +95,11 @@ impl JobArgs {
 
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
-        Ok(run_command(self.job.as_deref().unwrap_or_default(), overdue, command))
+        Ok(run_command(
+            self.job.as_deref().unwrap_or_default(),
+            overdue,
+            command,
+        ))
     }
 }
 
@@ -89,7 +109,10 @@ fn begin_run(name: &str, overdue: Duration) -> JobRun {
         name: name.to_owned(),
         overdue_ms: clock::ms(overdue),
         started_ms: clock::uptime_ms(clock::mono()),
-        session: Session { wall_ms: Some(clock::wall_ms()), time_zone: None },
+        session: Session {
+            wall_ms: Some(clock::wall_ms()),
+            time_zone: None,
+        },
         has_error_output: false,
         output: Ok(FileBytes(Vec::new())),
     }
@@ -98,10 +121,15 @@ fn begin_run(name: &str, overdue: Duration) -> JobRun {
 fn run_command(name: &str, overdue: Duration, command: Command) -> JobRun {
     let run = begin_run(name, overdue);
     match program::run(command, overdue.min(TIMEOUT_MAX)) {
-        Ok(output) => {
-            JobRun { has_error_output: output.has_errors, output: Ok(FileBytes(output.bytes)), ..run }
-        }
-        Err(failure) => JobRun { output: Err(failure.to_string()), ..run },
+        Ok(output) => JobRun {
+            has_error_output: output.has_errors,
+            output: Ok(FileBytes(output.bytes)),
+            ..run
+        },
+        Err(failure) => JobRun {
+            output: Err(failure.to_string()),
+            ..run
+        },
     }
 }
 
@@ -117,7 +145,9 @@ impl Job<'_> {
         let context = Context::load(self.settings)?;
         let name = run.name.clone();
 
-        let Succeeded { report, warnings, .. } = if self.dry_run {
+        let Succeeded {
+            report, warnings, ..
+        } = if self.dry_run {
             context.ask(&PreviewJob {
                 name: name.clone(),
                 session: run.session.clone(),
@@ -139,22 +169,35 @@ impl Job<'_> {
 
     pub(super) fn send(&self, run: JobRun, options: &ListOptions) -> Result<(), Refusal> {
         let context = Context::load(self.settings)?;
-        let options = ListOptions { skip_invalid: true, is_job: true, ..options.clone() };
+        let options = ListOptions {
+            skip_invalid: true,
+            is_job: true,
+            ..options.clone()
+        };
 
-        let Succeeded { report, mut warnings, .. } = if self.dry_run {
+        let Succeeded {
+            report,
+            mut warnings,
+            ..
+        } = if self.dry_run {
             let name = run.name.clone();
             let session = run.session.clone();
             context.ask(&PreviewListJob {
                 name,
                 session,
-                list: PreviewList { file: output_of(run)?, options },
+                list: PreviewList {
+                    file: output_of(run)?,
+                    options,
+                },
             })?
         } else {
             submit(&context, &SendJob { run, options })?
         };
         match &report {
             _ if self.json => print::json(&report)?,
-            Some(report) if self.dry_run => lists::print_preview(report, &context.settings.agent.timezone),
+            Some(report) if self.dry_run => {
+                lists::print_preview(report, &context.settings.agent.timezone)
+            }
             Some(report) => print_list(report),
             None => outln!("A later run has finished first, so this one has changed nothing."),
         }
@@ -172,18 +215,34 @@ impl Job<'_> {
             let holds = report.new > 0 && (report.is_new_job || report.is_in_doubt);
             return errln!(
                 "Dry run: nothing was queued.{}",
-                if holds { " A run would put the new messages on hold." } else { "" }
+                if holds {
+                    " A run would put the new messages on hold."
+                } else {
+                    ""
+                }
             );
         }
 
-        let say = if self.json { print::error_line } else { print::line };
+        let say = if self.json {
+            print::error_line
+        } else {
+            print::line
+        };
         let held = words::count(report.new, "message is", "messages are");
         if report.is_new_job && report.new == 0 {
-            say(&format!("The job {name} is new, so its first messages will be held for a review."));
+            say(&format!(
+                "The job {name} is new, so its first messages will be held for a review."
+            ));
         } else if report.is_new_job {
-            say(&format!("The job {name} is new, so {held} HELD. Later runs need no review."));
-            say(&format!("  To send them:       onceward release --job {name}"));
-            say(&format!("  Never to send them: onceward cancel --job {name}"));
+            say(&format!(
+                "The job {name} is new, so {held} HELD. Later runs need no review."
+            ));
+            say(&format!(
+                "  To send them:       onceward release --job {name}"
+            ));
+            say(&format!(
+                "  Never to send them: onceward cancel --job {name}"
+            ));
         }
         if report.is_in_doubt && report.new > 0 {
             say(&format!(
@@ -229,7 +288,10 @@ fn print_lines(report: &LinesReport) {
         line.payload.iter().for_each(|payload| outln!("{payload}"));
     }
     report.errors.iter().for_each(|error| errln!("{error}"));
-    report.damaged_lines.iter().for_each(|number| errln!("line {number}: the text looks damaged"));
+    report
+        .damaged_lines
+        .iter()
+        .for_each(|number| errln!("line {number}: the text looks damaged"));
 
     let [new, known, conflicts, invalid] =
         [report.new, report.known, report.conflicts, report.invalid].map(|count| count as usize);
@@ -238,8 +300,16 @@ fn print_lines(report: &LinesReport) {
 
 fn print_list(report: &ListReport) {
     outln!("{}", lists::summary(report));
-    if let Some(update) = report.update.as_ref().filter(|update| update.removed + update.to_call > 0) {
-        outln!("Cancelled: {}. Customers to call: {}.", update.removed, update.to_call);
+    if let Some(update) = report
+        .update
+        .as_ref()
+        .filter(|update| update.removed + update.to_call > 0)
+    {
+        outln!(
+            "Cancelled: {}. Customers to call: {}.",
+            update.removed,
+            update.to_call
+        );
     }
     if report.held > 0 {
         outln!("On hold: {}. See `onceward status`.", report.held);

@@ -1,4 +1,5 @@
-//! Runs a job's program, as the caller and within limits. It starts no thread, because root has yet to switch to the agent's user.
+//! Runs a job's program, as the caller and within limits. It starts no thread, because root has yet
+//! to switch to the agent's user.
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};
@@ -15,7 +16,10 @@ use crate::base::clock;
 use crate::base::text::{format, limits};
 use crate::cli::print::errln;
 
-const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 10_000_000 };
+const POLL: Timespec = Timespec {
+    tv_sec: 0,
+    tv_nsec: 10_000_000,
+};
 /// Only the end of the error output is passed on.
 const ERROR_BYTES_MAX: usize = 64 << 10;
 
@@ -61,7 +65,10 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
     })?;
 
     let mut output = Pipe::new(child.stdout.take());
-    let mut errors = Errors { pipe: Pipe::new(child.stderr.take()), found: None };
+    let mut errors = Errors {
+        pipe: Pipe::new(child.stderr.take()),
+        found: None,
+    };
     let status = wait(&mut child, &mut output, &mut errors, timeout);
     if status.is_err() {
         if has_own_group {
@@ -72,10 +79,14 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
 
     errors.search();
     let text = String::from_utf8_lossy(&errors.pipe.bytes);
-    text.lines().for_each(|line| errln!("{}", line.replace('\t', "  ")));
+    text.lines()
+        .for_each(|line| errln!("{}", line.replace('\t', "  ")));
 
     match (status?.code(), errors.found) {
-        (Some(0), None) => Ok(Output { bytes: output.bytes, has_errors: !text.trim().is_empty() }),
+        (Some(0), None) => Ok(Output {
+            bytes: output.bytes,
+            has_errors: !text.trim().is_empty(),
+        }),
         (Some(0), Some(ClientError::Sql)) => Err(Failure::SqlError),
         (Some(0), Some(ClientError::Connection)) => Err(Failure::ConnectionError),
         (Some(code), _) => Err(Failure::Exit(code)),
@@ -92,14 +103,18 @@ struct Errors {
 impl Errors {
     fn search(&mut self) {
         if self.found.is_none() {
-            self.found = String::from_utf8_lossy(&self.pipe.bytes).lines().find_map(ClientError::in_line);
+            self.found = String::from_utf8_lossy(&self.pipe.bytes)
+                .lines()
+                .find_map(ClientError::in_line);
         }
     }
 
     fn shorten(&mut self) {
         if self.pipe.bytes.len() > 2 * ERROR_BYTES_MAX {
             self.search();
-            self.pipe.bytes.drain(..self.pipe.bytes.len() - ERROR_BYTES_MAX);
+            self.pipe
+                .bytes
+                .drain(..self.pipe.bytes.len() - ERROR_BYTES_MAX);
         }
     }
 }
@@ -113,7 +128,11 @@ fn wait(
 ) -> Result<ExitStatus, Failure> {
     let deadline = Instant::now() + timeout;
     while Instant::now() < deadline {
-        let status = if output.file.is_none() { child.try_wait()? } else { None };
+        let status = if output.file.is_none() {
+            child.try_wait()?
+        } else {
+            None
+        };
         let is_active = output.read_some()? | errors.pipe.read_some()?;
 
         if output.bytes.len() as u64 > limits::UPLOAD.0 {
@@ -125,7 +144,10 @@ fn wait(
         }
 
         let open = [&output.file, &errors.pipe.file].into_iter().flatten();
-        let _ = poll(&mut Vec::from_iter(open.map(|file| PollFd::new(file, PollFlags::IN))), Some(&POLL));
+        let _ = poll(
+            &mut Vec::from_iter(open.map(|file| PollFd::new(file, PollFlags::IN))),
+            Some(&POLL),
+        );
     }
     Err(Failure::Timeout(timeout))
 }
@@ -138,13 +160,22 @@ struct Pipe {
 
 impl Pipe {
     fn new(pipe: Option<impl Into<OwnedFd>>) -> Self {
-        Self { file: pipe.map(|pipe| File::from(pipe.into())), bytes: Vec::new() }
+        Self {
+            file: pipe.map(|pipe| File::from(pipe.into())),
+            bytes: Vec::new(),
+        }
     }
 
     /// Never blocks. Returns whether it has read anything.
     fn read_some(&mut self) -> io::Result<bool> {
-        let Some(file) = &mut self.file else { return Ok(false) };
-        if poll(&mut [PollFd::new(file, PollFlags::IN)], Some(&Timespec::default()))? == 0 {
+        let Some(file) = &mut self.file else {
+            return Ok(false);
+        };
+        if poll(
+            &mut [PollFd::new(file, PollFlags::IN)],
+            Some(&Timespec::default()),
+        )? == 0
+        {
             return Ok(false);
         }
 

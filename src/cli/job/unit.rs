@@ -1,4 +1,5 @@
-//! Runs a preview with the user, the sandbox and the drop-ins of a job's service, but with its output on the terminal.
+//! Runs a preview with the user, the sandbox and the drop-ins of a job's service, but with its
+//! output on the terminal.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -22,10 +23,17 @@ pub(super) fn can_run(settings: &Path) -> bool {
 
 /// Runs this program with these arguments.
 pub(super) fn run_like(job: &str, arguments: &[&str]) -> Result<(), Refusal> {
-    let failed = |error| Refusal::new(Kind::Io, format!("cannot run the job as its service: {error}"));
+    let failed = |error| {
+        Refusal::new(
+            Kind::Io,
+            format!("cannot run the job as its service: {error}"),
+        )
+    };
 
     let mut systemctl = Command::new("systemctl");
-    systemctl.args(["cat", &format!("onceward-job@{job}.service")]).stderr(Stdio::inherit());
+    systemctl
+        .args(["cat", &format!("onceward-job@{job}.service")])
+        .stderr(Stdio::inherit());
     let unit = systemctl.output().map_err(failed)?;
     if !unit.status.success() || !job.is_ascii() {
         let text = "cannot read the job's service. Its name may have only ASCII letters, digits, -, _ and .";
@@ -33,11 +41,14 @@ pub(super) fn run_like(job: &str, arguments: &[&str]) -> Result<(), Refusal> {
     }
 
     let mut run = Command::new("systemd-run");
-    run.args(["--quiet", "--pipe", "--wait", "--collect"]).stdin(Stdio::null());
+    run.args(["--quiet", "--pipe", "--wait", "--collect"])
+        .stdin(Stdio::null());
     run.args(
-        properties(&String::from_utf8_lossy(&unit.stdout), job).map(|line| format!("--property={line}")),
+        properties(&String::from_utf8_lossy(&unit.stdout), job)
+            .map(|line| format!("--property={line}")),
     );
-    run.arg(std::env::current_exe().map_err(failed)?).args(arguments);
+    run.arg(std::env::current_exe().map_err(failed)?)
+        .args(arguments);
 
     match run.status().map_err(failed)?.code() {
         Some(0) => Ok(()),
@@ -65,7 +76,11 @@ fn properties(unit: &str, job: &str) -> impl Iterator<Item = String> {
             && !line.starts_with(['#', ';'])
             && !REPLACED_KEYS.iter().any(|key| line.starts_with(key));
         if let Some((key, value)) = line.split_once('=').filter(|_| is_wanted) {
-            found.push(format!("{}={}", key.trim(), value.trim().replace("%i", job)));
+            found.push(format!(
+                "{}={}",
+                key.trim(),
+                value.trim().replace("%i", job)
+            ));
         }
     }
     found.into_iter()

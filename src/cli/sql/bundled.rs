@@ -17,11 +17,22 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 const MEASURED_ROWS: usize = 10_000;
 
 /// `attach` is the statement that adds `outbox.db`. Without a query, it reads the standard input.
-pub(super) fn run(inbox_uri: &str, attach: &str, zone: &str, query: Option<&str>) -> Result<(), Refusal> {
+pub(super) fn run(
+    inbox_uri: &str,
+    attach: &str,
+    zone: &str,
+    query: Option<&str>,
+) -> Result<(), Refusal> {
     // SQLite's 'localtime' follows TZ, which a running program cannot set safely.
     if std::env::var("TZ").as_deref() != Ok(zone) {
-        let error = Command::new("/proc/self/exe").args(std::env::args_os().skip(1)).env("TZ", zone).exec();
-        return Err(Refusal::new(Kind::Io, format!("cannot start again in the agent's time zone: {error}")));
+        let error = Command::new("/proc/self/exe")
+            .args(std::env::args_os().skip(1))
+            .env("TZ", zone)
+            .exec();
+        return Err(Refusal::new(
+            Kind::Io,
+            format!("cannot start again in the agent's time zone: {error}"),
+        ));
     }
 
     let sql = match query {
@@ -66,13 +77,20 @@ fn print_result(statement: &mut Statement<'_>) -> Result<(), Refusal> {
         cells.collect::<rusqlite::Result<Vec<String>>>()
     });
 
-    let first: Vec<_> = rows.by_ref().take(MEASURED_ROWS).collect::<Result<_, _>>().map_err(failed)?;
+    let first: Vec<_> = rows
+        .by_ref()
+        .take(MEASURED_ROWS)
+        .collect::<Result<_, _>>()
+        .map_err(failed)?;
     if first.is_empty() {
         return Ok(());
     }
 
     let widths = Vec::from_iter((0..headings.len()).map(|column| {
-        let cells = first.iter().chain([&headings]).map(|row| console::measure_text_width(&row[column]));
+        let cells = first
+            .iter()
+            .chain([&headings])
+            .map(|row| console::measure_text_width(&row[column]));
         cells.max().unwrap_or(0)
     }));
     let rules = Vec::from_iter(widths.iter().map(|width| "-".repeat(*width)));
@@ -100,7 +118,13 @@ fn text_of(value: ValueRef<'_>, is_escaped: bool) -> String {
         ValueRef::Null => String::new(),
         ValueRef::Integer(number) => number.to_string(),
         ValueRef::Real(number) => format!("{number:?}"),
-        ValueRef::Text(bytes) | ValueRef::Blob(bytes) => String::from_utf8_lossy(bytes).into_owned(),
+        ValueRef::Text(bytes) | ValueRef::Blob(bytes) => {
+            String::from_utf8_lossy(bytes).into_owned()
+        }
     };
-    if is_escaped { print::plain(&text) } else { text }
+    if is_escaped {
+        print::plain(&text)
+    } else {
+        text
+    }
 }

@@ -1,4 +1,5 @@
-//! `sql`: a read-only sqlite3 shell on both databases, or the bundled SQLite where that shell cannot read them.
+//! `sql`: a read-only sqlite3 shell on both databases, or the bundled SQLite where that shell
+//! cannot read them.
 
 mod bundled;
 
@@ -50,23 +51,42 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         return Err(Refusal::new(Kind::NotPermitted, text));
     }
     let uri = |path: &Path| {
-        let path = percent_encoding::utf8_percent_encode(&path.to_string_lossy(), percent_encoding::CONTROLS)
-            .to_string()
-            .replace('?', "%3f")
-            .replace('#', "%23");
+        let path = percent_encoding::utf8_percent_encode(
+            &path.to_string_lossy(),
+            percent_encoding::CONTROLS,
+        )
+        .to_string()
+        .replace('?', "%3f")
+        .replace('#', "%23");
         format!("file:{path}?mode=ro")
     };
     let attach = whole_file::attach_as_producers(&uri(&sqlite::own_path(state_dir)));
     let zone = zone_for_libc(&context.settings.agent.timezone);
     if !has_usable_shell() {
-        return bundled::run(&uri(&inbox::path(state_dir)), &attach, &zone, args.query.as_deref());
+        return bundled::run(
+            &uri(&inbox::path(state_dir)),
+            &attach,
+            &zone,
+            args.query.as_deref(),
+        );
     }
 
     let mut shell = Command::new("sqlite3");
     shell.env("TZ", zone);
-    shell.args(["-readonly", "-header", "-column", "-cmd", ".timeout 5000", "-cmd", &attach]);
+    shell.args([
+        "-readonly",
+        "-header",
+        "-column",
+        "-cmd",
+        ".timeout 5000",
+        "-cmd",
+        &attach,
+    ]);
     shell.arg(uri(&inbox::path(state_dir))).args(&args.query);
-    let error = match io::stdout().is_terminal().then(|| run_escaped(&mut shell, args)) {
+    let error = match io::stdout()
+        .is_terminal()
+        .then(|| run_escaped(&mut shell, args))
+    {
         None => shell.exec(),
         Some(Ok(status)) if status.success() => return Ok(()),
         Some(Ok(_)) => return Err(Refusal::new(Kind::No, "")),
@@ -79,37 +99,66 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
 fn has_usable_shell() -> bool {
     const OLDEST: [u32; 2] = [3, 37];
 
-    let Ok(output) = Command::new("sqlite3").arg("-version").stdin(Stdio::null()).output() else {
+    let Ok(output) = Command::new("sqlite3")
+        .arg("-version")
+        .stdin(Stdio::null())
+        .output()
+    else {
         return false;
     };
     let version = String::from_utf8_lossy(&output.stdout);
-    let numbers = Vec::from_iter(version.split('.').take(2).map_while(|number| number.parse::<u32>().ok()));
+    let numbers = Vec::from_iter(
+        version
+            .split('.')
+            .take(2)
+            .map_while(|number| number.parse::<u32>().ok()),
+    );
 
     // A version that cannot be read is no reason to pass over a shell that may work.
     numbers.len() < OLDEST.len() || numbers[..] >= OLDEST[..]
 }
 
-/// Results pass through this process, while the shell keeps the terminal for line editing. A prompt would overtake them.
+/// Results pass through this process, while the shell keeps the terminal for line editing. A prompt
+/// would overtake them.
 fn run_escaped(shell: &mut Command, args: &Args) -> io::Result<ExitStatus> {
     // Ctrl-C is meant for the shell's query.
-    signal_hook::flag::register(signal_hook::consts::SIGINT, Arc::new(AtomicBool::new(false)))?;
-    let mut child =
-        shell.args(["-cmd", ".output stderr", "-cmd", ".prompt '' ''"]).stderr(Stdio::piped()).spawn()?;
+    signal_hook::flag::register(
+        signal_hook::consts::SIGINT,
+        Arc::new(AtomicBool::new(false)),
+    )?;
+    let mut child = shell
+        .args(["-cmd", ".output stderr", "-cmd", ".prompt '' ''"])
+        .stderr(Stdio::piped())
+        .spawn()?;
     if args.query.is_none() && io::stdin().is_terminal() {
         errln!("Type SQL ending in a semicolon, or .quit to leave.");
     }
     for line in BufReader::new(child.stderr.take().expect("it is piped")).split(b'\n') {
-        print::line(&String::from_utf8_lossy(&line?).trim_end_matches('\r').replace('\t', "  "));
+        print::line(
+            &String::from_utf8_lossy(&line?)
+                .trim_end_matches('\r')
+                .replace('\t', "  "),
+        );
     }
     child.wait()
 }
 
-/// Without the zone's file, the C library would silently use UTC, so it gets the current offset instead.
+/// Without the zone's file, the C library would silently use UTC, so it gets the current offset
+/// instead.
 fn zone_for_libc(zone: &TimeZone) -> String {
-    if let Some(name) = zone.iana_name().filter(|name| Path::new("/usr/share/zoneinfo").join(name).exists()) {
+    if let Some(name) = zone
+        .iana_name()
+        .filter(|name| Path::new("/usr/share/zoneinfo").join(name).exists())
+    {
         return name.to_owned();
     }
-    let offset = clock::local(clock::wall_ms(), zone).strftime("%:z").to_string();
+    let offset = clock::local(clock::wall_ms(), zone)
+        .strftime("%:z")
+        .to_string();
     // POSIX inverts the sign of the offset.
-    format!("LOCAL{}{}", if offset.starts_with('-') { '+' } else { '-' }, &offset[1..])
+    format!(
+        "LOCAL{}{}",
+        if offset.starts_with('-') { '+' } else { '-' },
+        &offset[1..]
+    )
 }

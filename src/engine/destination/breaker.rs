@@ -1,4 +1,5 @@
-//! A circuit breaker with exponential backoff. Its states avoid the words "open" and "closed", which describe destinations.
+//! A circuit breaker with exponential backoff. Its states avoid the words "open" and "closed",
+//! which describe destinations.
 
 use std::time::{Duration, Instant};
 
@@ -34,20 +35,33 @@ pub(super) enum BreakerState {
 impl CircuitBreaker {
     /// Creates a tripped breaker, with a trial due at once.
     pub(super) fn tripped(reason: &str, now: Instant) -> Self {
-        let trip = Trip { reason: reason.to_owned(), since: now, next_trial: Some(now) };
-        Self { trip: Some(trip), pause: Duration::ZERO, last_failure: None }
+        let trip = Trip {
+            reason: reason.to_owned(),
+            since: now,
+            next_trial: Some(now),
+        };
+        Self {
+            trip: Some(trip),
+            pause: Duration::ZERO,
+            last_failure: None,
+        }
     }
 
     pub(super) fn state(&self, now: Instant) -> BreakerState {
         match &self.trip {
             None => BreakerState::Passing,
-            Some(Trip { next_trial: Some(next_trial), .. }) if *next_trial <= now => BreakerState::Trial,
+            Some(Trip {
+                next_trial: Some(next_trial),
+                ..
+            }) if *next_trial <= now => BreakerState::Trial,
             Some(trip) => BreakerState::Tripped(trip.next_trial),
         }
     }
 
     pub(super) fn why_tripped(&self) -> Option<(&str, Option<Instant>)> {
-        self.trip.as_ref().map(|trip| (trip.reason.as_str(), trip.next_trial))
+        self.trip
+            .as_ref()
+            .map(|trip| (trip.reason.as_str(), trip.next_trial))
     }
 
     pub(super) fn start_trial(&mut self) {
@@ -63,14 +77,20 @@ impl CircuitBreaker {
         self.pause = (self.pause * 2).clamp(backoff.0, backoff.1);
         self.last_failure = Some(now);
         let since = self.tripped_since().unwrap_or(now);
-        self.trip = Some(Trip { reason: reason.to_owned(), since, next_trial: Some(now + self.pause) });
+        self.trip = Some(Trip {
+            reason: reason.to_owned(),
+            since,
+            next_trial: Some(now + self.pause),
+        });
     }
 
     /// Schedules another trial if the one in flight has neither succeeded nor failed.
     pub(super) fn inconclusive(&mut self, began: Instant, now: Instant) {
         if let Some(trip) = &mut self.trip
             && trip.next_trial.is_none()
-            && self.last_failure.is_none_or(|last_failure| last_failure <= began)
+            && self
+                .last_failure
+                .is_none_or(|last_failure| last_failure <= began)
         {
             trip.next_trial = Some(now + TRIAL_RETRY);
         }
@@ -93,7 +113,11 @@ impl CircuitBreaker {
     }
 
     pub(super) fn try_now(&mut self, now: Instant) {
-        if let Some(Trip { next_trial: Some(next_trial), .. }) = &mut self.trip {
+        if let Some(Trip {
+            next_trial: Some(next_trial),
+            ..
+        }) = &mut self.trip
+        {
             *next_trial = now;
         }
     }
@@ -102,8 +126,10 @@ impl CircuitBreaker {
         self.trip.as_ref().map(|trip| trip.since)
     }
 
-    /// Whether a request began before the last failure. If so, its outcome does not show whether the vendor has recovered.
+    /// Whether a request began before the last failure. If so, its outcome does not show whether
+    /// the vendor has recovered.
     pub(super) fn is_stale(&self, began: Instant) -> bool {
-        self.last_failure.is_some_and(|last_failure| began < last_failure)
+        self.last_failure
+            .is_some_and(|last_failure| began < last_failure)
     }
 }

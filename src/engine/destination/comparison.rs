@@ -1,5 +1,6 @@
-//! Paces the lookups of messages in doubt, such as those that were waiting in a backup. Each round asks the vendor about all of them.
-//! Rounds repeat, because lookups fail and vendors list messages late. The pauses grow, because most of the messages were never sent.
+//! Paces the lookups of messages in doubt, such as those that were waiting in a backup. Each round
+//! asks the vendor about all of them. Rounds repeat, because lookups fail and vendors list messages
+//! late. The pauses grow, because most of the messages were never sent.
 
 use std::time::{Duration, Instant};
 
@@ -15,14 +16,20 @@ pub(crate) struct Comparison {
 
 impl Default for Comparison {
     fn default() -> Self {
-        Self { last_row: 0, next_round: None, pause: PAUSE_MIN }
+        Self {
+            last_row: 0,
+            next_round: None,
+            pause: PAUSE_MIN,
+        }
     }
 }
 
 impl Comparison {
     /// The id of the inbox row after which the round continues. `None` between rounds.
     pub(crate) fn position(&self, now: Instant) -> Option<i64> {
-        self.next_round.is_none_or(|next| next <= now).then_some(self.last_row)
+        self.next_round
+            .is_none_or(|next| next <= now)
+            .then_some(self.last_row)
     }
 
     /// Moves the position to `next`, the next inbox row in doubt. `None` ends the round.

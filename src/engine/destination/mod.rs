@@ -1,5 +1,6 @@
-//! The dispatcher's view of a destination: free workers, rate limit and circuit breakers. This is plain data: it uses no locks or threads,
-//! and callers pass in the time. A turn changes a copy, which takes effect after the commit.
+//! The dispatcher's view of a destination: free workers, rate limit and circuit breakers. This is
+//! plain data: it uses no locks or threads, and callers pass in the time. A turn changes a copy,
+//! which takes effect after the commit.
 
 mod account;
 mod breaker;
@@ -24,12 +25,14 @@ use crate::policy::idempotency::Receiver;
 use crate::store::inbox::AccountState;
 
 const UNREACHABLE: Backoff = (Duration::from_secs(1), Duration::from_secs(60));
-/// The backoff after a denial of access. It is long, because repeated failed logins lock an account.
+/// The backoff after a denial of access. It is long, because repeated failed logins lock an
+/// account.
 const DENIED: Backoff = (Duration::from_secs(60), Duration::from_secs(600));
 /// How long to pause after a rate-limit response that does not say how long to wait.
 const SLOW_DOWN: Duration = Duration::from_secs(5);
 const SLOW_DOWN_MAX: Duration = Duration::from_secs(3_600);
-/// How much time a destination may make up after a late timer, by starting requests closer together than its rate allows.
+/// How much time a destination may make up after a late timer, by starting requests closer together
+/// than its rate allows.
 const CATCH_UP: Duration = Duration::from_millis(20);
 
 /// The sending state of one destination.
@@ -50,13 +53,16 @@ pub struct Destination {
     timeout: Duration,
     /// The end of a pause that the vendor asked for, and the reason.
     slow_until: Option<(Instant, String)>,
-    /// When the current unbroken series of refusals with status 503 began. `None` if the last response was not such a refusal.
+    /// When the current unbroken series of refusals with status 503 began. `None` if the last
+    /// response was not such a refusal.
     unavailable_since: Option<Instant>,
     /// Trips when connecting or logging in fails. Its trial is a probe, which risks no message.
     link: CircuitBreaker,
-    /// Trips after consecutive unknown outcomes. Each trial is one message, of a different kind if such a message is due.
+    /// Trips after consecutive unknown outcomes. Each trial is one message, of a different kind if
+    /// such a message is due.
     outcomes: CircuitBreaker,
-    /// The link may have caused the trip of `outcomes`. Once a probe succeeds, the destination counts as open, but still sends a trial first.
+    /// The link may have caused the trip of `outcomes`. Once a probe succeeds, the destination
+    /// counts as open, but still sends a trial first.
     blames_link: bool,
     /// Whether it is on record that the last response to an accepted message was no HTML document.
     pub(crate) has_answered_plainly: bool,
@@ -90,17 +96,23 @@ pub enum State<'a> {
     Open,
     /// Rate limited by the vendor: the reason and the end of the pause.
     Waiting(&'a str, Instant),
-    /// A circuit breaker has tripped: the reason and the next trial (`None` while one is in flight).
+    /// A circuit breaker has tripped: the reason and the next trial (`None` while one is in
+    /// flight).
     Closed(&'a str, Option<Instant>),
 }
 
 impl Destination {
-    /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with a probe, and then one trial message.
+    /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with a
+    /// probe, and then one trial message.
     pub fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
-        // Space requests 2% further apart than the rate requires, so that `CATCH_UP` cannot exceed the rate in any second.
+        // Space requests 2% further apart than the rate requires, so that `CATCH_UP` cannot exceed
+        // the rate in any second.
         let gap = settings.rate.map_or(Duration::ZERO, Rate::gap) * 51 / 50;
         let outcomes = match was_closed && settings.close_after_unknown > 0 {
-            true => CircuitBreaker::tripped("the circuit breaker had tripped when the agent stopped", now),
+            true => CircuitBreaker::tripped(
+                "the circuit breaker had tripped when the agent stopped",
+                now,
+            ),
             false => CircuitBreaker::default(),
         };
         Self {
@@ -164,7 +176,8 @@ impl Destination {
     }
 
     fn earliest(&self, now: Instant) -> Instant {
-        self.next_start.max(now.checked_sub(CATCH_UP).unwrap_or(now))
+        self.next_start
+            .max(now.checked_sub(CATCH_UP).unwrap_or(now))
     }
 
     fn take_worker(&mut self, now: Instant) {
@@ -208,7 +221,9 @@ impl Destination {
             }
             Outcome::Rejected { .. } => self.succeeded(kind, now),
             Outcome::Unknown { reason, .. } => self.learn_unknown(kind, began, reason, now),
-            Outcome::NotSent { kind: why, reason, .. } => {
+            Outcome::NotSent {
+                kind: why, reason, ..
+            } => {
                 self.outcomes.inconclusive(began, now);
                 if let Some(kind) = self.kind(kind) {
                     kind.breaker.inconclusive(began, now);
@@ -236,10 +251,18 @@ impl Destination {
         self.probing = false;
         match outcome {
             Ok(()) | Err(Outcome::Accepted { .. }) => self.link.resume(),
-            Err(Outcome::NotSent { kind: NotSentKind::Throttled(pause), reason, .. }) => {
+            Err(Outcome::NotSent {
+                kind: NotSentKind::Throttled(pause),
+                reason,
+                ..
+            }) => {
                 self.slow_down(pause.unwrap_or(SLOW_DOWN), reason, now);
             }
-            Err(Outcome::NotSent { kind: NotSentKind::Denied, reason, .. }) => {
+            Err(Outcome::NotSent {
+                kind: NotSentKind::Denied,
+                reason,
+                ..
+            }) => {
                 self.link.fail(now, DENIED, reason, now);
             }
             Err(
@@ -248,7 +271,8 @@ impl Destination {
                 | Outcome::Rejected { reason, .. },
             ) => {
                 self.link.fail(now, UNREACHABLE, reason, now);
-                // Recovery must follow the link, and not wait for the long backoff after unknown outcomes.
+                // Recovery must follow the link, and not wait for the long backoff after unknown
+                // outcomes.
                 self.outcomes.start_over(now);
                 self.blames_link = true;
             }
@@ -261,7 +285,11 @@ impl Destination {
         *self.comparison() = Default::default();
         let kinds = self.kinds.iter_mut().map(|kind| &mut kind.breaker);
         kinds
-            .chain([&mut self.link, &mut self.account.breaker, &mut self.outcomes])
+            .chain([
+                &mut self.link,
+                &mut self.account.breaker,
+                &mut self.outcomes,
+            ])
             .for_each(|breaker| breaker.try_now(now));
     }
 
@@ -274,7 +302,8 @@ impl Destination {
         self.account.restore(state, has_reports, now);
     }
 
-    /// When the outage began, if the destination is unreachable, unavailable, in account trouble, or CLOSED by unknown outcomes.
+    /// When the outage began, if the destination is unreachable, unavailable, in account trouble,
+    /// or CLOSED by unknown outcomes.
     pub(crate) fn down_since(&self) -> Option<Instant> {
         self.breakers_that_close()
             .filter_map(CircuitBreaker::tripped_since)
@@ -284,7 +313,11 @@ impl Destination {
 
     /// The current state.
     pub fn state(&self, now: Instant) -> State<'_> {
-        match (self.breakers_that_close().find_map(CircuitBreaker::why_tripped), &self.slow_until) {
+        match (
+            self.breakers_that_close()
+                .find_map(CircuitBreaker::why_tripped),
+            &self.slow_until,
+        ) {
             (Some((reason, next_try)), _) => State::Closed(reason, next_try),
             (None, Some((until, reason))) if now < *until => State::Waiting(reason, *until),
             _ => State::Open,
@@ -293,12 +326,18 @@ impl Destination {
 
     fn breakers_that_close(&self) -> impl Iterator<Item = &CircuitBreaker> {
         let has_recovered = self.blames_link && self.link.why_tripped().is_none();
-        [&self.link, &self.account.breaker].into_iter().chain((!has_recovered).then_some(&self.outcomes))
+        [&self.link, &self.account.breaker]
+            .into_iter()
+            .chain((!has_recovered).then_some(&self.outcomes))
     }
 
     fn slow_down(&mut self, pause: Duration, reason: &str, now: Instant) {
         let until = now + pause.min(SLOW_DOWN_MAX);
-        if self.slow_until.as_ref().is_none_or(|(known, _)| *known < until) {
+        if self
+            .slow_until
+            .as_ref()
+            .is_none_or(|(known, _)| *known < until)
+        {
             self.slow_until = Some((until, reason.to_owned()));
         }
     }

@@ -8,18 +8,20 @@ use crate::adapters::NoReports;
 use crate::config::{DestinationSettings, FollowUp};
 
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
-/// The next poll starts early once the vendor has accepted this many messages. It waits for that many because a vendor may block an
-/// agent that polls too often.
+/// The next poll starts early once the vendor has accepted this many messages. It waits for that
+/// many because a vendor may block an agent that polls too often.
 const EARLY_AFTER_ACCEPTED: u32 = 10;
 /// How long lookups pause after one has failed, or when no message is due for a lookup.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
-/// A placeholder row id, for lookups that `compat` starts without naming a message. No row has this id.
+/// A placeholder row id, for lookups that `compat` starts without naming a message. No row has this
+/// id.
 pub(crate) const UNNAMED: i64 = 0;
 
 #[derive(Clone, Debug)]
 pub(super) struct Polls {
     reports: Option<Fetching>,
-    /// How long lookups must keep returning "never received" before that answer is trusted. `None` if it is never trusted.
+    /// How long lookups must keep returning "never received" before that answer is trusted. `None`
+    /// if it is never trusted.
     trusted_after: Option<Duration>,
     /// When to search for a message to look up. `None` if the vendor has no lookups.
     next_look_up: Option<Instant>,
@@ -27,13 +29,16 @@ pub(super) struct Polls {
     looking_up: Vec<i64>,
     comparison: Comparison,
     follow_up: Option<FollowUp>,
-    /// Whether the last poll fetched reports instead of looking up a message. Fetches and lookups alternate while both are due.
+    /// Whether the last poll fetched reports instead of looking up a message. Fetches and lookups
+    /// alternate while both are due.
     fetched_last: bool,
     message_since_poll: bool,
     last_started: Instant,
-    /// Until this time, messages go before polls. If there is only one worker, this gives messages as much time as the last poll took.
+    /// Until this time, messages go before polls. If there is only one worker, this gives messages
+    /// as much time as the last poll took.
     messages_first_until: Instant,
-    /// Messages that the vendor says it never received, each with the time of the first such answer. The request may still be in transit.
+    /// Messages that the vendor says it never received, each with the time of the first such
+    /// answer. The request may still be in transit.
     never_received: Vec<(i64, Instant)>,
 }
 
@@ -53,8 +58,11 @@ struct Fetching {
 
 impl Fetching {
     fn due(&self) -> Option<Instant> {
-        let early = self.earliest.filter(|_| self.accepted >= EARLY_AFTER_ACCEPTED);
-        self.next.map(|next| early.map_or(next, |early| early.min(next)))
+        let early = self
+            .earliest
+            .filter(|_| self.accepted >= EARLY_AFTER_ACCEPTED);
+        self.next
+            .map(|next| early.map_or(next, |early| early.min(next)))
     }
 }
 
@@ -107,17 +115,27 @@ impl Polls {
 }
 
 impl Destination {
-    /// Whether a worker is free and the vendor is available. Unknown outcomes do not stop polls, because a poll can settle those messages.
+    /// Whether a worker is free and the vendor is available. Unknown outcomes do not stop polls,
+    /// because a poll can settle those messages.
     pub fn may_poll(&self, now: Instant) -> bool {
-        let is_slowed_down = self.slow_until.as_ref().is_some_and(|(until, _)| now < *until);
+        let is_slowed_down = self
+            .slow_until
+            .as_ref()
+            .is_some_and(|(until, _)| now < *until);
         self.free > 0 && !self.probing && !is_slowed_down && self.link.why_tripped().is_none()
     }
 
-    /// When the next fetch or lookup may start, or `None` if it must wait for an event. Polls count towards the rate limit, and use at most
-    /// half of the workers, rounded up.
+    /// When the next fetch or lookup may start, or `None` if it must wait for an event. Polls count
+    /// towards the rate limit, and use at most half of the workers, rounded up.
     pub(crate) fn next_poll(&self, now: Instant) -> Option<Instant> {
-        let due = self.polls.next_fetch().into_iter().chain(self.polls.next_look_up).min()?;
-        let has_room = self.may_poll(now) && self.polls.in_flight() < self.settings.threads.div_ceil(2);
+        let due = self
+            .polls
+            .next_fetch()
+            .into_iter()
+            .chain(self.polls.next_look_up)
+            .min()?;
+        let has_room =
+            self.may_poll(now) && self.polls.in_flight() < self.settings.threads.div_ceil(2);
         has_room.then(|| due.max(self.earliest(now)))
     }
 
@@ -144,7 +162,9 @@ impl Destination {
 
     /// If a fetch of reports is due, reserves a worker for it and returns true.
     pub fn start_fetch(&mut self, now: Instant) -> bool {
-        let Some(reports) = &mut self.polls.reports else { return false };
+        let Some(reports) = &mut self.polls.reports else {
+            return false;
+        };
         let is_time = reports.due().is_some_and(|due| due <= now);
         if is_time {
             (reports.next, reports.accepted) = (None, 0);
@@ -157,7 +177,9 @@ impl Destination {
     /// Records a fetch and frees its worker. `Ok(true)` means that more reports may be waiting.
     pub fn finish_fetch(&mut self, outcome: Result<bool, &NoReports>, now: Instant) {
         self.finish_poll(now);
-        let Some(reports) = &mut self.polls.reports else { return };
+        let Some(reports) = &mut self.polls.reports else {
+            return;
+        };
         let pause = match outcome {
             Ok(more) => {
                 reports.pause = reports.every;
@@ -165,11 +187,16 @@ impl Destination {
             }
             Err(refused) => {
                 reports.pause = (reports.pause * 2).min(FETCH_PAUSE_MAX).max(reports.every);
-                reports.pause.max(refused.wait.unwrap_or_default().min(FETCH_PAUSE_MAX))
+                reports
+                    .pause
+                    .max(refused.wait.unwrap_or_default().min(FETCH_PAUSE_MAX))
             }
         };
         reports.next = Some(now + pause);
-        reports.earliest = reports.early_interval.filter(|_| outcome.is_ok()).map(|interval| now + interval);
+        reports.earliest = reports
+            .early_interval
+            .filter(|_| outcome.is_ok())
+            .map(|interval| now + interval);
         reports.trouble = outcome.err().map(|refused| refused.reason.clone());
     }
 
@@ -180,7 +207,8 @@ impl Destination {
 
     pub(crate) fn look_up_is_next(&self, now: Instant) -> bool {
         let is_due = |next: Option<Instant>| next.is_some_and(|next| next <= now);
-        is_due(self.polls.next_look_up) && (self.polls.fetched_last || !is_due(self.polls.next_fetch()))
+        is_due(self.polls.next_look_up)
+            && (self.polls.fetched_last || !is_due(self.polls.next_fetch()))
     }
 
     pub(crate) fn comparison(&mut self) -> &mut Comparison {
@@ -192,7 +220,10 @@ impl Destination {
     }
 
     pub(crate) fn pause_look_ups(&mut self, wait: Option<Duration>, now: Instant) {
-        let until = now + wait.unwrap_or_default().clamp(LOOKUP_PAUSE, FETCH_PAUSE_MAX);
+        let until = now
+            + wait
+                .unwrap_or_default()
+                .clamp(LOOKUP_PAUSE, FETCH_PAUSE_MAX);
         self.polls.look_ups_paused_until = self.polls.look_ups_paused_until.max(until);
         self.look_up_at(until);
     }
@@ -219,11 +250,14 @@ impl Destination {
         self.polls.never_received.retain(|(known, _)| *known != id);
     }
 
-    /// Records a lookup and frees its worker. True if the vendor has reported "never received" for long enough to be trusted.
+    /// Records a lookup and frees its worker. True if the vendor has reported "never received" for
+    /// long enough to be trusted.
     pub fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
         self.finish_poll(now);
         let polls = &mut self.polls;
-        polls.looking_up.retain(|known| ![id, UNNAMED].contains(known));
+        polls
+            .looking_up
+            .retain(|known| ![id, UNNAMED].contains(known));
         if !never_received {
             polls.never_received.retain(|(known, _)| *known != id);
             return false;
@@ -235,6 +269,8 @@ impl Destination {
                 now
             }
         };
-        polls.trusted_after.is_some_and(|after| now.saturating_duration_since(since) >= after)
+        polls
+            .trusted_after
+            .is_some_and(|after| now.saturating_duration_since(since) >= after)
     }
 }

@@ -10,16 +10,27 @@ impl Destination {
         self.free == self.settings.threads
     }
 
-    /// The destinations for new settings. One that keeps its account keeps its state, also under a new name. All of `old` must be idle.
+    /// The destinations for new settings. One that keeps its account keeps its state, also under a
+    /// new name. All of `old` must be idle.
     pub(crate) fn reloaded(old: &[Self], settings: &Settings, now: Instant) -> Vec<Self> {
         let agents = old.iter().map(|one| one.agents).max().unwrap_or(1);
         let reload = |new: &DestinationSettings| {
-            let on_account = || old.iter().filter(|one| one.settings.account() == new.account());
+            let on_account = || {
+                old.iter()
+                    .filter(|one| one.settings.account() == new.account())
+            };
             let earlier = on_account()
                 .find(|one| one.settings.name == new.name)
-                .or_else(|| on_account().find(|one| settings.destination(&one.settings.name).is_none()));
-            let fresh = Self { agents, ..Self::new(new, false, now) };
-            earlier.map_or(fresh.clone(), |earlier| earlier.clone().with_settings_of(fresh, now))
+                .or_else(|| {
+                    on_account().find(|one| settings.destination(&one.settings.name).is_none())
+                });
+            let fresh = Self {
+                agents,
+                ..Self::new(new, false, now)
+            };
+            earlier.map_or(fresh.clone(), |earlier| {
+                earlier.clone().with_settings_of(fresh, now)
+            })
         };
         settings.destinations.iter().map(reload).collect()
     }
@@ -28,7 +39,17 @@ impl Destination {
         if self.settings == fresh.settings {
             return self;
         }
-        let Self { name, free, gap, timeout, close_after_unknown, polls, settings, receiver, .. } = fresh;
+        let Self {
+            name,
+            free,
+            gap,
+            timeout,
+            close_after_unknown,
+            polls,
+            settings,
+            receiver,
+            ..
+        } = fresh;
         let next_start = self.next_start.min(now + gap * self.agents);
         let mut kept = Self {
             name,
@@ -43,7 +64,8 @@ impl Destination {
             has_answered_plainly: false,
             ..self
         };
-        // The change may be the fix. The breakers stay tripped until a trial succeeds, so a failover goes on without a new delay.
+        // The change may be the fix. The breakers stay tripped until a trial succeeds, so a
+        // failover goes on without a new delay.
         kept.try_now(now);
         if close_after_unknown == 0 {
             kept.outcomes.succeed();

@@ -38,24 +38,34 @@ impl Ended {
             proof: NotSentProof::before_the_request(),
         };
         match self {
-            Well => Outcome::Accepted { code: "200".into(), vendor_ref: None },
-            Unknown => Outcome::Unknown { code: None, reason: "why".into() },
+            Well => Outcome::Accepted {
+                code: "200".into(),
+                vendor_ref: None,
+            },
+            Unknown => Outcome::Unknown {
+                code: None,
+                reason: "why".into(),
+            },
             Unreachable => not_sent(NotSentKind::Unreachable),
             Denied => not_sent(NotSentKind::Denied),
             Refused => not_sent(NotSentKind::Refused),
             Throttled(0) => not_sent(NotSentKind::Throttled(None)),
-            Throttled(seconds) => not_sent(NotSentKind::Throttled(Some(Duration::from_secs(seconds)))),
+            Throttled(seconds) => {
+                not_sent(NotSentKind::Throttled(Some(Duration::from_secs(seconds))))
+            }
         }
     }
 }
 
 fn destination(keys: &str, now: Instant) -> Destination {
-    let text = format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{keys}");
+    let text =
+        format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{keys}");
     let settings: Settings = text.parse().expect("settings");
     Destination::new(&settings.destinations[0], false, now)
 }
 
-/// A permit as text: `5` messages, `another kind`, `probe`, `at 7` (seconds), or `wait` for an event.
+/// A permit as text: `5` messages, `another kind`, `probe`, `at 7` (seconds), or `wait` for an
+/// event.
 fn words(permit: Permit, start: Instant) -> String {
     match permit {
         Permit::Messages(limit) => limit.to_string(),
@@ -79,7 +89,10 @@ fn play(keys: &str, table: &[(u64, Do, &str)]) -> Destination {
                 under_way.push((kind, now));
             }
             End(kind, ended) => {
-                let first = under_way.iter().position(|(sent, _)| *sent == kind).expect("it was sent");
+                let first = under_way
+                    .iter()
+                    .position(|(sent, _)| *sent == kind)
+                    .expect("it was sent");
                 let (_, began) = under_way.remove(first);
                 destination.finish_message(kind, began, &ended.outcome(), None, now);
             }
@@ -90,7 +103,10 @@ fn play(keys: &str, table: &[(u64, Do, &str)]) -> Destination {
             TryNow => destination.try_now(now),
         }
         let allowed = words(destination.permit(now), start);
-        assert_eq!(allowed, *expected, "line {line}: after {event:?} at {seconds} s");
+        assert_eq!(
+            allowed, *expected,
+            "line {line}: after {event:?} at {seconds} s"
+        );
     }
     destination
 }
@@ -103,7 +119,8 @@ fn f12_one_that_cannot_be_reached_is_probed_without_a_message() {
             (0, Send("A"), "2"),
             (0, Send("A"), "1"),
             (1, End("A", Unreachable), "at 2"),
-            (1, End("A", Unreachable), "at 2"), // began before the breaker tripped, so it is ignored
+            // began before the breaker tripped, so it is ignored
+            (1, End("A", Unreachable), "at 2"),
             (2, Look, "probe"),
             (2, Probe, "wait"), // one at a time
             (3, Probed(Unreachable), "at 5"),
@@ -179,9 +196,15 @@ fn a_lone_worker_gives_messages_as_much_time_as_a_slow_lookup_took() {
     let mut destination = destination("threads = 1", start);
     destination.start_look_up_of(7, at(0));
     destination.finish_look_up(7, false, at(10));
-    assert!(!destination.polls_go_first(at(30)), "no message has had its turn");
+    assert!(
+        !destination.polls_go_first(at(30)),
+        "no message has had its turn"
+    );
     destination.start_message("A", at(10));
-    assert_eq!([19, 20].map(|seconds| destination.polls_go_first(at(seconds))), [false, true]);
+    assert_eq!(
+        [19, 20].map(|seconds| destination.polls_go_first(at(seconds))),
+        [false, true]
+    );
 }
 
 #[test]
@@ -196,7 +219,8 @@ fn f21_unknown_outcomes_close_it_and_messages_go_alone_each_of_another_kind() {
             (1, End("A", Unknown), "2"),
             (1, End("A", Unknown), "3"),
             (1, End("B", Unknown), "at 61"),
-            (30, End("B", Unknown), "at 61"), // began before the breaker tripped, so it adds no backoff
+            // began before the breaker tripped, so it adds no backoff
+            (30, End("B", Unknown), "at 61"),
             (61, Look, "another kind"),
             (61, Send("C"), "wait"),
             (62, End("C", Refused), "at 63"), // this outcome neither passes nor fails the trial
@@ -205,12 +229,17 @@ fn f21_unknown_outcomes_close_it_and_messages_go_alone_each_of_another_kind() {
             (184, Send("A"), "wait"),
             (185, End("A", Unreachable), "at 186"),
             (186, Probe, "wait"),
-            (186, Probed(Well), "another kind"), // the breaker for unknown outcomes is still tripped
+            // the breaker for unknown outcomes is still tripped
+            (186, Probed(Well), "another kind"),
             (186, Send("B"), "wait"),
             (187, End("B", Unknown), "at 427"),
         ],
     );
-    assert_eq!(destination.unclear_kinds(), ["A", "C", "B"], "the one that was tried last is the last");
+    assert_eq!(
+        destination.unclear_kinds(),
+        ["A", "C", "B"],
+        "the one that was tried last is the last"
+    );
 }
 
 #[test]
@@ -220,7 +249,11 @@ fn f21_after_three_days_one_success_opens_it() {
     while now < 3 * 86_400 {
         pause = (pause * 2).min(3_600);
         let next: &'static str = format!("at {}", now + pause).leak();
-        table.extend([(now, Look, "another kind"), (now, Send("A"), "wait"), (now, End("A", Unknown), next)]);
+        table.extend([
+            (now, Look, "another kind"),
+            (now, Send("A"), "wait"),
+            (now, End("A", Unknown), next),
+        ]);
         (now, tries) = (now + pause, tries + 1);
     }
     assert!(tries < 80, "{tries} messages would be lost");
@@ -276,7 +309,10 @@ fn f35_a_kind_that_always_fails_waits_alone() {
     // The other two requests began before the breaker tripped, so the backoff does not grow.
     end(&mut destination, "BAD", 0, 4, Unknown);
     end(&mut destination, "BAD", 0, 5, Unknown);
-    assert_eq!(destination.kind_waits("BAD", at(5)), Some(Duration::from_secs(58)));
+    assert_eq!(
+        destination.kind_waits("BAD", at(5)),
+        Some(Duration::from_secs(58))
+    );
     assert_eq!(destination.closed_kinds().collect::<Vec<_>>(), ["BAD"]);
     assert_eq!(destination.kind_waits("GOOD", at(5)), None);
     // One trial at a time. However often it fails, the destination stays OPEN.
@@ -284,10 +320,16 @@ fn f35_a_kind_that_always_fails_waits_alone() {
     for _ in 0..20 {
         assert_eq!(destination.kind_waits("BAD", at(now)), None);
         destination.start_message("BAD", at(now));
-        assert_eq!(destination.kind_waits("BAD", at(now)), Some(Duration::from_secs(15)));
+        assert_eq!(
+            destination.kind_waits("BAD", at(now)),
+            Some(Duration::from_secs(15))
+        );
         end(&mut destination, "BAD", now, now, Unknown);
         assert_eq!(destination.permit(at(now)), Permit::Messages(5));
-        now += destination.kind_waits("BAD", at(now)).expect("it waits").as_secs();
+        now += destination
+            .kind_waits("BAD", at(now))
+            .expect("it waits")
+            .as_secs();
     }
     destination.start_message("BAD", at(now));
     end(&mut destination, "BAD", now, now, Well);
@@ -325,7 +367,10 @@ fn close_after_unknown_0_never_closes_also_not_after_an_outage() {
 fn one_that_was_closed_when_the_agent_ended_begins_with_a_probe_and_one_message() {
     let now = Instant::now();
     let text = "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n";
-    for (more, permit) in [("", Permit::OneOfAnotherKind), ("close_after_unknown = 0", Permit::Messages(5))] {
+    for (more, permit) in [
+        ("", Permit::OneOfAnotherKind),
+        ("close_after_unknown = 0", Permit::Messages(5)),
+    ] {
         let settings: Settings = format!("{text}{more}").parse().expect("settings");
         let mut destination = Destination::new(&settings.destinations[0], true, now);
         if more.is_empty() {
@@ -352,13 +397,25 @@ fn the_rate_holds_in_every_second_however_late_the_agent_looks() {
                 });
             }
             // Timers fire up to 20 ms late, at random.
-            seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            now += Duration::from_micros(if seed >> 63 == 0 { 100 } else { (seed >> 33) % 20_000 });
+            seed = seed
+                .wrapping_mul(6_364_136_223_846_793_005)
+                .wrapping_add(1_442_695_040_888_963_407);
+            now += Duration::from_micros(if seed >> 63 == 0 {
+                100
+            } else {
+                (seed >> 33) % 20_000
+            });
         }
-        let most = begun.windows(rate + 1).all(|window| window[rate] - window[0] >= Duration::from_secs(1));
+        let most = begun
+            .windows(rate + 1)
+            .all(|window| window[rate] - window[0] >= Duration::from_secs(1));
         assert!(most, "more than {rate} in one second");
         if rate <= 50 {
-            assert!(begun.len() >= rate * 5 * 95 / 100 - 1, "only {} of {rate} a second", begun.len());
+            assert!(
+                begun.len() >= rate * 5 * 95 / 100 - 1,
+                "only {} of {rate} a second",
+                begun.len()
+            );
         }
     }
 }
@@ -373,7 +430,10 @@ fn never_received_is_believed_only_of_the_last_request() {
     assert!(!destination.finish_look_up(7, true, at(0)));
     // An operator requeues the message, and the outcome is unknown again.
     destination.forget_look_ups(7);
-    assert!(!destination.finish_look_up(7, true, at(61)), "this request may still be on its way");
+    assert!(
+        !destination.finish_look_up(7, true, at(61)),
+        "this request may still be on its way"
+    );
     assert!(destination.finish_look_up(7, true, at(122)));
 }
 
@@ -393,6 +453,9 @@ fn agents_that_share_a_rate_have_equal_parts_of_it() {
             begins
         });
         let begun = begun.count() as u32 * agents;
-        assert!((180..=200).contains(&begun), "{begun} in 10 s with {agents} agents");
+        assert!(
+            (180..=200).contains(&begun),
+            "{begun} in 10 s with {agents} agents"
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Treats a vendor that refuses every request with status 503 as down, although it is reachable and no outcome is unknown.
+//! Treats a vendor that refuses every request with status 503 as down, although it is reachable and
+//! no outcome is unknown.
 
 use std::time::Instant;
 
@@ -7,16 +8,20 @@ use crate::model::message::{Outcome, Reply};
 use crate::model::reason::ReasonCode;
 
 impl Destination {
-    /// Records a response. Returns true if it and the previous one are both 503 refusals; a single 503 may concern only its message.
+    /// Records a response. Returns true if it and the previous one are both 503 refusals; a single
+    /// 503 may concern only its message.
     pub(crate) fn track_availability(&mut self, reply: &Reply, now: Instant) -> bool {
-        let Some(status) = reply.http_status else { return false };
+        let Some(status) = reply.http_status else {
+            return false;
+        };
         let is_unavailable = status == 503 && matches!(reply.outcome, Outcome::NotSent { .. });
         let since = self.unavailable_since;
         self.unavailable_since = is_unavailable.then(|| since.unwrap_or(now));
         is_unavailable && since.is_some()
     }
 
-    /// Pauses requests briefly, because messages can fail over only while their destination is not allowed to start a request.
+    /// Pauses requests briefly, because messages can fail over only while their destination is not
+    /// allowed to start a request.
     pub(crate) fn pause_while_unavailable(&mut self, now: Instant) {
         self.slow_down(
             SLOW_DOWN,

@@ -1,4 +1,5 @@
-//! The circuit breakers for unknown outcomes: one for the destination, and one for each message kind that fails while others succeed.
+//! The circuit breakers for unknown outcomes: one for the destination, and one for each message
+//! kind that fails while others succeed.
 
 use std::time::{Duration, Instant};
 
@@ -7,16 +8,19 @@ use super::breaker::{Backoff, BreakerState, CircuitBreaker};
 
 /// The backoff after unknown outcomes. It is long, because each trial may lose a message.
 const UNKNOWN: Backoff = (Duration::from_secs(60), Duration::from_secs(3_600));
-/// A kind's own breaker trips after this many consecutive unknown outcomes, provided that another kind has succeeded meanwhile.
+/// A kind's own breaker trips after this many consecutive unknown outcomes, provided that another
+/// kind has succeeded meanwhile.
 const KIND_UNKNOWN_MAX: u32 = 3;
-/// The most kinds to track. This bounds memory if an application makes every kind unique, for example by including an order id.
+/// The most kinds to track. This bounds memory if an application makes every kind unique, for
+/// example by including an order id.
 const KINDS_MAX: usize = 100;
 
 #[derive(Clone, Debug)]
 pub(super) struct Kind {
     name: String,
     unknown_in_a_row: u32,
-    /// Another kind has succeeded since this kind began to fail, so the destination is not at fault.
+    /// Another kind has succeeded since this kind began to fail, so the destination is not at
+    /// fault.
     others_succeed: bool,
     pub(super) breaker: CircuitBreaker,
 }
@@ -29,7 +33,13 @@ impl Destination {
 
     /// How long this kind's own breaker delays its messages.
     pub fn kind_waits(&self, kind: &str, now: Instant) -> Option<Duration> {
-        match self.kinds.iter().find(|known| known.name == kind)?.breaker.state(now) {
+        match self
+            .kinds
+            .iter()
+            .find(|known| known.name == kind)?
+            .breaker
+            .state(now)
+        {
             BreakerState::Passing | BreakerState::Trial => None,
             BreakerState::Tripped(Some(next_try)) => Some(next_try - now),
             // The trial in flight ends within the timeout.
@@ -44,7 +54,10 @@ impl Destination {
 
     /// Kinds whose own breaker has tripped.
     pub fn closed_kinds(&self) -> impl Iterator<Item = &str> {
-        self.kinds.iter().filter(|kind| kind.breaker.why_tripped().is_some()).map(|kind| kind.name.as_str())
+        self.kinds
+            .iter()
+            .filter(|kind| kind.breaker.why_tripped().is_some())
+            .map(|kind| kind.name.as_str())
     }
 
     pub(super) fn kind(&mut self, name: &str) -> Option<&mut Kind> {
@@ -71,7 +84,8 @@ impl Destination {
             None => Kind::new(kind),
         };
         known.unknown_in_a_row += 1;
-        // Once a kind's own breaker has tripped, its unknown outcomes no longer count towards the destination's breaker.
+        // Once a kind's own breaker has tripped, its unknown outcomes no longer count towards the
+        // destination's breaker.
         if known.breaker.why_tripped().is_some() {
             known.breaker.fail(began, UNKNOWN, reason, now);
         } else {
@@ -85,7 +99,8 @@ impl Destination {
         if self.is_unclear() || self.unknown_in_a_row >= self.close_after_unknown {
             self.blames_link &= self.outcomes.is_stale(began);
             self.outcomes.fail(began, UNKNOWN, reason, now);
-            self.look_up_at(now); // a lookup that finds these messages at the vendor can reopen the destination
+            // a lookup that finds these messages at the vendor can reopen the destination
+            self.look_up_at(now);
         }
     }
 
@@ -107,7 +122,12 @@ impl Destination {
 impl Kind {
     fn new(name: &str) -> Self {
         let breaker = CircuitBreaker::default();
-        Self { name: name.to_owned(), unknown_in_a_row: 0, others_succeed: false, breaker }
+        Self {
+            name: name.to_owned(),
+            unknown_in_a_row: 0,
+            others_succeed: false,
+            breaker,
+        }
     }
 
     fn trip_if_alone(&mut self, reason: &str, began: Instant, now: Instant) {

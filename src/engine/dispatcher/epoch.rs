@@ -1,7 +1,9 @@
-//! An epoch is a period in which the wall clock has not jumped. It is stored, so that it survives a restart within one boot.
+//! An epoch is a period in which the wall clock has not jumped. It is stored, so that it survives a
+//! restart within one boot.
 //!
-//! If a row was inserted in this epoch, its deadline was computed from the clock as it is set now. The time until that deadline is
-//! therefore right even if the clock is wrong, so the message need not wait until the clock is trusted (synchronised, or long steady).
+//! If a row was inserted in this epoch, its deadline was computed from the clock as it is set now.
+//! The time until that deadline is therefore right even if the clock is wrong, so the message need
+//! not wait until the clock is trusted (synchronised, or long steady).
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +13,8 @@ use crate::base::clock::{self, JUMP_MS, Now};
 use crate::model::message::Class;
 use crate::store::inbox::{Turn, Waiting};
 
-/// A message whose lifetime is at most this long would expire before the clock becomes trusted, or soon afterwards.
+/// A message whose lifetime is at most this long would expire before the clock becomes trusted, or
+/// soon afterwards.
 const SHORT_LIFE: Duration = clock::STEADY.saturating_add(Duration::from_secs(60));
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -22,7 +25,8 @@ pub(super) struct Epoch {
     since_ms: i64,
     /// The last inbox row from before the epoch.
     last_old_row: i64,
-    /// Whether the epoch replaced an earlier one in the same boot, as after a clock jump, or began at a time before the program was built.
+    /// Whether the epoch replaced an earlier one in the same boot, as after a clock jump, or began
+    /// at a time before the program was built.
     is_suspect: bool,
     is_trusted: bool,
 }
@@ -30,8 +34,9 @@ pub(super) struct Epoch {
 impl Epoch {
     /// At startup: loads the stored epoch, and tells the clock how long it has been steady.
     pub(super) fn resume(stored: Option<&str>, now: Now, mono: Instant) -> Option<Self> {
-        let epoch: Self =
-            serde_json::from_str(stored?).ok().filter(|epoch: &Self| epoch.boot_id == clock::boot_id())?;
+        let epoch: Self = serde_json::from_str(stored?)
+            .ok()
+            .filter(|epoch: &Self| epoch.boot_id == clock::boot_id())?;
         if !epoch.has_jumped(now, mono) {
             let age = Duration::from_millis(u64::try_from(now.ms - epoch.since_ms).unwrap_or(0));
             clock::set_steady_for(if epoch.is_trusted { clock::STEADY } else { age });
@@ -48,7 +53,10 @@ impl Epoch {
     ) -> rusqlite::Result<Self> {
         let epoch = match previous {
             Some(epoch) if !epoch.has_jumped(now, mono) && (now.trusted || !epoch.is_trusted) => {
-                Self { is_trusted: now.trusted, ..epoch.clone() }
+                Self {
+                    is_trusted: now.trusted,
+                    ..epoch.clone()
+                }
             }
             _ => Self {
                 boot_id: clock::boot_id().to_owned(),
@@ -74,14 +82,16 @@ impl Epoch {
         waiting.id > self.last_old_row
     }
 
-    /// Whether a due message may be sent although the clock is not trusted. It must be transactional, unexpired and inserted in this epoch.
+    /// Whether a due message may be sent although the clock is not trusted. It must be
+    /// transactional, unexpired and inserted in this epoch.
     /// If the epoch `is_suspect`, its lifetime must also be at most [`SHORT_LIFE`].
     pub(super) fn vouches_for(&self, waiting: &Waiting, taken_at_ms: i64, now_ms: i64) -> bool {
         let message = &waiting.message;
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         let inserted = self.since_ms - JUMP_MS..=taken_at_ms.saturating_add(JUMP_MS);
         let saw_it_arrive = self.includes(waiting) && inserted.contains(&message.created_at_ms);
-        let cannot_wait = deadline_ms.saturating_sub(message.created_at_ms) <= clock::ms(SHORT_LIFE);
+        let cannot_wait =
+            deadline_ms.saturating_sub(message.created_at_ms) <= clock::ms(SHORT_LIFE);
         message.class == Class::Transactional
             && saw_it_arrive
             && now_ms < deadline_ms

@@ -144,20 +144,31 @@ impl ToDispatcher {
 
     /// Why nothing is sent, as of the last turn.
     pub(crate) fn suspension(&self) -> Option<Suspension> {
-        self.suspension.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.suspension
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     pub(super) fn publish(&self, why: Option<Suspension>) {
-        *self.suspension.lock().unwrap_or_else(PoisonError::into_inner) = why;
+        *self
+            .suspension
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = why;
     }
 
-    /// Runs `work` in the next turn, and waits for the commit. `work` may run more than once. If it fails, its changes are rolled back.
+    /// Runs `work` in the next turn, and waits for the commit. `work` may run more than once. If it
+    /// fails, its changes are rolled back.
     pub fn write<T: Send + 'static>(
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, WriteError> {
         let (reply, answer) = crossbeam_channel::bounded(1);
-        self.send(Event::Write(Box::new(Work { work, done: None, reply })));
+        self.send(Event::Write(Box::new(Work {
+            work,
+            done: None,
+            reply,
+        })));
         #[cfg(debug_assertions)]
         while clock::simulated::wait() {
             match answer.try_recv() {
@@ -166,13 +177,21 @@ impl ToDispatcher {
                 Err(TryRecvError::Disconnected) => break,
             }
         }
-        channel::receive(&answer).unwrap_or_else(|| Err(WriteError::NotNow("the agent is stopping".into())))
+        channel::receive(&answer)
+            .unwrap_or_else(|| Err(WriteError::NotNow("the agent is stopping".into())))
     }
 
     /// Runs `work` in the next turn, without waiting for it. It is lost if that turn fails.
-    pub(crate) fn write_later(&self, work: impl FnMut(&Turn<'_>) -> rusqlite::Result<()> + Send + 'static) {
+    pub(crate) fn write_later(
+        &self,
+        work: impl FnMut(&Turn<'_>) -> rusqlite::Result<()> + Send + 'static,
+    ) {
         let (reply, _) = crossbeam_channel::bounded(1);
-        self.send(Event::Write(Box::new(Work { work, done: None, reply })));
+        self.send(Event::Write(Box::new(Work {
+            work,
+            done: None,
+            reply,
+        })));
     }
 
     /// Sends an event, which is dropped if the dispatcher has exited.
@@ -201,9 +220,9 @@ impl<F: FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send, T: Send> Write for Work<
     fn answer(self: Box<Self>, failed: Option<&str>) {
         let answer = match (failed, self.done) {
             (None, Some(done)) => done.map_err(WriteError::Refused),
-            (reason, _) => {
-                Err(WriteError::NotNow(reason.unwrap_or("the change was not committed").to_owned()))
-            }
+            (reason, _) => Err(WriteError::NotNow(
+                reason.unwrap_or("the change was not committed").to_owned(),
+            )),
         };
         let _ = self.reply.send(answer);
     }

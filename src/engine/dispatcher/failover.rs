@@ -1,8 +1,8 @@
 //! Moves messages with a neutral payload to their route's fallback while their destination is down.
 //! `tests/model/failover.rs` checks the rules.
 //!
-//! A turn moves only as many messages as the fallback can start at once. The backlog therefore stays at its own destination, which sends it
-//! after recovering.
+//! A turn moves only as many messages as the fallback can start at once. The backlog therefore
+//! stays at its own destination, which sends it after recovering.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,19 +24,20 @@ use crate::store::inbox::{self, Waiting, opt_outs};
 const EXAMINED_MAX: usize = 256;
 /// The most messages with a close deadline that one turn examines per urgency, ahead of the queue.
 const CLOSE_DEADLINES_MAX: u32 = 32;
-/// Messages that could not be moved are examined again after this time, plus [`RESCAN_PER_SKIPPED`] for each of them. The extra time bounds
-/// the cost of a large backlog.
+/// Messages that could not be moved are examined again after this time, plus [`RESCAN_PER_SKIPPED`]
+/// for each of them. The extra time bounds the cost of a large backlog.
 const RESCAN_AFTER: Duration = Duration::from_secs(1);
 const RESCAN_PER_SKIPPED: Duration = Duration::from_millis(2);
 
-/// Moves messages between destinations. It holds no message state, so it needs no rollback after a failed commit.
+/// Moves messages between destinations. It holds no message state, so it needs no rollback after a
+/// failed commit.
 pub(super) struct Failover {
     directions: Vec<Direction>,
     demand: FailoverDemand,
 }
 
-/// The destinations that are down and have no movable message left in the inbox. Relays claim more of their messages from shared outboxes,
-/// so that the fallback has messages to send.
+/// The destinations that are down and have no movable message left in the inbox. Relays claim more
+/// of their messages from shared outboxes, so that the fallback has messages to send.
 #[derive(Clone, Default)]
 pub(crate) struct FailoverDemand(Arc<Mutex<Vec<DestinationName>>>);
 
@@ -45,9 +46,11 @@ struct Direction {
     fallback: Fallback,
     from: usize,
     to: usize,
-    /// True if this direction leads from the fallback to the route's destination. Messages that have failed over return without a delay.
+    /// True if this direction leads from the fallback to the route's destination. Messages that
+    /// have failed over return without a delay.
     is_return: bool,
-    /// For each urgency, the position of the last unmovable message. The next scan resumes after it.
+    /// For each urgency, the position of the last unmovable message. The next scan resumes after
+    /// it.
     skipped: HashMap<i64, QueuePosition>,
     rescan_at: Option<Instant>,
     /// A message has left its own destination during the current outage.
@@ -56,34 +59,63 @@ struct Direction {
 
 impl FailoverDemand {
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|one| one.as_str() == name)
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .iter()
+            .any(|one| one.as_str() == name)
     }
 }
 
 impl Failover {
     pub(super) fn new(settings: &Settings, demand: FailoverDemand) -> Self {
-        let index = |name: &str| settings.destinations.iter().position(|one| one.name == name);
-        let both_directions = |fallback: &Fallback| {
-            let (primary, other) = (index(&fallback.route.destination)?, index(&fallback.destination)?);
-            Some([(primary, other, false), (other, primary, true)].map(|(from, to, is_return)| Direction {
-                fallback: fallback.clone(),
-                from,
-                to,
-                is_return,
-                skipped: HashMap::new(),
-                rescan_at: None,
-                has_moved: false,
-            }))
+        let index = |name: &str| {
+            settings
+                .destinations
+                .iter()
+                .position(|one| one.name == name)
         };
-        Self { directions: settings.fallbacks.iter().filter_map(both_directions).flatten().collect(), demand }
+        let both_directions =
+            |fallback: &Fallback| {
+                let (primary, other) = (
+                    index(&fallback.route.destination)?,
+                    index(&fallback.destination)?,
+                );
+                Some([(primary, other, false), (other, primary, true)].map(
+                    |(from, to, is_return)| Direction {
+                        fallback: fallback.clone(),
+                        from,
+                        to,
+                        is_return,
+                        skipped: HashMap::new(),
+                        rescan_at: None,
+                        has_moved: false,
+                    },
+                ))
+            };
+        Self {
+            directions: settings
+                .fallbacks
+                .iter()
+                .filter_map(both_directions)
+                .flatten()
+                .collect(),
+            demand,
+        }
     }
 
-    /// The time for which a destination has been down belongs to the destination, so it survives this.
+    /// The time for which a destination has been down belongs to the destination, so it survives
+    /// this.
     pub(super) fn reconfigure(&mut self, settings: &Settings) {
         let old = std::mem::replace(self, Self::new(settings, self.demand.clone()));
         for new in &mut self.directions {
-            let is_same = |old: &&Direction| old.fallback == new.fallback && old.is_return == new.is_return;
-            new.has_moved = old.directions.iter().find(is_same).is_some_and(|old| old.has_moved);
+            let is_same =
+                |old: &&Direction| old.fallback == new.fallback && old.is_return == new.is_return;
+            new.has_moved = old
+                .directions
+                .iter()
+                .find(is_same)
+                .is_some_and(|old| old.has_moved);
         }
     }
 
@@ -113,15 +145,19 @@ impl Failover {
             .filter(|direction| direction.has_moved)
             .map(|direction| (&destinations[direction.from], &destinations[direction.to]))
             .filter(|(from, to)| !from.paused && !to.paused && to.down_since().is_none())
-            .map(|(from, to)| ActiveFailover { from: from.name.to_string(), to: to.name.to_string() })
+            .map(|(from, to)| ActiveFailover {
+                from: from.name.to_string(),
+                to: to.name.to_string(),
+            })
             .collect()
     }
 }
 
 impl Planner<'_> {
-    /// Returns a `Postponed` outcome to replace one that could end the message before it can move to the route's other destination. There
-    /// are two cases: repeated 503 refusals, which must not use up its attempts, and an opt-out that the worker finds after a failover,
-    /// which may cover only the fallback. The next claim checks that opt-out again.
+    /// Returns a `Postponed` outcome to replace one that could end the message before it can move
+    /// to the route's other destination. There are two cases: repeated 503 refusals, which must not
+    /// use up its attempts, and an opt-out that the worker finds after a failover, which may cover
+    /// only the fallback. The next claim checks that opt-out again.
     pub(super) fn spare_for_failover(
         &self,
         destination: &mut Destination,
@@ -129,32 +165,60 @@ impl Planner<'_> {
     ) -> rusqlite::Result<Option<Outcome>> {
         let (reply, settings) = (&done.finished.reply, self.rules.policy.settings());
         if destination.track_availability(reply, self.mono)
-            && let Outcome::NotSent { kind: NotSentKind::Refused, code, reason, proof } =
-                reply.outcome.clone()
+            && let Outcome::NotSent {
+                kind: NotSentKind::Refused,
+                code,
+                reason,
+                proof,
+            } = reply.outcome.clone()
             && let Some(fallback) = route::fallback(settings, &done.kind)
             && [fallback.route.destination.as_str(), &fallback.destination]
                 .contains(&destination.name.as_str())
             && render::is_neutral(settings, &self.turn.input(done.id)?)
         {
             destination.pause_while_unavailable(self.mono);
-            return Ok(Some(Outcome::NotSent { kind: NotSentKind::Postponed, code, reason, proof }));
+            return Ok(Some(Outcome::NotSent {
+                kind: NotSentKind::Postponed,
+                code,
+                reason,
+                proof,
+            }));
         }
-        if let Outcome::NotSent { kind: NotSentKind::NotAllowed, reason, .. } = &reply.outcome
+        if let Outcome::NotSent {
+            kind: NotSentKind::NotAllowed,
+            reason,
+            ..
+        } = &reply.outcome
             && Reason::parse(reason).code == ReasonCode::Consent
             && origin(self.turn, &self.turn.input(done.id)?.message_id)?.is_some()
-            && let Outcome::NotSent { code, reason, proof, .. } = reply.outcome.clone()
+            && let Outcome::NotSent {
+                code,
+                reason,
+                proof,
+                ..
+            } = reply.outcome.clone()
         {
-            return Ok(Some(Outcome::NotSent { kind: NotSentKind::Postponed, code, reason, proof }));
+            return Ok(Some(Outcome::NotSent {
+                kind: NotSentKind::Postponed,
+                code,
+                reason,
+                proof,
+            }));
         }
         Ok(None)
     }
 
     pub(super) fn opt_out(&self, message: &Message) -> rusqlite::Result<Option<String>> {
         let opt_outs = opt_outs::of_recipient(self.turn, message, self.region)?;
-        Ok(consent::judge_at(self.rules.policy.settings(), &opt_outs, message))
+        Ok(consent::judge_at(
+            self.rules.policy.settings(),
+            &opt_outs,
+            message,
+        ))
     }
 
-    /// Moves a message back to its original destination, unless the recipient has opted out there too.
+    /// Moves a message back to its original destination, unless the recipient has opted out there
+    /// too.
     pub(super) fn return_to_origin(&self, waiting: &Waiting) -> rusqlite::Result<Placement> {
         let origin = origin(self.turn, &waiting.message.message_id)?;
         if let Some(origin) = origin.filter(|origin| *origin != waiting.message.destination)
@@ -167,37 +231,48 @@ impl Planner<'_> {
         Ok(Placement::Stays)
     }
 
-    /// A moved message as its original destination would send it, with the channels that the fallback lacks. `same_text` compares this.
+    /// A moved message as its original destination would send it, with the channels that the
+    /// fallback lacks. `same_text` compares this.
     pub(super) fn before_failover(&self, waiting: &Waiting) -> rusqlite::Result<Option<Message>> {
         if route::fallback(self.rules.policy.settings(), &waiting.message.kind).is_none() {
             return Ok(None);
         }
         match origin(self.turn, &waiting.message.message_id)? {
-            Some(origin) if origin != waiting.message.destination => {
-                Ok(self.render_for(waiting, &origin)?.map(|(_, message)| message))
-            }
+            Some(origin) if origin != waiting.message.destination => Ok(self
+                .render_for(waiting, &origin)?
+                .map(|(_, message)| message)),
             _ => Ok(None),
         }
     }
 
-    /// Renders the message for the destination `to`. Returns `None` if it must not be moved, or cannot be rendered for `to`.
+    /// Renders the message for the destination `to`. Returns `None` if it must not be moved, or
+    /// cannot be rendered for `to`.
     fn render_for(
         &self,
         waiting: &Waiting,
         to: &DestinationName,
     ) -> rusqlite::Result<Option<(Rendered, Message)>> {
         let (turn, settings) = (self.turn, self.rules.policy.settings());
-        let may_move =
-            render::is_neutral(settings, &waiting.message) && turn.was_never_received(waiting.id)?;
+        let may_move = render::is_neutral(settings, &waiting.message)
+            && turn.was_never_received(waiting.id)?;
         if !may_move {
             return Ok(None);
         }
         let input = turn.input(waiting.id)?;
         let settings = &turn.settings_to_render(waiting.id, settings)?;
         let is_rendered = !render::is_needed(settings, &waiting.message, waiting.message_type);
-        let rendered = render::moved(settings, &input, is_rendered.then_some(&waiting.message), to).ok();
+        let rendered = render::moved(
+            settings,
+            &input,
+            is_rendered.then_some(&waiting.message),
+            to,
+        )
+        .ok();
         Ok(rendered.map(|rendered| {
-            let moved = rendered.apply(Message { destination: to.clone(), ..input });
+            let moved = rendered.apply(Message {
+                destination: to.clone(),
+                ..input
+            });
             (rendered, moved)
         }))
     }
@@ -212,7 +287,9 @@ fn free_slots(destination: &Destination, now: Instant) -> usize {
 }
 
 fn is_down_for(destination: &Destination, time: Duration, now: Instant) -> bool {
-    destination.down_since().is_some_and(|since| now.saturating_duration_since(since) >= time)
+    destination
+        .down_since()
+        .is_some_and(|since| now.saturating_duration_since(since) >= time)
 }
 
 #[derive(PartialEq)]
@@ -233,8 +310,15 @@ enum Scan {
 impl Direction {
     fn capacity(&mut self, destinations: &[Destination], now: Instant) -> usize {
         let from = &destinations[self.from];
-        let is_down =
-            is_down_for(from, if self.is_return { Duration::ZERO } else { self.fallback.after }, now);
+        let is_down = is_down_for(
+            from,
+            if self.is_return {
+                Duration::ZERO
+            } else {
+                self.fallback.after
+            },
+            now,
+        );
         self.has_moved &= is_down;
         // If the destination that is down may send a trial message now, nothing moves in this turn.
         if is_down && !from.paused && free_slots(from, now) == 0 {
@@ -260,7 +344,10 @@ impl Direction {
         let to = &plan.destinations[self.to].name;
 
         let mut examined = 0;
-        for urgency in inbox::queue_heads(turn, from)?.into_iter().map(|head| head.urgency) {
+        for urgency in inbox::queue_heads(turn, from)?
+            .into_iter()
+            .map(|head| head.urgency)
+        {
             let close = turn.due_by_deadline(from, urgency, CLOSE_DEADLINES_MAX)?;
             let mut moved = 0;
             for waiting in close {
@@ -288,9 +375,11 @@ impl Direction {
 
                 match self.render_if_movable(planner, plan, &waiting)? {
                     None => self.skip(urgency, position, planner.mono),
-                    // Start the next turn at once: if the message is SKIPPED, no request ends to trigger one.
+                    // Start the next turn at once: if the message is SKIPPED, no request ends to
+                    // trigger one.
                     Some(rendered) => {
-                        plan.more |= self.move_one(planner, &waiting, to, &rendered)? == Placement::Moved
+                        plan.more |=
+                            self.move_one(planner, &waiting, to, &rendered)? == Placement::Moved
                     }
                 }
             }
@@ -332,11 +421,16 @@ impl Direction {
         plan: &Plan,
         waiting: &Waiting,
     ) -> rusqlite::Result<Option<Rendered>> {
-        let (turn, settings, to) =
-            (planner.turn, planner.rules.policy.settings(), &plan.destinations[self.to]);
+        let (turn, settings, to) = (
+            planner.turn,
+            planner.rules.policy.settings(),
+            &plan.destinations[self.to],
+        );
         let message = &waiting.message;
-        let has_lost_lease =
-            plan.leases.iter().any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
+        let has_lost_lease = plan
+            .leases
+            .iter()
+            .any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
         let own = origin(turn, &message.message_id)?.unwrap_or_else(|| message.destination.clone());
         // Of the fallback's own messages, only those move that an earlier route has assigned to it.
         if self.is_return && own != to.name && turn.may_have_named_its_destination(waiting)? {
@@ -346,16 +440,32 @@ impl Direction {
         let may_move = route::fallback(settings, &message.kind) == Some(&self.fallback)
             && !has_lost_lease
             && (own == to.name
-                || is_down_for(&plan.destinations[self.from], self.fallback.after, planner.mono))
-            && matches!(planner.judge(message, to, planner.is_timed_by_arrival(waiting)?), Verdict::Go(_));
+                || is_down_for(
+                    &plan.destinations[self.from],
+                    self.fallback.after,
+                    planner.mono,
+                ))
+            && matches!(
+                planner.judge(message, to, planner.is_timed_by_arrival(waiting)?),
+                Verdict::Go(_)
+            );
         if !may_move {
             return Ok(None);
         }
-        let Some((rendered, moved)) = planner.render_for(waiting, &to.name)? else { return Ok(None) };
-        // Opt-outs at the message's original destination still apply, and may cover a channel that only the fallback would use.
+        let Some((rendered, moved)) = planner.render_for(waiting, &to.name)? else {
+            return Ok(None);
+        };
+        // Opt-outs at the message's original destination still apply, and may cover a channel that
+        // only the fallback would use.
         let is_opted_out_there = planner.opt_out(&moved)?.is_some()
-            || planner.opt_out(&Message { destination: own, ..moved })?.is_some();
-        // If the recipient has opted out at both destinations, move the message anyway, so that it is SKIPPED now, not after the outage.
+            || planner
+                .opt_out(&Message {
+                    destination: own,
+                    ..moved
+                })?
+                .is_some();
+        // If the recipient has opted out at both destinations, move the message anyway, so that it
+        // is SKIPPED now, not after the outage.
         Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
     }
 }

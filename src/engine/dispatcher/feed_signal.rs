@@ -1,9 +1,11 @@
-//! Wakes the threads that wait for new result events after a commit. While none waits, this costs the dispatcher one uncontended lock.
+//! Wakes the threads that wait for new result events after a commit. While none waits, this costs
+//! the dispatcher one uncontended lock.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// The longest single wait. It is needed because committing a delivery report for an unfinished message, which is rare, wakes nobody.
+/// The longest single wait. It is needed because committing a delivery report for an unfinished
+/// message, which is rare, wakes nobody.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 /// Long polls may use half of the connections that an API listener accepts.
 const LONG_POLLS_MAX: usize = 16;
@@ -24,12 +26,14 @@ struct State {
 }
 
 impl FeedSignal {
-    /// Call this before reading the feed, and pass the result to [`Self::wait`], so that no commit in between is missed.
+    /// Call this before reading the feed, and pass the result to [`Self::wait`], so that no commit
+    /// in between is missed.
     pub(crate) fn version(&self) -> u64 {
         self.lock().version
     }
 
-    /// Waits until there may be new events, for at most `timeout`. Returns false once the agent has stopped.
+    /// Waits until there may be new events, for at most `timeout`. Returns false once the agent has
+    /// stopped.
     pub(crate) fn wait(&self, version: u64, timeout: Duration) -> bool {
         let mut state = self.lock();
         state.waiters += 1;

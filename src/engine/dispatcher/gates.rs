@@ -15,7 +15,8 @@ use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::recovery::adopt;
 use crate::store::inbox::{Waiting, opt_outs};
 
-/// The checks run in this order until one does not pass. `within_limits` counts the message against the limits, so it must stay last.
+/// The checks run in this order until one does not pass. `within_limits` counts the message against
+/// the limits, so it must stay last.
 const GATES: [Gate; 12] = [
     source_not_suspended,
     lease_is_valid,
@@ -31,7 +32,8 @@ const GATES: [Gate; 12] = [
     within_limits,
 ];
 
-/// How long a message is postponed while its shared outbox is not responding. The wait ends early if the outbox responds.
+/// How long a message is postponed while its shared outbox is not responding. The wait ends early
+/// if the outbox responds.
 const NO_LEASE_DELAY_MS: i64 = 5_000;
 
 type Gate = fn(&Planner<'_>, &mut Candidate<'_>) -> rusqlite::Result<Decision>;
@@ -51,7 +53,11 @@ enum Decision {
 
 impl Decision {
     fn pass_unless(is_recorded: bool) -> Self {
-        if is_recorded { Self::Recorded } else { Self::Pass }
+        if is_recorded {
+            Self::Recorded
+        } else {
+            Self::Pass
+        }
     }
 }
 
@@ -74,7 +80,10 @@ struct Candidate<'a> {
 
 impl Candidate<'_> {
     fn must_begin_before(&mut self, limit: Instant) {
-        self.begin_before = Some(self.begin_before.map_or(limit, |earlier| earlier.min(limit)));
+        self.begin_before = Some(
+            self.begin_before
+                .map_or(limit, |earlier| earlier.min(limit)),
+        );
     }
 }
 
@@ -98,16 +107,24 @@ impl Planner<'_> {
         for gate in GATES {
             match gate(self, &mut candidate)? {
                 Decision::Pass => continue,
-                Decision::Postpone { until_ms, reason } => self.turn.postpone(id, until_ms, &reason)?,
-                Decision::End(status, reason) => {
-                    self.turn.move_on(id, Status::Pending, status, Some(&reason)).map(drop)?
+                Decision::Postpone { until_ms, reason } => {
+                    self.turn.postpone(id, until_ms, &reason)?
                 }
+                Decision::End(status, reason) => self
+                    .turn
+                    .move_on(id, Status::Pending, status, Some(&reason))
+                    .map(drop)?,
                 Decision::Recorded => {}
             }
             return Ok(Admission::Stopped);
         }
 
-        let Candidate { waiting, begin_before, is_timed_by_arrival, .. } = candidate;
+        let Candidate {
+            waiting,
+            begin_before,
+            is_timed_by_arrival,
+            ..
+        } = candidate;
         let cleared_at = opt_outs::cursor(self.turn)?;
         if !self.turn.claim(id)? {
             return Ok(Admission::Stopped);
@@ -124,7 +141,9 @@ impl Planner<'_> {
     pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
         Ok(!self.now.trusted
             && !self.rules.policy.is_late(&waiting.message, self.now.ms)
-            && self.epoch.vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
+            && self
+                .epoch
+                .vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
     }
 
     pub(super) fn judge(
@@ -134,9 +153,14 @@ impl Planner<'_> {
         is_timed_by_arrival: bool,
     ) -> Verdict {
         if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
-            let reason = ReasonCode::KindWaits
-                .with(format_args!("recent messages of kind {} had unknown outcomes", message.kind));
-            return Verdict::Wait { until_ms: self.now.ms + clock::ms(wait), reason };
+            let reason = ReasonCode::KindWaits.with(format_args!(
+                "recent messages of kind {} had unknown outcomes",
+                message.kind
+            ));
+            return Verdict::Wait {
+                until_ms: self.now.ms + clock::ms(wait),
+                reason,
+            };
         }
         match self.rules.policy.judge(message, Stage::Claim, self.now) {
             Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
@@ -146,21 +170,31 @@ impl Planner<'_> {
 }
 
 /// Postpones the message while its source is suspended for schema drift.
-fn source_not_suspended(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+fn source_not_suspended(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     planner
         .turn
         .postpone_if_suspended(candidate.waiting.id, &candidate.waiting.source)
         .map(Decision::pass_unless)
 }
 
-/// Postpones the message if the lease has ended, because the shared outbox may then give it to another agent.
-fn lease_is_valid(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+/// Postpones the message if the lease has ended, because the shared outbox may then give it to
+/// another agent.
+fn lease_is_valid(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     if candidate.lease_end.is_none_or(|end| planner.mono < end) {
         return Ok(Decision::Pass);
     }
     let source = &candidate.waiting.source;
     let reason = ReasonCode::Outbox.with(format_args!("the outbox of {source} is not responding"));
-    Ok(Decision::Postpone { until_ms: planner.now.ms + NO_LEASE_DELAY_MS, reason })
+    Ok(Decision::Postpone {
+        until_ms: planner.now.ms + NO_LEASE_DELAY_MS,
+        reason,
+    })
 }
 
 /// Applies a cancellation that arrived while an earlier attempt was in flight.
@@ -168,16 +202,27 @@ fn not_cancelled_in_flight(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    planner.turn.apply_late_cancel(candidate.waiting.id).map(Decision::pass_unless)
+    planner
+        .turn
+        .apply_late_cancel(candidate.waiting.id)
+        .map(Decision::pass_unless)
 }
 
 /// Blocks the message while its outbox may have an unread request to cancel or reschedule it.
-fn requests_were_read(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
-    Ok(Decision::pass_unless(!planner.requests.admits(planner.turn, &candidate.waiting)?))
+fn requests_were_read(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    Ok(Decision::pass_unless(
+        !planner.requests.admits(planner.turn, &candidate.waiting)?,
+    ))
 }
 
 /// Lets a message in doubt pass only if the vendor would still deduplicate the request.
-fn not_in_doubt(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+fn not_in_doubt(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     let (turn, id) = (planner.turn, candidate.waiting.id);
     match turn.doubt(id)? {
         None => Ok(Decision::Pass),
@@ -187,26 +232,38 @@ fn not_in_doubt(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlit
                 candidate.must_begin_before(planner.mono + time_left);
                 Ok(Decision::Pass)
             }
-            Some(Err(cause)) => {
-                turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| Decision::Recorded)
-            }
+            Some(Err(cause)) => turn
+                .stop_retries(id, Status::Pending, Some(&cause.to_string()))
+                .map(|()| Decision::Recorded),
         },
-        // `release` would have cleared this doubt, so the message returned to the queue some other way. Hold it again.
-        Some(Cause::Restore | Cause::Unrecorded) => {
-            turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| Decision::Recorded)
-        }
+        // `release` would have cleared this doubt, so the message returned to the queue some other
+        // way. Hold it again.
+        Some(Cause::Restore | Cause::Unrecorded) => turn
+            .hold(&[id], adopt::MAY_BE_SENT)
+            .map(|()| Decision::Recorded),
     }
 }
 
 /// A copy from `resend` is cancelled if its original turns out not to have failed.
-fn copy_is_still_needed(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
-    let reason = planner.turn.needless_copy(candidate.waiting.id, &candidate.waiting.message)?;
-    Ok(reason.map_or(Decision::Pass, |reason| Decision::End(Status::Cancelled, reason)))
+fn copy_is_still_needed(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    let reason = planner
+        .turn
+        .needless_copy(candidate.waiting.id, &candidate.waiting.message)?;
+    Ok(reason.map_or(Decision::Pass, |reason| {
+        Decision::End(Status::Cancelled, reason)
+    }))
 }
 
-/// Renders a message that was not rendered at ingest, such as one queued by an earlier version of Onceward. Otherwise a template could be
-/// sent unrendered, or content that is marked as advertising could escape the rules for advertising.
-fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+/// Renders a message that was not rendered at ingest, such as one queued by an earlier version of
+/// Onceward. Otherwise a template could be sent unrendered, or content that is marked as
+/// advertising could escape the rules for advertising.
+fn can_be_rendered(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     let (settings, waiting) = (planner.rules.policy.settings(), &mut candidate.waiting);
     if !render::is_needed(settings, &waiting.message, waiting.message_type) {
         return Ok(Decision::Pass);
@@ -221,16 +278,26 @@ fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusq
             Ok(Decision::Pass)
         }
         Err(unfit) => {
-            planner.turn.store_rendered(waiting.id, &render::invalid(settings, &input))?;
+            planner
+                .turn
+                .store_rendered(waiting.id, &render::invalid(settings, &input))?;
             Ok(Decision::End(Status::Parked, unfit.reason))
         }
     }
 }
 
-/// After a change of `[agent] region`, a template's filters would take the recipient for a number of another country.
-fn keeps_its_number(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+/// After a change of `[agent] region`, a template's filters would take the recipient for a number
+/// of another country.
+fn keeps_its_number(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     let Waiting { id, message, .. } = &mut candidate.waiting;
-    let destination = planner.rules.policy.settings().destination(message.destination.as_str());
+    let destination = planner
+        .rules
+        .policy
+        .settings()
+        .destination(message.destination.as_str());
     if destination.is_some_and(|destination| destination.reads_numbers_late())
         && let Some(number) = planner.turn.former_number(*id)?
     {
@@ -239,22 +306,36 @@ fn keeps_its_number(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rus
     Ok(Decision::Pass)
 }
 
-/// Skips the message if its recipient has opted out. If the opt-out covers only the fallback, moves the message back instead.
-fn not_opted_out(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+/// Skips the message if its recipient has opted out. If the opt-out covers only the fallback, moves
+/// the message back instead.
+fn not_opted_out(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     Ok(match planner.opt_out(&candidate.waiting.message)? {
         None => Decision::Pass,
-        Some(_) if planner.return_to_origin(&candidate.waiting)? == Placement::Moved => Decision::Recorded,
+        Some(_) if planner.return_to_origin(&candidate.waiting)? == Placement::Moved => {
+            Decision::Recorded
+        }
         Some(reason) => Decision::End(Status::Skipped, reason),
     })
 }
 
-/// Checks the send time, the deadline, lateness, the hours for advertising, and the allowed recipients of a test environment.
-fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+/// Checks the send time, the deadline, lateness, the hours for advertising, and the allowed
+/// recipients of a test environment.
+fn policy_allows_it_now(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     candidate.is_timed_by_arrival = planner.is_timed_by_arrival(&candidate.waiting)?;
     Ok(
-        match planner.judge(&candidate.waiting.message, candidate.destination, candidate.is_timed_by_arrival)
-        {
-            // The worker cannot check this deadline against an untrusted wall clock, so convert it to monotonic time.
+        match planner.judge(
+            &candidate.waiting.message,
+            candidate.destination,
+            candidate.is_timed_by_arrival,
+        ) {
+            // The worker cannot check this deadline against an untrusted wall clock, so convert it
+            // to monotonic time.
             Verdict::Go(Some(deadline_ms)) if candidate.is_timed_by_arrival => {
                 candidate.must_begin_before(
                     planner.mono + Duration::from_millis(deadline_ms.abs_diff(planner.now.ms)),
@@ -269,8 +350,12 @@ fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) ->
     )
 }
 
-/// After a reboot, a clock that has fallen behind makes an old message look fresh. If its age matters, it waits until the clock is trusted.
-fn age_is_known(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+/// After a reboot, a clock that has fallen behind makes an old message look fresh. If its age
+/// matters, it waits until the clock is trusted.
+fn age_is_known(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
     let waiting = &candidate.waiting;
     if !planner.now.trusted
         && planner.rules.policy.depends_on_age(&waiting.message)
@@ -283,8 +368,13 @@ fn age_is_known(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlit
 }
 
 /// Counts the message against `[limits]`, and holds it if it exceeds one.
-fn within_limits(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
-    let Some(limiter) = &planner.limiter else { return Ok(Decision::Pass) };
+fn within_limits(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    let Some(limiter) = &planner.limiter else {
+        return Ok(Decision::Pass);
+    };
     let (waiting, settings) = (&candidate.waiting, planner.rules.policy.settings());
     let unmoved = planner.before_failover(waiting)?;
     Ok(Decision::pass_unless(!limiter.admit(

@@ -43,7 +43,8 @@ impl Housekeeping {
     }
 
     pub(super) fn reconfigure(&mut self, settings: &Settings) {
-        (self.retention, self.event_retention) = (settings.retention.clone(), EventRetention::new(settings));
+        (self.retention, self.event_retention) =
+            (settings.retention.clone(), EventRetention::new(settings));
     }
 
     pub(super) fn has_never_run(&self) -> bool {
@@ -51,7 +52,8 @@ impl Housekeeping {
     }
 
     pub(super) fn is_due(&self, mono: Instant) -> bool {
-        self.last_run.is_none_or(|(at, _)| mono.saturating_duration_since(at) >= INTERVAL)
+        self.last_run
+            .is_none_or(|(at, _)| mono.saturating_duration_since(at) >= INTERVAL)
     }
 
     pub(super) fn committed(&mut self, mono: Instant, now: Now) {
@@ -65,7 +67,8 @@ impl Housekeeping {
         self.next_heartbeat.is_some_and(|next| next <= mono)
     }
 
-    /// Expires messages and deletes old data. `is_copy` means that the inbox was restored or copied, and waits for `adopt`.
+    /// Expires messages and deletes old data. `is_copy` means that the inbox was restored or
+    /// copied, and waits for `adopt`.
     pub(super) fn expire(&mut self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
         let turn = planner.turn;
         turn.check_can_record(&mut self.checked_schema)?;
@@ -84,16 +87,30 @@ impl Housekeeping {
         if let Some(limiter) = &planner.limiter {
             planner.attempt("delete old counts of [limits]", |_| limiter.expire())?;
         }
-        // A restored or copied inbox may not know that a message was already sent, so nothing may expire until `adopt`.
+        // A restored or copied inbox may not know that a message was already sent, so nothing may
+        // expire until `adopt`.
         if planner.now.trusted && !is_copy {
             turn.expire(EXPIRED_MAX)?;
-            planner.attempt("apply max_age", |turn| self.expire_by_age(turn, &planner.rules.policy))?;
-            planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
+            planner.attempt("apply max_age", |turn| {
+                self.expire_by_age(turn, &planner.rules.policy)
+            })?;
+            planner.attempt("expire fallbacks", |turn| {
+                turn.expire_fallbacks(EXPIRED_MAX)
+            })?;
             let settings = planner.rules.policy.settings();
-            let has_reports =
-                |name: &str| settings.destination(name).is_some_and(|one| one.capabilities().has_reports());
-            if settings.destinations.iter().any(|one| has_reports(&one.name)) {
-                planner.attempt("look for overdue results", |turn| turn.mark_overdue_results(has_reports))?;
+            let has_reports = |name: &str| {
+                settings
+                    .destination(name)
+                    .is_some_and(|one| one.capabilities().has_reports())
+            };
+            if settings
+                .destinations
+                .iter()
+                .any(|one| has_reports(&one.name))
+            {
+                planner.attempt("look for overdue results", |turn| {
+                    turn.mark_overdue_results(has_reports)
+                })?;
             }
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
             planner.attempt("end undecided messages", |turn| {
@@ -103,15 +120,21 @@ impl Housekeeping {
             if self.is_heartbeat_due(planner.mono) {
                 planner.attempt("delete old unused input", |turn| turn.delete_ended_unused())?;
             }
-            planner.attempt("delete old events", |turn| turn.expire_events(self.event_retention))?;
+            planner.attempt("delete old events", |turn| {
+                turn.expire_events(self.event_retention)
+            })?;
         }
-        if self.last_run.is_some_and(|last| has_jumped(last, (planner.mono, planner.now))) {
+        if self
+            .last_run
+            .is_some_and(|last| has_jumped(last, (planner.mono, planner.now)))
+        {
             turn.forget_waits()?;
         }
         Ok(())
     }
 
-    /// The claim enforces `max_age`. This expires messages that are not being claimed, as during an outage.
+    /// The claim enforces `max_age`. This expires messages that are not being claimed, as during an
+    /// outage.
     fn expire_by_age(&mut self, turn: &Turn<'_>, policy: &Policy) -> rusqlite::Result<()> {
         if policy.settings().max_ages.is_empty() {
             return Ok(());
@@ -125,8 +148,13 @@ impl Housekeeping {
     }
 }
 
-/// Records the active failovers, and parks rows that are so damaged that the query for due messages would never return them.
-pub(super) fn check_destinations(turn: &Turn<'_>, failover: &Failover, plan: &Plan) -> rusqlite::Result<()> {
+/// Records the active failovers, and parks rows that are so damaged that the query for due messages
+/// would never return them.
+pub(super) fn check_destinations(
+    turn: &Turn<'_>,
+    failover: &Failover,
+    plan: &Plan,
+) -> rusqlite::Result<()> {
     turn.show_failovers(&failover.active(&plan.destinations))?;
     plan.destinations
         .iter()

@@ -1,8 +1,9 @@
 //! The agent's main loop, and the only writer of `inbox.db`.
 //!
-//! Each turn writes the pending events and the next claims in one synced transaction, and only then replies and assigns jobs. Memory
-//! changes only after the commit, so any turn can be rolled back. Start with `turn.rs`. `gates.rs` lists the checks before a claim,
-//! `events.rs` has the input, `trouble.rs` handles failed commits, and `reload.rs` new settings.
+//! Each turn writes the pending events and the next claims in one synced transaction, and only then
+//! replies and assigns jobs. Memory changes only after the commit, so any turn can be rolled back.
+//! Start with `turn.rs`. `gates.rs` lists the checks before a claim, `events.rs` has the input,
+//! `trouble.rs` handles failed commits, and `reload.rs` new settings.
 
 mod epoch;
 mod events;
@@ -54,7 +55,10 @@ use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::waker::Wakers;
 
 /// A job for a worker.
-#[expect(clippy::large_enum_variant, reason = "nearly every job is the large one")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "nearly every job is the large one"
+)]
 pub enum Job {
     /// Sends a message whose SENDING row is on disk. The request must start before the given time.
     Send(Sending, Message, Option<Instant>),
@@ -111,8 +115,8 @@ pub struct Dispatcher {
 }
 
 impl Dispatcher {
-    /// Recovers the inbox: messages that were in flight at the last stop become ERROR, unless a report settles them. If `sends` is false,
-    /// no requests are made.
+    /// Recovers the inbox: messages that were in flight at the last stop become ERROR, unless a
+    /// report settles them. If `sends` is false, no requests are made.
     pub fn start(
         mut inbox: Inbox,
         settings: &Settings,
@@ -124,8 +128,9 @@ impl Dispatcher {
         let (now, mono) = (clock::now(), clock::mono());
         inbox.region = settings.agent.region;
         let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
-        let Recovered { closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)
-            .map_err(|error| DbError::new(inbox.path(), error))?;
+        let Recovered { closed, shared } =
+            clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)
+                .map_err(|error| DbError::new(inbox.path(), error))?;
         let (events, receiver) = unbounded();
         let opt_outs = OptOutSync::start(rules.opt_outs.clone(), &mut inbox, settings.agent.region);
         let handle = ToDispatcher::new(events, opt_outs);
@@ -139,10 +144,15 @@ impl Dispatcher {
                 .map(|settings| Destination::new(settings, closed.contains(&settings.name), mono))
                 .collect(),
             stored_states: vec![DestinationState::default(); workers.len()],
-            // Leases start expired, so that nothing from a shared outbox is sent until its relay has reached the database.
+            // Leases start expired, so that nothing from a shared outbox is sent until its relay
+            // has reached the database.
             leases: shared
                 .into_iter()
-                .map(|source| SourcePermission { source, until: mono, agents: 1 })
+                .map(|source| SourcePermission {
+                    source,
+                    until: mono,
+                    agents: 1,
+                })
                 .collect(),
             workers,
             rules,
@@ -155,7 +165,10 @@ impl Dispatcher {
             trouble: Some(Trouble::new(mono)),
             epoch,
             failover: Failover::new(settings, handle.failover_demand.clone()),
-            pause_gate: PauseGate::new(settings.sources.iter().map(|source| source.name.clone()), mono),
+            pause_gate: PauseGate::new(
+                settings.sources.iter().map(|source| source.name.clone()),
+                mono,
+            ),
             reloaded: None,
             next_turn: mono,
         };
@@ -168,7 +181,12 @@ impl Dispatcher {
         loop {
             let wait = self.next_turn.saturating_duration_since(clock::mono());
             let first = channel::receive_within(&self.events, wait);
-            match self.handle.health.clone().guard(Thread::Dispatcher, || self.turn(first)) {
+            match self
+                .handle
+                .health
+                .clone()
+                .guard(Thread::Dispatcher, || self.turn(first))
+            {
                 Some(false) => {}
                 Some(true) => return self.handle.opt_outs.close(),
                 None => {

@@ -1,8 +1,10 @@
 //! Keeps the opt-out index in `inbox.db` up to date with `suppress` in `outbox.db`.
 //!
-//! A thread that needs a current index calls [`ToDispatcher::sync_opt_outs`]. That thread reads and parses the changes, and the dispatcher
-//! writes them in batches. If the change log does not continue from the last entry that the index has applied (its cursor), one of the
-//! files was restored. The index and `suppress` then each receive the opt-outs that only the other has, and nothing is removed.
+//! A thread that needs a current index calls [`ToDispatcher::sync_opt_outs`]. That thread reads and
+//! parses the changes, and the dispatcher writes them in batches. If the change log does not
+//! continue from the last entry that the index has applied (its cursor), one of the files was
+//! restored. The index and `suppress` then each receive the opt-outs that only the other has, and
+//! nothing is removed.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -36,7 +38,8 @@ pub(crate) enum SyncError {
 type Commit<'a> = &'a mut dyn FnMut(Update) -> Result<(), WriteError>;
 
 /// Syncs the index on behalf of any thread of the agent.
-/// The running dispatcher must not wait for the lock on `state`, because the thread that holds it may be waiting for a commit.
+/// The running dispatcher must not wait for the lock on `state`, because the thread that holds it
+/// may be waiting for a commit.
 pub(crate) struct OptOutSync {
     pub(crate) region: Region,
     list: Arc<OptOutList>,
@@ -48,7 +51,8 @@ pub(crate) struct OptOutSync {
 #[derive(Default)]
 struct State {
     readers: Option<Readers>,
-    /// The index's position in the change log after the last sync. `None` if that sync failed, or none has run.
+    /// The index's position in the change log after the last sync. `None` if that sync failed, or
+    /// none has run.
     synced: Option<LogPosition>,
 }
 
@@ -63,18 +67,24 @@ impl ToDispatcher {
         &self,
         query: impl FnOnce(&Connection) -> rusqlite::Result<T>,
     ) -> Result<T, DbError> {
-        let OptOutSync { inbox_path, inbox_place, .. } = &*self.opt_outs;
+        let OptOutSync {
+            inbox_path,
+            inbox_place,
+            ..
+        } = &*self.opt_outs;
         query(&Inbox::reopen_reader(inbox_path, inbox_place)?)
             .map_err(|error| DbError::new(inbox_path, error))
     }
 
     /// Returns once the index contains every opt-out that was committed before the call.
     pub(crate) fn sync_opt_outs(&self) -> Result<(), SyncError> {
-        self.opt_outs.sync(&mut |update| self.write(move |turn| turn.update_opt_outs(&update)))
+        self.opt_outs
+            .sync(&mut |update| self.write(move |turn| turn.update_opt_outs(&update)))
     }
 
-    /// Returns the recipient's current opt-outs. `cleared_at` is the log position at which the claim found that none blocks the message. If
-    /// the log is still at that position, returns an empty list.
+    /// Returns the recipient's current opt-outs. `cleared_at` is the log position at which the
+    /// claim found that none blocks the message. If the log is still at that position, returns an
+    /// empty list.
     pub(crate) fn recheck_opt_outs(
         &self,
         message: &Message,
@@ -84,16 +94,23 @@ impl ToDispatcher {
         if cleared_at == Some(sync.list.head()?.position) {
             return Ok(Vec::new());
         }
-        // Keep the lock while reading the index. Otherwise another sync could be halfway through replacing an opt-out, with the DELETE
-        // applied but not yet the INSERT.
+        // Keep the lock while reading the index. Otherwise another sync could be halfway through
+        // replacing an opt-out, with the DELETE applied but not yet the INSERT.
         let mut state = lock(&sync.state);
-        sync.sync_locked(&mut state, &mut |update| self.write(move |turn| turn.update_opt_outs(&update)))?;
-        Ok(index::of_recipient(&sync.readers(&mut state)?.inbox, message, sync.region)?)
+        sync.sync_locked(&mut state, &mut |update| {
+            self.write(move |turn| turn.update_opt_outs(&update))
+        })?;
+        Ok(index::of_recipient(
+            &sync.readers(&mut state)?.inbox,
+            message,
+            sync.region,
+        )?)
     }
 }
 
 impl OptOutSync {
-    /// Runs the first sync, before the dispatcher owns `inbox`. A failure is only logged, because the next sync tries again.
+    /// Runs the first sync, before the dispatcher owns `inbox`. A failure is only logged, because
+    /// the next sync tries again.
     pub(super) fn start(list: Arc<OptOutList>, inbox: &mut Inbox, region: Region) -> Self {
         let sync = Self {
             region,
@@ -104,23 +121,27 @@ impl OptOutSync {
         };
         let mut commit = |update| {
             let turn = inbox.begin(clock::wall_ms(), "");
-            let committed = turn.and_then(|turn| turn.update_opt_outs(&update).and_then(|()| turn.commit()));
+            let committed =
+                turn.and_then(|turn| turn.update_opt_outs(&update).and_then(|()| turn.commit()));
             Ok(committed.inspect_err(|_| inbox.distrust_wal())?)
         };
-        if let Err(error) = systemd::extending_timeout("indexing opt-outs", || sync.sync(&mut commit)) {
+        if let Err(error) =
+            systemd::extending_timeout("indexing opt-outs", || sync.sync(&mut commit))
+        {
             log::warn!("{error}. Messages wait until the opt-outs are indexed");
         }
         sync
     }
 
-    /// Closes the read-only connections. If they were the last to close, SQLite would leave the WAL files behind.
+    /// Closes the read-only connections. If they were the last to close, SQLite would leave the WAL
+    /// files behind.
     pub(super) fn close(&self) {
         self.list.close();
         if let Ok(mut state) = self.state.try_lock() {
             *state = State::default();
         }
-        // Open and close a writable connection, so that SQLite removes the WAL. A leftover WAL would corrupt a backup that is later
-        // copied over the database file.
+        // Open and close a writable connection, so that SQLite removes the WAL. A leftover WAL
+        // would corrupt a backup that is later copied over the database file.
         if self.list.check_place().is_ok() {
             let _ = OUTBOX.open(self.path(), Use::Application);
         }
@@ -130,8 +151,11 @@ impl OptOutSync {
     pub(crate) fn trim_log(&self) -> Result<(), DbError> {
         let failed = |error| DbError::new(self.path(), error);
         let cursor = match &*lock(&self.state) {
-            State { readers: Some(readers), synced: Some(cursor) }
-                if cursor.seq > 0 && change_log::needs_trim(&readers.outbox, *cursor).map_err(failed)? =>
+            State {
+                readers: Some(readers),
+                synced: Some(cursor),
+            } if cursor.seq > 0
+                && change_log::needs_trim(&readers.outbox, *cursor).map_err(failed)? =>
             {
                 *cursor
             }
@@ -188,12 +212,18 @@ impl OptOutSync {
         change_log::install(&mut outbox).map_err(|error| DbError::new(self.path(), error))
     }
 
-    /// Records in both databases which regions were used to parse phone numbers, so that the index can be rebuilt from either.
-    /// Returns all of these regions.
-    fn remember_regions(&self, readers: &Readers, commit: Commit<'_>) -> Result<Vec<Region>, SyncError> {
+    /// Records in both databases which regions were used to parse phone numbers, so that the index
+    /// can be rebuilt from either. Returns all of these regions.
+    fn remember_regions(
+        &self,
+        readers: &Readers,
+        commit: Commit<'_>,
+    ) -> Result<Vec<Region>, SyncError> {
         let all = search::regions(&readers.outbox, Some(&readers.inbox), self.region)?;
-        let lacks_some =
-            |known: Vec<Region>| all.iter().any(|one| *one != Region::KOREA && !known.contains(one));
+        let lacks_some = |known: Vec<Region>| {
+            all.iter()
+                .any(|one| *one != Region::KOREA && !known.contains(one))
+        };
         if lacks_some(index::regions(&readers.inbox)?) {
             commit(Update::RememberRegions(all.clone()))?;
         }
@@ -218,7 +248,10 @@ impl OptOutSync {
             let batch = change_log::read(&readers.outbox, position, regions)?;
             cursor = batch.cursor;
             if cursor != Some(position) {
-                commit(Update::Apply { changes: batch.changes, cursor })?;
+                commit(Update::Apply {
+                    changes: batch.changes,
+                    cursor,
+                })?;
             }
             if let Some(last) = cursor.filter(|_| !batch.has_more) {
                 return Ok(last);
@@ -226,14 +259,16 @@ impl OptOutSync {
         }
     }
 
-    /// Gives `suppress` and the index the opt-outs that only the other has. Returns the log position from before the merge.
+    /// Gives `suppress` and the index the opt-outs that only the other has. Returns the log
+    /// position from before the merge.
     fn merge(
         &self,
         readers: &Readers,
         regions: &[Region],
         commit: Commit<'_>,
     ) -> Result<LogPosition, SyncError> {
-        let start = change_log::head(&readers.outbox)?.ok_or_else(|| db::other("suppress_log is empty"))?;
+        let start =
+            change_log::head(&readers.outbox)?.ok_or_else(|| db::other("suppress_log is empty"))?;
         let restored = rows::merge_index(&OUTBOX.open(self.path(), Use::Own)?, &readers.inbox)?;
         if restored > 0 {
             log::warn!(
@@ -252,10 +287,19 @@ fn index_all(
     commit: Commit<'_>,
 ) -> Result<LogPosition, SyncError> {
     for page in rows::pages(outbox) {
-        let changes = page?.into_iter().map(|row| Change::Add(Entry::new(row, regions))).collect();
-        commit(Update::Apply { changes, cursor: None })?;
+        let changes = page?
+            .into_iter()
+            .map(|row| Change::Add(Entry::new(row, regions)))
+            .collect();
+        commit(Update::Apply {
+            changes,
+            cursor: None,
+        })?;
     }
-    commit(Update::Apply { changes: Vec::new(), cursor: Some(cursor) })?;
+    commit(Update::Apply {
+        changes: Vec::new(),
+        cursor: Some(cursor),
+    })?;
     Ok(cursor)
 }
 

@@ -1,37 +1,47 @@
-//! Blocks sending after the process starts or resumes from a freeze, until the relays have checked the shared outboxes for
-//! `pause --all-servers`. Messages from local outboxes need no lease, so nothing else would stop them. The wait is bounded, because those
-//! messages must be sent even while the shared database is down.
+//! Blocks sending after the process starts or resumes from a freeze, until the relays have checked
+//! the shared outboxes for `pause --all-servers`. Messages from local outboxes need no lease, so
+//! nothing else would stop them. The wait is bounded, because those messages must be sent even
+//! while the shared database is down.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// How long a read of the pauses counts as recent. `pause --all-servers` waits equally long for the agents to confirm.
+/// How long a read of the pauses counts as recent. `pause --all-servers` waits equally long for the
+/// agents to confirm.
 const READ_VALID_FOR: Duration = Duration::from_secs(2);
-/// The longest time for which sending is blocked. It is enough for a relay to notice a broken connection and to retry.
+/// The longest time for which sending is blocked. It is enough for a relay to notice a broken
+/// connection and to retry.
 const WAIT_MAX: Duration = Duration::from_secs(3);
 /// A longer gap between turns counts as a freeze. Normally there is a turn every second.
 const FROZEN_AFTER: Duration = Duration::from_secs(3);
 pub(super) const RECHECK: Duration = Duration::from_millis(50);
 
-/// For each source, the time at which its relay began its last complete read of the pauses in the shared outbox.
+/// For each source, the time at which its relay began its last complete read of the pauses in the
+/// shared outbox.
 #[derive(Clone, Default)]
 pub(crate) struct PauseReads(Arc<Mutex<HashMap<String, Instant>>>);
 
 impl PauseReads {
     /// Call this only once the pauses that were read are durable in the inbox.
     pub(crate) fn report(&self, source: &str, began: Instant) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(source.to_owned(), began);
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(source.to_owned(), began);
     }
 
     fn is_recent(&self, source: &str, now: Instant) -> bool {
         let reads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        reads.get(source).is_some_and(|began| now < *began + READ_VALID_FOR)
+        reads
+            .get(source)
+            .is_some_and(|began| now < *began + READ_VALID_FOR)
     }
 }
 
 pub(super) struct PauseGate {
-    /// For each shared source, when to stop waiting for its relay to read the pauses. `None` while the last read is recent.
+    /// For each shared source, when to stop waiting for its relay to read the pauses. `None` while
+    /// the last read is recent.
     deadlines: Vec<(String, Option<Instant>)>,
     last_turn: Instant,
     was_late: bool,
@@ -56,7 +66,10 @@ impl PauseGate {
             let running = deadline.filter(|_| !was_frozen);
             *deadline = (!reads.is_recent(source, now)).then(|| running.unwrap_or(now + WAIT_MAX));
         }
-        self.is_open = self.deadlines.iter().all(|(_, deadline)| deadline.is_none_or(|end| end <= now));
+        self.is_open = self
+            .deadlines
+            .iter()
+            .all(|(_, deadline)| deadline.is_none_or(|end| end <= now));
         self.last_turn = now;
     }
 }

@@ -44,10 +44,11 @@ pub(super) struct Plan {
 pub(super) struct Claim {
     pub(super) destination: usize,
     pub(super) waiting: Waiting,
-    /// The request must start before this time: the earliest of the lease's end, the idempotency window's end and, if
-    /// `is_timed_by_arrival`, the message's deadline.
+    /// The request must start before this time: the earliest of the lease's end, the idempotency
+    /// window's end and, if `is_timed_by_arrival`, the message's deadline.
     pub(super) begin_before: Option<Instant>,
-    /// Whether the message is sent although the clock is not trusted, because [`Epoch::vouches_for`] allows it.
+    /// Whether the message is sent although the clock is not trusted, because
+    /// [`Epoch::vouches_for`] allows it.
     pub(super) is_timed_by_arrival: bool,
     /// The cursor of the opt-out index at the time of the claim.
     pub(super) cleared_at: Option<LogPosition>,
@@ -71,40 +72,81 @@ impl<'a> Planner<'a> {
         turn: &'a Turn<'a>,
         rules: &'a Rules,
         workers: &'a [Workers],
-        ToDispatcher { health, requests, opt_outs, .. }: &'a ToDispatcher,
+        ToDispatcher {
+            health,
+            requests,
+            opt_outs,
+            ..
+        }: &'a ToDispatcher,
         epoch: &'a Epoch,
         limiter: Option<Limiter<'a>>,
         (now, mono): (Now, Instant),
     ) -> Self {
-        Self { turn, rules, workers, health, requests, epoch, limiter, region: opt_outs.region, now, mono }
+        Self {
+            turn,
+            rules,
+            workers,
+            health,
+            requests,
+            epoch,
+            limiter,
+            region: opt_outs.region,
+            now,
+            mono,
+        }
     }
 
     pub(super) fn apply(&self, event: &mut Event, plan: &mut Plan) -> rusqlite::Result<()> {
         match event {
             Event::Finished(done) => self.finish(done, plan),
-            Event::Probed { destination, outcome } => {
+            Event::Probed {
+                destination,
+                outcome,
+            } => {
                 plan.destinations[*destination].finish_probe(outcome.as_ref().copied(), self.mono);
                 Ok(())
             }
-            Event::Fetched { destination, outcome } => {
+            Event::Fetched {
+                destination,
+                outcome,
+            } => {
                 plan.destinations[*destination].finish_fetch(outcome.as_ref().copied(), self.mono);
                 Ok(())
             }
-            Event::LookedUp { destination, id, message_id, answer } => {
-                self.looked_up(&mut plan.destinations[*destination], *id, message_id, answer.as_ref())
-            }
+            Event::LookedUp {
+                destination,
+                id,
+                message_id,
+                answer,
+            } => self.looked_up(
+                &mut plan.destinations[*destination],
+                *id,
+                message_id,
+                answer.as_ref(),
+            ),
             Event::Write(work) => work.apply(self.turn),
             Event::Permission(shared) => {
                 plan.leases.retain(|known| known.source != shared.source);
                 plan.leases.push(shared.clone());
-                let agents = plan.leases.iter().map(|shared| shared.agents).max().unwrap_or(1);
-                plan.destinations.iter_mut().for_each(|one| one.agents = agents);
+                let agents = plan
+                    .leases
+                    .iter()
+                    .map(|shared| shared.agents)
+                    .max()
+                    .unwrap_or(1);
+                plan.destinations
+                    .iter_mut()
+                    .for_each(|one| one.agents = agents);
                 Ok(())
             }
             Event::TryNow(name) => {
-                let wanted =
-                    |one: &&mut Destination| name.as_ref().is_none_or(|name| one.name.as_str() == name);
-                plan.destinations.iter_mut().filter(wanted).for_each(|one| one.try_now(self.mono));
+                let wanted = |one: &&mut Destination| {
+                    name.as_ref().is_none_or(|name| one.name.as_str() == name)
+                };
+                plan.destinations
+                    .iter_mut()
+                    .filter(wanted)
+                    .for_each(|one| one.try_now(self.mono));
                 Ok(())
             }
             Event::Stop | Event::End => Ok(()),
@@ -115,9 +157,14 @@ impl<'a> Planner<'a> {
         let destination = &mut plan.destinations[done.destination];
         let finished = self.review_html(destination, &done.finished)?;
         let reply = &finished.reply;
-        let own_fault = destination.account.attribute(done.id, done.began, &finished);
+        let own_fault = destination
+            .account
+            .attribute(done.id, done.began, &finished);
         let spared = self.spare_for_failover(destination, done)?;
-        let outcome = own_fault.as_ref().or(spared.as_ref()).unwrap_or(&reply.outcome);
+        let outcome = own_fault
+            .as_ref()
+            .or(spared.as_ref())
+            .unwrap_or(&reply.outcome);
         destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
         destination.forget_look_ups(done.id);
         let unknown = match self.workers[done.destination].vendor.deduplicates() {
@@ -127,16 +174,25 @@ impl<'a> Planner<'a> {
         };
         if unknown != Unknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
             let elapsed = self.mono.saturating_duration_since(done.began);
-            self.turn.add_retry_doubt(done.id, destination.receiver.doubt(elapsed, self.moment()))?;
+            self.turn
+                .add_retry_doubt(done.id, destination.receiver.doubt(elapsed, self.moment()))?;
         }
-        let mut next = next_status(outcome, unknown, done.attempt, &self.rules.retry, self.now.ms);
+        let mut next = next_status(
+            outcome,
+            unknown,
+            done.attempt,
+            &self.rules.retry,
+            self.now.ms,
+        );
         if next.status == Status::Pending
             && let Some(window) = self.retry_window(done.id, destination)?
         {
             next = within_window(next, &reply.outcome, window, self.now.ms);
         }
-        // An error fails the whole turn: the outcome is kept, and nothing is claimed until it is recorded.
-        self.turn.finish(&destination.name, done.id, &finished, &next)?;
+        // An error fails the whole turn: the outcome is kept, and nothing is claimed until it is
+        // recorded.
+        self.turn
+            .finish(&destination.name, done.id, &finished, &next)?;
         if next.status == Status::Pending {
             self.turn.apply_late_cancel(done.id)?;
         }
@@ -148,18 +204,25 @@ impl<'a> Planner<'a> {
         id: i64,
         destination: &Destination,
     ) -> rusqlite::Result<Option<Result<Duration, NoRetry>>> {
-        Ok(self.turn.retry_doubt(id)?.map(|doubt| destination.receiver.time_left(doubt, self.moment())))
+        Ok(self
+            .turn
+            .retry_doubt(id)?
+            .map(|doubt| destination.receiver.time_left(doubt, self.moment())))
     }
 
     fn moment(&self) -> Moment {
-        Moment { uptime_ms: clock::uptime_ms(self.mono), wall_ms: self.now.ms }
+        Moment {
+            uptime_ms: clock::uptime_ms(self.mono),
+            wall_ms: self.now.ms,
+        }
     }
 
     pub(super) fn read_pauses(&self, plan: &mut Plan) -> rusqlite::Result<()> {
         let paused = self.turn.paused()?;
         for destination in &mut plan.destinations {
-            destination.paused =
-                paused.iter().any(|name| Scope::parse(name).covers(destination.name.as_str()));
+            destination.paused = paused
+                .iter()
+                .any(|name| Scope::parse(name).covers(destination.name.as_str()));
         }
         Ok(())
     }
@@ -186,7 +249,9 @@ impl<'a> Planner<'a> {
                     plan.jobs.push((at, Job::Probe));
                     return Ok(());
                 }
-                Permit::Messages(_) if destination.account.trouble().is_some() => self.trial(destination)?,
+                Permit::Messages(_) if destination.account.trouble().is_some() => {
+                    self.trial(destination)?
+                }
                 Permit::Messages(limit) => self.due(destination, limit.min(CHECKED_MAX) as u32)?,
                 Permit::OneOfAnotherKind => self.due_of_another_kind(destination)?,
             };
@@ -203,7 +268,10 @@ impl<'a> Planner<'a> {
 
             for waiting in candidates {
                 checked += 1;
-                let lease = plan.leases.iter().find(|shared| shared.source == waiting.source);
+                let lease = plan
+                    .leases
+                    .iter()
+                    .find(|shared| shared.source == waiting.source);
                 if let Admission::Claimed(claim) =
                     self.claim_one(at, destination, waiting, lease.map(|lease| lease.until))?
                 {
@@ -217,10 +285,17 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// During the quiet hours, fresh messages go first. Otherwise they would wait until the whole backlog has been postponed.
-    pub(super) fn due(&self, destination: &Destination, limit: u32) -> rusqlite::Result<Vec<Waiting>> {
+    /// During the quiet hours, fresh messages go first. Otherwise they would wait until the whole
+    /// backlog has been postponed.
+    pub(super) fn due(
+        &self,
+        destination: &Destination,
+        limit: u32,
+    ) -> rusqlite::Result<Vec<Waiting>> {
         if self.rules.policy.quiet_until(self.now.ms).is_some() {
-            let fresh = self.turn.due_since(&destination.name, self.now.ms - LATE_AFTER_MS, limit)?;
+            let fresh =
+                self.turn
+                    .due_since(&destination.name, self.now.ms - LATE_AFTER_MS, limit)?;
             if !fresh.is_empty() {
                 return Ok(fresh);
             }
@@ -228,18 +303,25 @@ impl<'a> Planner<'a> {
         self.turn.due(&destination.name, limit)
     }
 
-    /// During the quiet hours, only a fresh message can be the trial. A late one is just postponed, so its kind is not worth a search.
+    /// During the quiet hours, only a fresh message can be the trial. A late one is just postponed,
+    /// so its kind is not worth a search.
     fn due_of_another_kind(&self, destination: &Destination) -> rusqlite::Result<Vec<Waiting>> {
         let (name, kinds) = (&destination.name, destination.unclear_kinds());
         if self.rules.policy.quiet_until(self.now.ms).is_none() {
             return self.turn.due_of_another_kind(name, &kinds);
         }
-        let fresh = self.turn.due_of_another_kind_since(name, &kinds, self.now.ms - LATE_AFTER_MS)?;
-        if fresh.is_empty() { self.turn.due(name, 1) } else { Ok(fresh) }
+        let fresh =
+            self.turn
+                .due_of_another_kind_since(name, &kinds, self.now.ms - LATE_AFTER_MS)?;
+        if fresh.is_empty() {
+            self.turn.due(name, 1)
+        } else {
+            Ok(fresh)
+        }
     }
 
-    /// Runs a write that a later turn will repeat anyway. An error fails the turn only if it concerns the whole database.
-    /// Any other error is only reported.
+    /// Runs a write that a later turn will repeat anyway. An error fails the turn only if it
+    /// concerns the whole database. Any other error is only reported.
     pub(super) fn attempt<T>(
         &self,
         what: &str,
@@ -247,7 +329,9 @@ impl<'a> Planner<'a> {
     ) -> rusqlite::Result<()> {
         match self.turn.alone(work) {
             Err(error) if db::is_about_the_file(&error) => return Err(error),
-            Err(error) => self.health.report(Thread::Dispatcher, format!("cannot {what}: {error}")),
+            Err(error) => self
+                .health
+                .report(Thread::Dispatcher, format!("cannot {what}: {error}")),
             Ok(_) => {}
         }
         Ok(())
@@ -257,10 +341,19 @@ impl<'a> Planner<'a> {
         let new = state_to_store(&plan.destinations[at], self.mono, self.now.ms);
         // Compared in whole seconds, because `until_ms` jitters between turns.
         let known = &plan.stored_states[at];
-        if (new.state, &new.reason, &new.reports, new.until_ms.map(|ms| ms / 1_000))
-            != (known.state, &known.reason, &known.reports, known.until_ms.map(|ms| ms / 1_000))
-        {
-            self.turn.show_destination(plan.destinations[at].name.as_str(), &new)?;
+        if (
+            new.state,
+            &new.reason,
+            &new.reports,
+            new.until_ms.map(|ms| ms / 1_000),
+        ) != (
+            known.state,
+            &known.reason,
+            &known.reports,
+            known.until_ms.map(|ms| ms / 1_000),
+        ) {
+            self.turn
+                .show_destination(plan.destinations[at].name.as_str(), &new)?;
             plan.stored_states[at] = new;
         }
         Ok(())
@@ -272,16 +365,26 @@ fn state_to_store(destination: &Destination, mono: Instant, now_ms: i64) -> Dest
     let (state, reason, until_ms) = match destination.state(mono) {
         State::Open => {
             let kinds: Vec<&str> = destination.closed_kinds().collect();
-            let reason = ReasonCode::KindWaits
-                .with(format_args!("unknown outcomes for messages of kind {}", kinds.join(", ")));
-            (DestinationCondition::Open, (!kinds.is_empty()).then_some(reason), None)
+            let reason = ReasonCode::KindWaits.with(format_args!(
+                "unknown outcomes for messages of kind {}",
+                kinds.join(", ")
+            ));
+            (
+                DestinationCondition::Open,
+                (!kinds.is_empty()).then_some(reason),
+                None,
+            )
         }
-        State::Waiting(reason, until) => {
-            (DestinationCondition::Waiting, Some(reason.to_owned()), at_ms(until))
-        }
-        State::Closed(reason, next_try) => {
-            (DestinationCondition::Closed, Some(reason.to_owned()), next_try.and_then(at_ms))
-        }
+        State::Waiting(reason, until) => (
+            DestinationCondition::Waiting,
+            Some(reason.to_owned()),
+            at_ms(until),
+        ),
+        State::Closed(reason, next_try) => (
+            DestinationCondition::Closed,
+            Some(reason.to_owned()),
+            next_try.and_then(at_ms),
+        ),
     };
     DestinationState {
         state: state.as_str(),

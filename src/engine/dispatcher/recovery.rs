@@ -1,5 +1,5 @@
-//! The first commit after a start, which cleans up what the previous run left unfinished. A reload repeats the part that
-//! depends on the settings.
+//! The first commit after a start, which cleans up what the previous run left unfinished. A reload
+//! repeats the part that depends on the settings.
 
 use super::reload::Reloaded;
 use crate::base::{clock, systemd};
@@ -23,7 +23,9 @@ pub(super) fn clean_up(
     sends: bool,
 ) -> rusqlite::Result<Recovered> {
     let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
-    systemd::extending_timeout("checking destination names", || turn.follow_renames(settings))?;
+    systemd::extending_timeout("checking destination names", || {
+        turn.follow_renames(settings)
+    })?;
     subscribe(&turn, settings)?;
     let lost = turn.recover()?;
     turn.unblock(None)?;
@@ -33,14 +35,18 @@ pub(super) fn clean_up(
         turn.note_downtime()?;
     }
     let closed = turn.closed()?;
-    let shared: Vec<(&str, &str)> =
-        settings.sources.iter().map(|source| (source.name.as_str(), source.url.as_str())).collect();
+    let shared: Vec<(&str, &str)> = settings
+        .sources
+        .iter()
+        .map(|source| (source.name.as_str(), source.url.as_str()))
+        .collect();
     let shared = turn.list_shared(&shared)?;
     systemd::extending_timeout("indexing phone numbers", || {
         inspection::fill_missing_phones(&turn, settings.agent.region)
     })?;
     if !sends {
-        // A command holds the lock, so it knows that no agent is running, even after a crash. It stores no heartbeat.
+        // A command holds the lock, so it knows that no agent is running, even after a crash. It
+        // stores no heartbeat.
         inspection::mark_stopped(&turn)?;
         inspection::extend_calendar(&turn, &settings.agent.timezone, now_ms)?;
     }
@@ -69,10 +75,15 @@ pub(super) fn follow_reload(
 }
 
 fn subscribe(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
-    if settings.events.webhook.is_some() { turn.subscribe_webhook() } else { Ok(()) }
+    if settings.events.webhook.is_some() {
+        turn.subscribe_webhook()
+    } else {
+        Ok(())
+    }
 }
 
-/// Ends what the settings no longer support: retries at another account, counts without limits, and messages without a destination.
+/// Ends what the settings no longer support: retries at another account, counts without limits, and
+/// messages without a destination.
 fn drop_obsolete(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
     let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
     let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
@@ -80,7 +91,10 @@ fn drop_obsolete(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
     if settings.limits.longest_window().is_none() {
         turn.forget_admissions()?;
     }
-    let names: Vec<&str> =
-        settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
+    let names: Vec<&str> = settings
+        .destinations
+        .iter()
+        .map(|destination| destination.name.as_str())
+        .collect();
     turn.park_removed(&names).map(drop)
 }

@@ -1,7 +1,8 @@
 //! Switches the dispatcher to new settings.
 //!
-//! While a reload is pending, no job starts. Once all workers are idle and their outcomes are committed, the dispatcher replaces its
-//! settings in memory. The next turn that commits brings `inbox.db` into line before it does anything else, so a reload cannot half fail.
+//! While a reload is pending, no job starts. Once all workers are idle and their outcomes are
+//! committed, the dispatcher replaces its settings in memory. The next turn that commits brings
+//! `inbox.db` into line before it does anything else, so a reload cannot half fail.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -87,7 +88,8 @@ pub(crate) enum NotSwitched {
 }
 
 impl ToDispatcher {
-    /// Waits for the requests in flight, and switches to the new settings. After an error, the old ones stay in force.
+    /// Waits for the requests in flight, and switches to the new settings. After an error, the old
+    /// ones stay in force.
     pub(crate) fn reload(&self, reload: Reload) -> Result<(), NotSwitched> {
         let (switch, switched) = bounded(1);
         self.reloads.lock().pending = Some((reload, switch));
@@ -95,7 +97,9 @@ impl ToDispatcher {
         loop {
             let obstacle = match self.write(|_| Ok(())) {
                 Err(error) => Some(NotSwitched::Unwritable(error)),
-                Ok(()) if self.suspension() == Some(Suspension::Stopping) => Some(NotSwitched::Stopping),
+                Ok(()) if self.suspension() == Some(Suspension::Stopping) => {
+                    Some(NotSwitched::Stopping)
+                }
                 Ok(()) => None,
             };
             if let Some(why) = obstacle
@@ -104,22 +108,30 @@ impl ToDispatcher {
                 return Err(why);
             }
 
-            if !switched.recv_timeout(RECHECK_EVERY).is_err_and(|error| error.is_timeout()) {
+            if !switched
+                .recv_timeout(RECHECK_EVERY)
+                .is_err_and(|error| error.is_timeout())
+            {
                 return Ok(());
             }
         }
     }
 
-    /// Like [`ToDispatcher::write`], for work that has chosen destinations by the settings. Fails if a reload has changed the destinations
-    /// since `version`, because a message for a name that is gone would wait forever.
+    /// Like [`ToDispatcher::write`], for work that has chosen destinations by the settings. Fails
+    /// if a reload has changed the destinations since `version`, because a message for a name that
+    /// is gone would wait forever.
     pub(crate) fn write_for<T: Send + 'static>(
         &self,
         version: NamesVersion,
         mut work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, WriteError> {
         let reloads = self.reloads.clone();
-        self.write(move |turn| (reloads.names_version() == version).then(|| work(turn)).transpose())?
-            .ok_or_else(|| WriteError::NotNow("a reload has just changed the destinations".into()))
+        self.write(move |turn| {
+            (reloads.names_version() == version)
+                .then(|| work(turn))
+                .transpose()
+        })?
+        .ok_or_else(|| WriteError::NotNow("a reload has just changed the destinations".into()))
     }
 }
 
@@ -129,20 +141,38 @@ impl Dispatcher {
         if self.stopping || !self.destinations.iter().all(Destination::is_idle) {
             return false;
         }
-        let Some((Reload { settings, policy, workers, on_switch }, switch)) =
-            self.handle.reloads.lock().pending.take()
+        let Some((
+            Reload {
+                settings,
+                policy,
+                workers,
+                on_switch,
+            },
+            switch,
+        )) = self.handle.reloads.lock().pending.take()
         else {
             return false;
         };
         let old = self.rules.policy.settings();
         let names = |settings: &Settings| {
-            Vec::from_iter(settings.destinations.iter().map(|one| (one.name.clone(), one.account())))
+            Vec::from_iter(
+                settings
+                    .destinations
+                    .iter()
+                    .map(|one| (one.name.clone(), one.account())),
+            )
         };
         let have_names_changed = names(old) != names(&settings);
         let hours = |settings: &Settings| {
-            (settings.agent.timezone.clone(), settings.agent.quiet_hours, settings.advertising.clone())
+            (
+                settings.agent.timezone.clone(),
+                settings.agent.quiet_hours,
+                settings.advertising.clone(),
+            )
         };
-        self.reloaded = Some(Reloaded { have_hours_changed: hours(old) != hours(&settings) });
+        self.reloaded = Some(Reloaded {
+            have_hours_changed: hours(old) != hours(&settings),
+        });
 
         self.destinations = Destination::reloaded(&self.destinations, &settings, clock::mono());
         self.stored_states = vec![DestinationState::default(); workers.len()];

@@ -1,6 +1,8 @@
-//! Blocks a scheduled message until its relay has read the requests to cancel or reschedule, in a read that began once the message was due.
-//! A request that was committed before the due time therefore always takes effect. Relays report their reads here, and the dispatcher
-//! checks them before each claim. In a followed source, the relay must also have read the message's own row again.
+//! Blocks a scheduled message until its relay has read the requests to cancel or reschedule, in a
+//! read that began once the message was due. A request that was committed before the due time
+//! therefore always takes effect. Relays report their reads here, and the dispatcher checks them
+//! before each claim. In a followed source, the relay must also have read the message's own row
+//! again.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,11 +13,13 @@ use crate::store::inbox::actions::requests::BlockedMessage;
 use crate::store::inbox::{Turn, Waiting};
 use crate::store::outbox::waker::Waker;
 
-/// If the last read of the requests is older than this, no scheduled message may be claimed, because the relay may be stuck.
+/// If the last read of the requests is older than this, no scheduled message may be claimed,
+/// because the relay may be stuck.
 const READ_VALID_FOR: Duration = Duration::from_secs(5);
 /// A message that still waits for a worker after this time has its row read once more.
 const ROW_CHECK_VALID_FOR: Duration = Duration::from_secs(600);
-/// How long the agent waits at startup for each relay's first read. A locked outbox delays unscheduled messages by about this long.
+/// How long the agent waits at startup for each relay's first read. A locked outbox delays
+/// unscheduled messages by about this long.
 const START_TIMEOUT_MS: u32 = 1_000;
 
 #[derive(Clone, Default)]
@@ -40,11 +44,13 @@ struct CheckedRows {
 /// What a relay knows about the requests in its outbox.
 #[derive(Clone, Copy)]
 pub(crate) enum RequestProgress {
-    /// The relay is applying requests made before the agent started. Even unscheduled messages wait, if their row id is at most `last_row`.
+    /// The relay is applying requests made before the agent started. Even unscheduled messages
+    /// wait, if their row id is at most `last_row`.
     CatchingUp {
         last_row: i64,
     },
-    /// Every request that was committed before this moment is applied, or will be when its row is ingested.
+    /// Every request that was committed before this moment is applied, or will be when its row is
+    /// ingested.
     Read {
         wall_ms: i64,
         mono: Instant,
@@ -54,11 +60,16 @@ pub(crate) enum RequestProgress {
 
 impl RequestGate {
     pub(crate) fn register(&self, source: &str, relay: Waker) {
-        self.with(source, |gate| (gate.relay, gate.checked_rows) = (Some(relay), None));
+        self.with(source, |gate| {
+            (gate.relay, gate.checked_rows) = (Some(relay), None)
+        });
     }
 
     pub(crate) fn require_row_checks(&self, source: &str, is_required: bool) {
-        let new = || CheckedRows { due_ms_by_id: HashMap::new(), since: clock::mono() };
+        let new = || CheckedRows {
+            due_ms_by_id: HashMap::new(),
+            since: clock::mono(),
+        };
         self.with(source, |gate| {
             gate.checked_rows = is_required.then(|| gate.checked_rows.take().unwrap_or_else(new))
         });
@@ -68,7 +79,9 @@ impl RequestGate {
         self.with(source, |gate| {
             if let Some(checked) = &mut gate.checked_rows {
                 checked.expire();
-                checked.due_ms_by_id.extend(messages.iter().map(|one| (one.id, one.due_ms)));
+                checked
+                    .due_ms_by_id
+                    .extend(messages.iter().map(|one| (one.id, one.due_ms)));
             }
         });
     }
@@ -81,19 +94,23 @@ impl RequestGate {
         self.with(source, |gate| gate.progress = Some(progress));
     }
 
-    /// Runs `unblock` if any message of `source` has been blocked since the last successful run of `unblock`.
+    /// Runs `unblock` if any message of `source` has been blocked since the last successful run of
+    /// `unblock`.
     pub(crate) fn unblock_with<E>(
         &self,
         source: &str,
         unblock: impl FnOnce() -> Result<(), E>,
     ) -> Result<(), E> {
-        if !self.with(source, |gate| std::mem::take(&mut gate.has_blocked_messages)) {
+        if !self.with(source, |gate| {
+            std::mem::take(&mut gate.has_blocked_messages)
+        }) {
             return Ok(());
         }
         unblock().inspect_err(|_| self.with(source, |gate| gate.has_blocked_messages = true))
     }
 
-    /// Waits briefly, before the first turn, until each source's relay has reported whether requests were made while the agent was down.
+    /// Waits briefly, before the first turn, until each source's relay has reported whether
+    /// requests were made while the agent was down.
     pub(crate) fn wait_for_first_reports(&self, sources: &[String]) {
         for _ in 0..START_TIMEOUT_MS {
             if sources.iter().all(|source| self.progress(source).is_some()) {
@@ -139,7 +156,10 @@ impl CheckedRows {
 
     fn expire(&mut self) {
         if clock::mono().saturating_duration_since(self.since) > ROW_CHECK_VALID_FOR {
-            *self = Self { due_ms_by_id: HashMap::new(), since: clock::mono() };
+            *self = Self {
+                due_ms_by_id: HashMap::new(),
+                since: clock::mono(),
+            };
         }
     }
 }
@@ -147,7 +167,10 @@ impl CheckedRows {
 impl RequestProgress {
     /// For a read that begins now.
     pub(crate) fn now() -> Self {
-        Self::Read { wall_ms: clock::wall_ms(), mono: clock::mono() }
+        Self::Read {
+            wall_ms: clock::wall_ms(),
+            mono: clock::mono(),
+        }
     }
 }
 
@@ -159,7 +182,8 @@ impl SourceGate {
             (_, None) => true,
             (Some(RequestProgress::Read { wall_ms, mono }), Some(due_ms)) => {
                 let age = clock::mono().saturating_duration_since(mono);
-                // Estimate the read's time in two ways: as recorded, and from its age. They differ if the clock was set. Use the earlier.
+                // Estimate the read's time in two ways: as recorded, and from its age. They differ
+                // if the clock was set. Use the earlier.
                 age < READ_VALID_FOR && due_ms <= wall_ms.min(clock::wall_ms() - clock::ms(age))
             }
             (_, Some(_)) => false,

@@ -19,7 +19,8 @@ pub(crate) enum Suspension {
 }
 
 impl Dispatcher {
-    /// The causes that are known before a turn begins. Those that only the dispatcher can see come first, so that none is hidden.
+    /// The causes that are known before a turn begins. Those that only the dispatcher can see come
+    /// first, so that none is hidden.
     pub(super) fn suspension(&self) -> Option<Suspension> {
         if !self.sends {
             Some(Suspension::NoWorkers)

@@ -1,4 +1,5 @@
-//! Recovery from a failed commit: the turn is discarded, its outcomes are kept, and nothing is sent until `inbox.db` is writable.
+//! Recovery from a failed commit: the turn is discarded, its outcomes are kept, and nothing is sent
+//! until `inbox.db` is writable.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +13,8 @@ use crate::store::inbox::Inbox;
 
 const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
 
-/// The state of recovery from a failed commit. It also exists at startup, because the previous run may have died during a commit.
+/// The state of recovery from a failed commit. It also exists at startup, because the previous run
+/// may have died during a commit.
 pub(super) struct Trouble {
     /// `None` at startup, before any failure.
     pub(super) why: Option<String>,
@@ -60,7 +62,13 @@ impl Dispatcher {
 
         let pause = (known.pause * 2).clamp(RETRY.0, RETRY.1);
         let uncertain = uncertain.or(known.uncertain);
-        let trouble = Trouble { why: Some(why.clone()), uncertain, pause, next_try: mono + pause, ..known };
+        let trouble = Trouble {
+            why: Some(why.clone()),
+            uncertain,
+            pause,
+            next_try: mono + pause,
+            ..known
+        };
 
         self.next_turn = trouble.next_try;
         self.handle.publish(Some(Suspension::Unwritable(why)));
@@ -69,7 +77,9 @@ impl Dispatcher {
     }
 
     pub(super) fn keep_outcomes(&mut self, arrived: Vec<Event>) {
-        let Some(trouble) = &mut self.trouble else { return };
+        let Some(trouble) = &mut self.trouble else {
+            return;
+        };
         for event in arrived {
             match event {
                 Event::Write(work) => work.answer(trouble.why.as_deref()),
@@ -78,11 +88,16 @@ impl Dispatcher {
         }
     }
 
-    /// Reopens `inbox.db`, whose turn number shows whether the failed commit took effect. If so, undoes that turn's claims, because no
-    /// worker received them. Writing the turn's outcomes again is harmless.
+    /// Reopens `inbox.db`, whose turn number shows whether the failed commit took effect. If so,
+    /// undoes that turn's claims, because no worker received them. Writing the turn's outcomes
+    /// again is harmless.
     pub(super) fn recover(&mut self) -> Result<(), DbError> {
-        self.inbox.check_place().map_err(|why| DbError::unusable(self.inbox.path(), why))?;
-        let Some(trouble) = &mut self.trouble else { return Ok(()) };
+        self.inbox
+            .check_place()
+            .map_err(|why| DbError::unusable(self.inbox.path(), why))?;
+        let Some(trouble) = &mut self.trouble else {
+            return Ok(());
+        };
 
         let known_turn = self.inbox.last_turn();
         self.inbox.reconnect()?;
@@ -92,9 +107,15 @@ impl Dispatcher {
         trouble.needs_clean_up |= is_starting && self.inbox.last_turn() > known_turn;
         if trouble.needs_clean_up {
             let policy = &self.rules.policy;
-            clean_up(&mut self.inbox, policy.settings(), clock::wall_ms(), policy, self.sends)
-                .inspect_err(|_| self.inbox.distrust_wal())
-                .map_err(|error| DbError::new(self.inbox.path(), error))?;
+            clean_up(
+                &mut self.inbox,
+                policy.settings(),
+                clock::wall_ms(),
+                policy,
+                self.sends,
+            )
+            .inspect_err(|_| self.inbox.distrust_wal())
+            .map_err(|error| DbError::new(self.inbox.path(), error))?;
             trouble.needs_clean_up = false;
         }
 

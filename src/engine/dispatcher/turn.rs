@@ -1,4 +1,5 @@
-//! One turn of the dispatcher: receive events, write them with the next claims, commit, then reply and hand out jobs.
+//! One turn of the dispatcher: receive events, write them with the next claims, commit, then reply
+//! and hand out jobs.
 
 use std::time::{Duration, Instant};
 
@@ -21,7 +22,12 @@ impl Dispatcher {
     pub fn turn(&mut self, first: Option<Event>) -> bool {
         let (mut arrived, end) = self.receive(first);
         let mono = clock::mono();
-        if !end && self.trouble.as_ref().is_some_and(|trouble| mono < trouble.next_try) {
+        if !end
+            && self
+                .trouble
+                .as_ref()
+                .is_some_and(|trouble| mono < trouble.next_try)
+        {
             self.keep_outcomes(arrived);
             return false;
         }
@@ -51,7 +57,10 @@ impl Dispatcher {
                 }
 
                 let claims = plan.claims.iter().map(|claim| claim.waiting.id).collect();
-                let uncertain = UncertainCommit { turn: self.inbox.last_turn() + 1, claims };
+                let uncertain = UncertainCommit {
+                    turn: self.inbox.last_turn() + 1,
+                    claims,
+                };
                 let error = DbError::new(self.inbox.path(), error);
                 self.failed(&error, Some(uncertain), arrived, mono);
             }
@@ -66,7 +75,9 @@ impl Dispatcher {
             match event {
                 Event::Stop => {
                     self.stopping = true;
-                    self.workers.iter_mut().for_each(|workers| workers.jobs = None);
+                    self.workers
+                        .iter_mut()
+                        .for_each(|workers| workers.jobs = None);
                 }
                 Event::End => end = true,
                 event => arrived.push(event),
@@ -78,9 +89,16 @@ impl Dispatcher {
         (arrived, end)
     }
 
-    /// Writes the events and the next claims in one transaction. Changes to memory go into `plan`, which takes effect after the commit.
-    fn try_turn(&mut self, plan: &mut Plan, arrived: &mut [Event], mono: Instant) -> rusqlite::Result<()> {
-        // Read both clocks afresh, because recovery may have waited for a lock since `mono` was read.
+    /// Writes the events and the next claims in one transaction. Changes to memory go into `plan`,
+    /// which takes effect after the commit.
+    fn try_turn(
+        &mut self,
+        plan: &mut Plan,
+        arrived: &mut [Event],
+        mono: Instant,
+    ) -> rusqlite::Result<()> {
+        // Read both clocks afresh, because recovery may have waited for a lock since `mono` was
+        // read.
         let now = clock::now();
         let read_at = clock::mono();
         let has_new_settings = self.housekeeping.has_never_run() || self.reloaded.is_some();
@@ -97,18 +115,32 @@ impl Dispatcher {
 
         let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
         let limiter = Limiter::new(&turn, &self.limits, Reading::at(now, read_at));
-        let planner =
-            Planner::new(&turn, &self.rules, &self.workers, &self.handle, &epoch, limiter, (now, mono));
+        let planner = Planner::new(
+            &turn,
+            &self.rules,
+            &self.workers,
+            &self.handle,
+            &epoch,
+            limiter,
+            (now, mono),
+        );
         if has_new_settings {
             planner.restore_accounts(plan)?;
         }
 
-        let kept = self.trouble.iter_mut().flat_map(|trouble| &mut trouble.kept);
-        kept.chain(arrived).try_for_each(|event| planner.apply(event, plan))?;
+        let kept = self
+            .trouble
+            .iter_mut()
+            .flat_map(|trouble| &mut trouble.kept);
+        kept.chain(arrived)
+            .try_for_each(|event| planner.apply(event, plan))?;
         planner.apply_signals(plan)?;
 
         let is_copy = inbox::needs_adopt(&turn)?.is_some();
-        plan.suspension = plan.suspension.take().or(is_copy.then_some(Suspension::NeedsAdopt));
+        plan.suspension = plan
+            .suspension
+            .take()
+            .or(is_copy.then_some(Suspension::NeedsAdopt));
         if is_housekeeping {
             self.housekeeping.expire(&planner, is_copy)?;
         }
@@ -120,7 +152,8 @@ impl Dispatcher {
             housekeeping::check_destinations(&turn, &self.failover, plan)?;
         }
 
-        self.pause_gate.update(&self.handle.pause_reads, clock::mono());
+        self.pause_gate
+            .update(&self.handle.pause_reads, clock::mono());
         planner.dispatch(plan, self.pause_gate.is_open && !is_reloading)?;
 
         plan.next_moment = next_moment(&turn, &plan.destinations, mono)?;
@@ -135,9 +168,14 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Applies the plan, replies and hands out jobs. By now, every claimed message has its SENDING row on disk.
+    /// Applies the plan, replies and hands out jobs. By now, every claimed message has its SENDING
+    /// row on disk.
     fn committed(&mut self, plan: Plan, arrived: Vec<Event>, mono: Instant) {
-        if self.trouble.take().is_some_and(|trouble| trouble.why.is_some()) {
+        if self
+            .trouble
+            .take()
+            .is_some_and(|trouble| trouble.why.is_some())
+        {
             log::info!("{}: writable again", self.inbox.path().display());
         }
         let may_send = plan.suspension.is_none();
@@ -162,7 +200,10 @@ impl Dispatcher {
             self.hand_out(at, job);
         }
         let has_switched = self.switch_if_idle();
-        self.next_turn = match (plan.more || has_switched, may_send && !self.handle.reloads.is_pending()) {
+        self.next_turn = match (
+            plan.more || has_switched,
+            may_send && !self.handle.reloads.is_pending(),
+        ) {
             (true, _) => mono,
             (false, true) if !self.pause_gate.is_open => mono + pause_gate::RECHECK,
             (false, true) => plan.next_moment,
@@ -172,13 +213,30 @@ impl Dispatcher {
 
     fn send_job(
         &self,
-        Claim { destination, waiting, begin_before, is_timed_by_arrival, cleared_at }: Claim,
+        Claim {
+            destination,
+            waiting,
+            begin_before,
+            is_timed_by_arrival,
+            cleared_at,
+        }: Claim,
         began: Instant,
     ) -> Job {
-        let (handle, id, attempt, kind) =
-            (self.handle.clone(), waiting.id, waiting.attempts + 1, waiting.message.kind.clone());
+        let (handle, id, attempt, kind) = (
+            self.handle.clone(),
+            waiting.id,
+            waiting.attempts + 1,
+            waiting.message.kind.clone(),
+        );
         let mut sending = Sending::committed(waiting.message.message_id.clone(), move |finished| {
-            handle.send(Event::Finished(FinishedRequest { destination, id, kind, began, attempt, finished }));
+            handle.send(Event::Finished(FinishedRequest {
+                destination,
+                id,
+                kind,
+                began,
+                attempt,
+                finished,
+            }));
         });
         sending.is_timed_by_arrival = is_timed_by_arrival;
         sending.cleared_at = cleared_at;
@@ -193,22 +251,32 @@ impl Dispatcher {
 }
 
 /// When there will be work again, unless an event comes first.
-fn next_moment(turn: &Turn<'_>, destinations: &[Destination], mono: Instant) -> rusqlite::Result<Instant> {
+fn next_moment(
+    turn: &Turn<'_>,
+    destinations: &[Destination],
+    mono: Instant,
+) -> rusqlite::Result<Instant> {
     let mut next = mono + housekeeping::INTERVAL;
     let now_ms = clock::wall_ms();
     for destination in destinations {
         let moment = match destination.permit(mono) {
             Permit::Nothing(moment) => moment,
             _ => match inbox::next_due_ms(turn, &destination.name) {
-                Err(error) if db::is_about_the_file(&error) => return Err(error), // the transaction may be gone
+                // the transaction may be gone
+                Err(error) if db::is_about_the_file(&error) => return Err(error),
                 due => due.ok().flatten().map(|due_ms| {
                     mono + Duration::from_millis(
-                        u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0).max(1),
+                        u64::try_from(due_ms.saturating_sub(now_ms))
+                            .unwrap_or(0)
+                            .max(1),
                     )
                 }),
             },
         };
-        next = moment.into_iter().chain(destination.next_poll(mono)).fold(next, Instant::min);
+        next = moment
+            .into_iter()
+            .chain(destination.next_poll(mono))
+            .fold(next, Instant::min);
     }
     Ok(next)
 }

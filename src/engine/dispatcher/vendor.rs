@@ -1,4 +1,5 @@
-//! The part of a turn that deals with vendors apart from sending: polls, lookups, and what their results mean for a destination.
+//! The part of a turn that deals with vendors apart from sending: polls, lookups, and what their
+//! results mean for a destination.
 
 use std::borrow::Cow;
 
@@ -24,11 +25,16 @@ enum Poll {
 
 impl Planner<'_> {
     pub(super) fn restore_accounts(&self, plan: &mut Plan) -> rusqlite::Result<()> {
-        let all: Vec<_> = plan.destinations.iter().map(|one| one.settings.clone()).collect();
+        let all: Vec<_> = plan
+            .destinations
+            .iter()
+            .map(|one| one.settings.clone())
+            .collect();
         for destination in &mut plan.destinations {
             let account = destination.settings.account();
-            let has_reports =
-                all.iter().any(|one| one.account() == account && one.capabilities().has_reports());
+            let has_reports = all
+                .iter()
+                .any(|one| one.account() == account && one.capabilities().has_reports());
             destination.restore_account(
                 self.turn.open_account(&destination.settings)?,
                 has_reports,
@@ -40,20 +46,38 @@ impl Planner<'_> {
 
     pub(super) fn apply_signals(&self, plan: &mut Plan) -> rusqlite::Result<()> {
         for (name, signal) in self.turn.take_signals() {
-            match (signal, plan.destinations.iter_mut().find(|one| one.name == name)) {
-                (Signal::OptedOut { id, scope }, _) => self.turn.opt_out_recipient(id, scope, self.region)?,
+            match (
+                signal,
+                plan.destinations.iter_mut().find(|one| one.name == name),
+            ) {
+                (Signal::OptedOut { id, scope }, _) => {
+                    self.turn.opt_out_recipient(id, scope, self.region)?
+                }
                 (_, None) => {}
                 (Signal::Delivered { requested_ms }, Some(destination)) => {
                     destination.account.reported_delivery(requested_ms)
                 }
-                (Signal::AccountTrouble { requested_ms, reason }, Some(destination)) => {
-                    destination.account.reported_trouble(requested_ms, &reason, self.mono, self.now.ms);
+                (
+                    Signal::AccountTrouble {
+                        requested_ms,
+                        reason,
+                    },
+                    Some(destination),
+                ) => {
+                    destination.account.reported_trouble(
+                        requested_ms,
+                        &reason,
+                        self.mono,
+                        self.now.ms,
+                    );
                 }
                 (Signal::Settled { id, kind }, Some(destination)) => {
                     destination.settled_unknown(&kind);
                     self.await_report(destination, id)?;
                 }
-                (Signal::BalanceRose, Some(destination)) => destination.account.balance_rose(self.mono),
+                (Signal::BalanceRose, Some(destination)) => {
+                    destination.account.balance_rose(self.mono)
+                }
                 (Signal::LookupFailed { wait }, Some(destination)) => {
                     destination.pause_look_ups(wait, self.mono)
                 }
@@ -67,8 +91,9 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// The HTTP adapter takes an HTML document for an unknown outcome. It counts as an acceptance if the destination has never responded in
-    /// another way, because some gateways always return a page. Either way it is recorded, and becomes a problem.
+    /// The HTTP adapter takes an HTML document for an unknown outcome. It counts as an acceptance
+    /// if the destination has never responded in another way, because some gateways always return a
+    /// page. Either way it is recorded, and becomes a problem.
     pub(super) fn review_html<'f>(
         &self,
         destination: &mut Destination,
@@ -81,13 +106,17 @@ impl Planner<'_> {
                 }
                 destination.has_answered_plainly = true;
             }
-            Outcome::Unknown { code: Some(code), reason }
-                if Reason::parse(reason).code == ReasonCode::HtmlResponse =>
-            {
+            Outcome::Unknown {
+                code: Some(code),
+                reason,
+            } if Reason::parse(reason).code == ReasonCode::HtmlResponse => {
                 destination.has_answered_plainly = false;
                 if self.turn.add_html_response(&destination.settings)? {
                     let mut accepted = finished.clone();
-                    accepted.reply.outcome = Outcome::Accepted { code: code.clone(), vendor_ref: None };
+                    accepted.reply.outcome = Outcome::Accepted {
+                        code: code.clone(),
+                        vendor_ref: None,
+                    };
                     return Ok(Cow::Owned(accepted));
                 }
             }
@@ -103,8 +132,12 @@ impl Planner<'_> {
         outcome: &Outcome,
     ) -> rusqlite::Result<()> {
         match outcome {
-            Outcome::Accepted { vendor_ref: Some(vendor_ref), .. } => {
-                self.turn.match_early_reports(&destination.name, id, vendor_ref)?;
+            Outcome::Accepted {
+                vendor_ref: Some(vendor_ref),
+                ..
+            } => {
+                self.turn
+                    .match_early_reports(&destination.name, id, vendor_ref)?;
                 self.await_report(destination, id)
             }
             Outcome::Rejected { code, .. }
@@ -117,7 +150,9 @@ impl Planner<'_> {
     }
 
     fn await_report(&self, destination: &Destination, id: i64) -> rusqlite::Result<()> {
-        destination.follow_up().map_or(Ok(()), |rule| self.turn.await_report(id, rule.after))
+        destination
+            .follow_up()
+            .map_or(Ok(()), |rule| self.turn.await_report(id, rule.after))
     }
 
     pub(super) fn trial(&self, destination: &Destination) -> rusqlite::Result<Vec<Waiting>> {
@@ -129,7 +164,8 @@ impl Planner<'_> {
             .collect())
     }
 
-    /// Hands out the free workers of a destination. Messages and polls take turns, so neither starves the other.
+    /// Hands out the free workers of a destination. Messages and polls take turns, so neither
+    /// starves the other.
     pub(super) fn assign_workers(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
         if plan.destinations[at].polls_go_first(self.mono) {
             self.poll(at, plan)?;
@@ -141,16 +177,21 @@ impl Planner<'_> {
 
     fn poll(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<Poll> {
         let destination = &mut plan.destinations[at];
-        if destination.next_poll(self.mono).is_none_or(|next| self.mono < next) {
+        if destination
+            .next_poll(self.mono)
+            .is_none_or(|next| self.mono < next)
+        {
             return Ok(Poll::NotDue);
         }
 
         if destination.look_up_is_next(self.mono) {
-            let next =
-                match self.turn.next_lookup_except(&destination.name, destination.look_ups_in_flight())? {
-                    None => self.next_to_compare(destination)?,
-                    next => next,
-                };
+            let next = match self
+                .turn
+                .next_lookup_except(&destination.name, destination.look_ups_in_flight())?
+            {
+                None => self.next_to_compare(destination)?,
+                next => next,
+            };
             if let Some((id, message_id)) = next {
                 destination.start_look_up_of(id, self.mono);
                 plan.jobs.push((at, Job::LookUp(id, message_id)));
@@ -167,10 +208,15 @@ impl Planner<'_> {
     }
 
     /// The next message in doubt that this destination's vendor may have.
-    fn next_to_compare(&self, destination: &mut Destination) -> rusqlite::Result<Option<(i64, MessageId)>> {
+    fn next_to_compare(
+        &self,
+        destination: &mut Destination,
+    ) -> rusqlite::Result<Option<(i64, MessageId)>> {
         let settings = self.rules.policy.settings();
         for _ in 0..COMPARED_MAX {
-            let Some(after) = destination.comparison().position(self.mono) else { break };
+            let Some(after) = destination.comparison().position(self.mono) else {
+                break;
+            };
             let next = self.turn.next_in_doubt(after)?;
             destination.comparison().advance(next, self.mono);
             let Some(id) = next else { break };
@@ -192,12 +238,19 @@ impl Planner<'_> {
         answer: Option<&LookedUp>,
     ) -> rusqlite::Result<()> {
         let never_received = answer.is_some_and(|found| found.status == Status::Pending);
-        let can_fail_over =
-            self.rules.policy.settings().neutral_destination(destination.name.as_str()).is_some();
-        let may_go = never_received && objection(self.turn, id, Grounds::Lookup { can_fail_over })?.is_none();
+        let can_fail_over = self
+            .rules
+            .policy
+            .settings()
+            .neutral_destination(destination.name.as_str())
+            .is_some();
+        let may_go = never_received
+            && objection(self.turn, id, Grounds::Lookup { can_fail_over })?.is_none();
         let is_believed = destination.finish_look_up(id, may_go, self.mono);
         self.attempt("record a lookup", |turn| match answer {
-            Some(found) if is_believed || !never_received => turn.settle_by_lookup(id, message_id, found),
+            Some(found) if is_believed || !never_received => {
+                turn.settle_by_lookup(id, message_id, found)
+            }
             _ => turn.look_up_later(id),
         })
     }

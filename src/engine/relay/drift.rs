@@ -1,5 +1,6 @@
-//! What a relay does about schema drift. Without the triggers, an application can change or delete a row that the agent has already
-//! ingested. So the source is suspended, and after the repair each queued message is compared with its row before sending resumes.
+//! What a relay does about schema drift. Without the triggers, an application can change or delete
+//! a row that the agent has already ingested. So the source is suspended, and after the repair each
+//! queued message is compared with its row before sending resumes.
 
 use std::time::{Duration, Instant};
 
@@ -21,7 +22,8 @@ const REFRESH: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct DriftState {
     is_suspended: bool,
-    /// Set when suspending the source has discarded the claims in `Link::taken`. A shared outbox must then be reconciled again.
+    /// Set when suspending the source has discarded the claims in `Link::taken`. A shared outbox
+    /// must then be reconciled again.
     pub(super) has_dropped_claims: bool,
     next_refresh: Option<Instant>,
     /// A warning to show while the outbox has schema drift of a type that does not stop sending.
@@ -38,7 +40,8 @@ impl Link {
     pub(super) fn follow_drift(&mut self, drift: &Drift) -> Result<(), RelayError> {
         let now = clock::mono();
         if self.drift.next_refresh.is_none_or(|next| next <= now) {
-            self.drift.is_suspended = inbox::sources::drift::is_suspended(&self.inbox, &self.source.name)?;
+            self.drift.is_suspended =
+                inbox::sources::drift::is_suspended(&self.inbox, &self.source.name)?;
             self.drift.next_refresh = Some(now + REFRESH);
         }
 
@@ -46,7 +49,8 @@ impl Link {
             let source = self.source.name.clone();
             self.write(move |turn| turn.suspend_source(&source))?;
             self.drift.is_suspended = true;
-            // Forget the ingested rows, because a repair can change their ids and keys. Rows that are still PUBLISHING are ingested again.
+            // Forget the ingested rows, because a repair can change their ids and keys. Rows that
+            // are still PUBLISHING are ingested again.
             self.taken.clear();
             self.drift.has_dropped_claims = true;
         }
@@ -60,7 +64,8 @@ impl Link {
         Ok(())
     }
 
-    /// Ends the source's suspension. Call this after applying the outbox's requests, because one of them may cancel a queued message.
+    /// Ends the source's suspension. Call this after applying the outbox's requests, because one of
+    /// them may cancel a queued message.
     pub(super) fn resume_after_repair(&mut self) -> Result<(), RelayError> {
         // Wait for messages in flight, because they can still return to the queue.
         if !self.drift.is_suspended || inbox::is_sending_from(&self.inbox, &self.source.name)? {
@@ -78,15 +83,19 @@ impl Link {
         Ok(())
     }
 
-    /// Holds each message whose outbox row was deleted or changed. If the content changed, the new content becomes a second HELD message.
+    /// Holds each message whose outbox row was deleted or changed. If the content changed, the new
+    /// content becomes a second HELD message.
     fn hold_changed(&mut self, records: &[Record]) -> Result<(), RelayError> {
         // A key conflict may be the row that has its parent's key.
         let keys = Vec::from_iter(
-            records.iter().flat_map(|record| [&record.message.dedup_key, record.key_above(Role::Conflict)]),
+            records
+                .iter()
+                .flat_map(|record| [&record.message.dedup_key, record.key_above(Role::Conflict)]),
         );
         let mut rows = self.outbox.rows_with_keys(&keys)?;
         let names = Names::read(&self.inbox)?;
-        rows.iter_mut().for_each(|row| names.update(&mut row.message));
+        rows.iter_mut()
+            .for_each(|row| names.update(&mut row.message));
         let row_of = |key: &str| rows.iter().find(|row| row.message.dedup_key == key);
 
         let mut held = Vec::new();
@@ -94,7 +103,8 @@ impl Link {
         for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
             let former = former_options(&self.inbox, *id)?;
             match row_of(&message.dedup_key) {
-                // A copy from `resend` has no outbox row, and its original's row is finished, so the application may have deleted it.
+                // A copy from `resend` has no outbox row, and its original's row is finished, so
+                // the application may have deleted it.
                 None if record.is_copy() => {}
                 None if row_of(record.key_above(Role::Conflict)).is_some() => {}
                 None => held.push((*id, "its row was deleted")),
@@ -103,13 +113,16 @@ impl Link {
                     corrections.push((self.correction(row), self.named_destination(&row.message)));
                 }
                 Some(row) if has_same_options(&row.message, message, former) => {}
-                Some(_) => held.push((*id, "the time, class or destination of its row was changed")),
+                Some(_) => {
+                    held.push((*id, "the time, class or destination of its row was changed"))
+                }
             }
         }
 
         let source = self.source.name.clone();
         self.write(move |turn| {
-            held.iter().try_for_each(|(id, what_happened)| turn.hold_for_drift(*id, what_happened))?;
+            held.iter()
+                .try_for_each(|(id, what_happened)| turn.hold_for_drift(*id, what_happened))?;
             for (arrival, name) in &corrections {
                 let id = turn.take_over(&source, arrival)?;
                 if let Some(name) = name {
@@ -124,21 +137,32 @@ impl Link {
     fn correction(&self, row: &Row) -> Arrival {
         let mut message = row.message.clone();
         route::assign(&mut message, &self.context.intake.routes);
-        let damage = row.initial.as_ref().and_then(InitialStatus::reason).unwrap_or_default();
-        Arrival { message, initial: InitialStatus::Hold(damage.to_owned()) }
+        let damage = row
+            .initial
+            .as_ref()
+            .and_then(InitialStatus::reason)
+            .unwrap_or_default();
+        Arrival {
+            message,
+            initial: InitialStatus::Hold(damage.to_owned()),
+        }
     }
 }
 
-/// Whether the row's time, destination, expiry and class match the queued message. The message's former times and destinations, which are
-/// in `known`, also count as a match.
+/// Whether the row's time, destination, expiry and class match the queued message. The message's
+/// former times and destinations, which are in `known`, also count as a match.
 fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) -> bool {
-    known.push(Options { not_before_ms: queued.not_before_ms, destination: queued.destination.to_string() });
+    known.push(Options {
+        not_before_ms: queued.not_before_ms,
+        destination: queued.destination.to_string(),
+    });
     let is_row_immediate = row.not_before_ms <= row.created_at_ms;
     let has_time = |one: &Options| {
         one.not_before_ms == row.not_before_ms
             || is_row_immediate && one.not_before_ms <= queued.created_at_ms
     };
-    let has_destination = |one: &Options| ["", &one.destination].contains(&row.destination.as_str());
+    let has_destination =
+        |one: &Options| ["", &one.destination].contains(&row.destination.as_str());
     known.iter().any(has_time)
         && known.iter().any(has_destination)
         && (row.expires_at_ms, row.class) == (queued.expires_at_ms, queued.class)

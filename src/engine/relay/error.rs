@@ -1,4 +1,5 @@
-//! Why a round of the relay has failed. It is displayed as the source's stored reason, `CODE: detail`.
+//! Why a round of the relay has failed. It is displayed as the source's stored reason,
+//! `CODE: detail`.
 
 use crate::engine::dispatcher::{SyncError, WriteError};
 use crate::model::reason::ReasonCode::{InboxFailed, OptOuts, SourceUnusable};

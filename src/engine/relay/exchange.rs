@@ -47,8 +47,15 @@ impl Link {
         self.changes_wait_since = None;
         self.up_to_date = None;
 
-        let last_change = changes.last().map_or(last_change, |last| last.change.max(last_change));
-        Ok(Updates { taken: std::mem::take(&mut self.taken), changes, last_change, limit })
+        let last_change = changes
+            .last()
+            .map_or(last_change, |last| last.change.max(last_change));
+        Ok(Updates {
+            taken: std::mem::take(&mut self.taken),
+            changes,
+            last_change,
+            limit,
+        })
     }
 
     /// Writes the updates, and claims up to `claims` rows whose destinations are not `busy`.
@@ -66,11 +73,18 @@ impl Link {
                 routes: &self.context.intake.routes,
                 advertising: self.context.intake.policy.advertises(clock::now()),
             };
-            rows = self.outbox.exchange(&updates.taken, &updates.changes, &wanted)?;
+            rows = self
+                .outbox
+                .exchange(&updates.taken, &updates.changes, &wanted)?;
         }
 
-        // The outbox has only now stored these key conflicts under their ids, with the times that they were inserted with.
-        if updates.taken.iter().any(|taken| matches!(taken.place, Place::Conflict(_))) {
+        // The outbox has only now stored these key conflicts under their ids, with the times that
+        // they were inserted with.
+        if updates
+            .taken
+            .iter()
+            .any(|taken| matches!(taken.place, Place::Conflict(_)))
+        {
             self.write_send_times(&updates.changes)?;
         }
 
@@ -86,15 +100,25 @@ impl Link {
         }
 
         self.succeeded();
-        Ok(if is_idle { NextRound::After(self.context.poll) } else { NextRound::Now })
+        Ok(if is_idle {
+            NextRound::After(self.context.poll)
+        } else {
+            NextRound::Now
+        })
     }
 
-    /// The changes to write back: the status of the rows just ingested, and every change after `last_change`.
+    /// The changes to write back: the status of the rows just ingested, and every change after
+    /// `last_change`.
     fn changes(&self, last_change: i64, limit: u32) -> rusqlite::Result<Vec<StatusChange>> {
         let _snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per row
         let ids: Vec<&MessageId> = self.taken.iter().map(|taken| &taken.message_id).collect();
         let mut changes = inbox::last_changes_of(&self.inbox, last_change, &ids)?;
-        changes.extend(inbox::changes_after(&self.inbox, &self.source.name, last_change, limit)?);
+        changes.extend(inbox::changes_after(
+            &self.inbox,
+            &self.source.name,
+            last_change,
+            limit,
+        )?);
         // A corrupt change number would move the outbox's cursor past all future changes.
         let latest = inbox::last_change(&self.inbox)?;
         changes.retain(|change| change.change <= latest);
@@ -103,12 +127,16 @@ impl Link {
 
     pub(super) fn wait_for_changes(&mut self, last_change: i64) -> Duration {
         let now = clock::mono();
-        // If the outbox's cursor is not the one that this relay wrote, the outbox was replaced by an older copy. Write back at once.
+        // If the outbox's cursor is not the one that this relay wrote, the outbox was replaced by
+        // an older copy. Write back at once.
         let Some((_, since)) = self.up_to_date.filter(|(last, _)| *last == last_change) else {
             return Duration::ZERO;
         };
         if self.taken.is_empty() && !self.waker.was_woken() {
-            return self.context.poll.saturating_sub(now.saturating_duration_since(since));
+            return self
+                .context
+                .poll
+                .saturating_sub(now.saturating_duration_since(since));
         }
         let since = *self.changes_wait_since.get_or_insert(now);
         CHANGES_WAIT.saturating_sub(now.saturating_duration_since(since))
@@ -125,7 +153,11 @@ impl Link {
         let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
         let mut has_more = self.outbox.delete_old_except(before_ms, &is_retained)?;
         has_more |= self.request_table(|table| table.delete_answered(before_ms))?;
-        if let Some(mirror) = self.follower.as_mut().and_then(|follower| follower.mirror.as_mut()) {
+        if let Some(mirror) = self
+            .follower
+            .as_mut()
+            .and_then(|follower| follower.mirror.as_mut())
+        {
             has_more |= mirror.delete_old(before_ms)?;
         }
 
@@ -133,7 +165,8 @@ impl Link {
         Ok(())
     }
 
-    /// Ingests rows. The next exchange marks them PUBLISHED; if it fails to, they are ingested again.
+    /// Ingests rows. The next exchange marks them PUBLISHED; if it fails to, they are ingested
+    /// again.
     pub(super) fn hand_over(
         &mut self,
         mut rows: Vec<Row>,
@@ -142,52 +175,70 @@ impl Link {
         let _ = kill::point("relay-before-handover");
         self.context.dispatcher.sync_opt_outs()?;
 
-        // After the rows were read, so that a row inserted after a reload gets the new routes and templates.
+        // After the rows were read, so that a row inserted after a reload gets the new routes and
+        // templates.
         let names_version = self.context.dispatcher.reloads.names_version();
         self.follow_reload();
         if self.names_version != names_version {
-            self.write(|_| Ok(()))?; // a renamed destination's former name is stored by the first turn after the reload
+            // a renamed destination's former name is stored by the first turn after the reload
+            self.write(|_| Ok(()))?;
             self.names_version = names_version;
         }
 
         let opt_outs = {
             let _snapshot = self.inbox.unchecked_transaction()?;
             let names = Names::read(&self.inbox)?;
-            rows.iter_mut().for_each(|row| names.update(&mut row.message));
+            rows.iter_mut()
+                .for_each(|row| names.update(&mut row.message));
             self.opt_outs_of(&rows).map_err(RelayError::OptOutRead)?
         };
 
         let requests = self.requests_for(&rows)?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
-        let conflict_ids: Vec<_> =
-            places.iter().map(|place| matches!(place, Place::Conflict(_)).then(|| place.id())).collect();
+        let conflict_ids: Vec<_> = places
+            .iter()
+            .map(|place| matches!(place, Place::Conflict(_)).then(|| place.id()))
+            .collect();
         let named = Vec::from_iter(rows.iter().map(|row| self.named_destination(&row.message)));
         let arrivals: Vec<Judged> = rows
             .into_iter()
             .zip(opt_outs)
-            .map(|(row, opt_outs)| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
+            .map(|(row, opt_outs)| {
+                self.context
+                    .intake
+                    .judge(row, &opt_outs, &self.context.dispatcher.health)
+            })
             .collect();
 
         let source = self.source.name.clone();
-        let ids = self.context.dispatcher.write_for(names_version, move |turn| {
-            let ids =
-                turn.with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))?;
-            for (id, name) in ids.iter().zip(&named) {
-                if let Some(name) = name {
-                    turn.note_named_destination(id, name)?;
+        let ids = self
+            .context
+            .dispatcher
+            .write_for(names_version, move |turn| {
+                let ids = turn.with_requests(&source, &requests, &conflict_ids, || {
+                    ingest(turn, &source, &arrivals)
+                })?;
+                for (id, name) in ids.iter().zip(&named) {
+                    if let Some(name) = name {
+                        turn.note_named_destination(id, name)?;
+                    }
                 }
-            }
-            Ok(ids)
-        })?;
+                Ok(ids)
+            })?;
         kill::point("relay-after-handover").map_err(|_| RelayError::Injected)?;
 
-        self.taken =
-            places.into_iter().zip(ids).map(|(place, message_id)| Taken { place, message_id }).collect();
+        self.taken = places
+            .into_iter()
+            .zip(ids)
+            .map(|(place, message_id)| Taken { place, message_id })
+            .collect();
         Ok(())
     }
 
     fn opt_outs_of(&self, rows: &[Row]) -> rusqlite::Result<Vec<Vec<OptOut>>> {
         let region = self.context.dispatcher.opt_outs.region;
-        rows.iter().map(|row| inbox::opt_outs::of_recipient(&self.inbox, &row.message, region)).collect()
+        rows.iter()
+            .map(|row| inbox::opt_outs::of_recipient(&self.inbox, &row.message, region))
+            .collect()
     }
 }

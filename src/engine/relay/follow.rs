@@ -1,5 +1,5 @@
-//! The relay of a followed source. Before each look at the mirror, it copies all new rows of the application's log, so that a cancellation
-//! is known before its message is claimed.
+//! The relay of a followed source. Before each look at the mirror, it copies all new rows of the
+//! application's log, so that a cancellation is known before its message is claimed.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -39,23 +39,31 @@ pub(super) enum Mirrored {
 impl Link {
     /// Copies one page.
     pub(super) fn copy_log(&mut self) -> Result<Mirrored, RelayError> {
-        let Some(mut follower) = self.follower.take() else { return Ok(Mirrored::All) };
+        let Some(mut follower) = self.follower.take() else {
+            return Ok(Mirrored::All);
+        };
         let mirrored = self.copy_with(&mut follower);
         self.follower = Some(follower);
         mirrored
     }
 
     fn copy_with(&mut self, follower: &mut Follower) -> Result<Mirrored, RelayError> {
-        let snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per query
+        // one read lock instead of one per query
+        let snapshot = self.inbox.unchecked_transaction()?;
         let file = FollowedPath::read(&snapshot, &self.source.name)?;
         let agent = inbox::agent_id(&snapshot)?;
         let context = self.context.clone();
         let rules = CopyRules::read(&snapshot, context.intake.policy.settings())?;
         drop(snapshot);
 
-        self.context.dispatcher.requests.require_row_checks(&self.source.name, file.is_some());
+        self.context
+            .dispatcher
+            .requests
+            .require_row_checks(&self.source.name, file.is_some());
 
-        let resolved = file.as_ref().map(|file| SqliteLog::new(Path::new(file.current())));
+        let resolved = file
+            .as_ref()
+            .map(|file| SqliteLog::new(Path::new(file.current())));
         if follower.log.as_ref().map(SqliteLog::path) != resolved.as_ref().map(SqliteLog::path) {
             follower.log = resolved;
             follower.mark = None;
@@ -80,7 +88,10 @@ impl Link {
         }
 
         mirror.check_owner(&agent)?;
-        if follower.next_stray_check.is_none_or(|next| next <= clock::mono()) {
+        if follower
+            .next_stray_check
+            .is_none_or(|next| next <= clock::mono())
+        {
             if side_files::has_stray_user(log.path()) {
                 return Err(DbError::unusable(log.path(), side_files::NOT_SHARED).into());
             }
@@ -88,7 +99,11 @@ impl Link {
         }
         follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
 
-        let Copied { is_complete, abandoned_outbox, .. } = mirror.copy_page(log, &rules)?;
+        let Copied {
+            is_complete,
+            abandoned_outbox,
+            ..
+        } = mirror.copy_page(log, &rules)?;
         if let Some(file) = file {
             self.remember_link_target(file, log.path())?;
         }
@@ -101,41 +116,65 @@ impl Link {
                 "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
             )));
         }
-        let notice =
-            warnings.into_iter().reduce(|first, next| format!("{first}. Also, {}", reason::detail(&next)));
+        let notice = warnings
+            .into_iter()
+            .reduce(|first, next| format!("{first}. Also, {}", reason::detail(&next)));
         if self.notice != notice {
             self.notice = notice;
             self.succeeded();
         }
 
-        Ok(if is_complete { Mirrored::All } else { Mirrored::Part })
+        Ok(if is_complete {
+            Mirrored::All
+        } else {
+            Mirrored::Part
+        })
     }
 
     fn remember_link_target(&self, known: FollowedPath, read: &Path) -> Result<(), RelayError> {
-        let Some(target) = read.to_str().filter(|target| *target != known.target) else { return Ok(()) };
+        let Some(target) = read.to_str().filter(|target| *target != known.target) else {
+            return Ok(());
+        };
 
         let source = self.source.name.clone();
-        let path = FollowedPath { target: target.to_owned(), ..known };
+        let path = FollowedPath {
+            target: target.to_owned(),
+            ..known
+        };
         self.write(move |turn| turn.remember_link_target(&source, &path))
     }
 
-    /// Reports the rows that were partly ignored, and holds the messages that an invalid request has named.
+    /// Reports the rows that were partly ignored, and holds the messages that an invalid request
+    /// has named.
     fn pass_on_ignored(&self, mirror: &Mirror) -> Result<(), RelayError> {
-        let Some(ignored) = mirror.ignored()? else { return Ok(()) };
+        let Some(ignored) = mirror.ignored()? else {
+            return Ok(());
+        };
 
         let settings = self.context.intake.policy.settings();
-        let is_recomputed =
-            |note: &Note| note.repeated_kind.as_ref().is_some_and(|kind| route::keeps_first(settings, kind));
+        let is_recomputed = |note: &Note| {
+            note.repeated_kind
+                .as_ref()
+                .is_some_and(|kind| route::keeps_first(settings, kind))
+        };
         let inputs = Vec::from_iter(
-            ignored.unused.notes.iter().filter(|note| !is_recomputed(note)).map(|note| note.input.clone()),
+            ignored
+                .unused
+                .notes
+                .iter()
+                .filter(|note| !is_recomputed(note))
+                .map(|note| note.input.clone()),
         );
 
         let source = self.source.name.clone();
         let keys = ignored.disputed_keys.clone();
         self.write(move |turn| {
             for key in &keys {
-                let ids =
-                    Vec::from_iter(event_group::members(turn, &source, key)?.iter().map(|record| record.id));
+                let ids = Vec::from_iter(
+                    event_group::members(turn, &source, key)?
+                        .iter()
+                        .map(|record| record.id),
+                );
                 turn.hold(&ids, &Ignored::hold_reason())?;
             }
             turn.note_unused(&source, &inputs)
@@ -151,17 +190,27 @@ impl Link {
         }
 
         if is_followed && !self.source.path.exists() {
-            log::warn!("source {}: its mirror is missing, so the table is read again", self.source.name);
-            let review = Review::of_lost_mirror(sources::known_since_ms(&self.inbox, &self.source.name)?);
+            log::warn!(
+                "source {}: its mirror is missing, so the table is read again",
+                self.source.name
+            );
+            let review =
+                Review::of_lost_mirror(sources::known_since_ms(&self.inbox, &self.source.name)?);
             Mirror::create(&self.source, agent, review, |_| Ok(()))?;
         }
 
         Ok(Mirror::open(&self.source)?)
     }
 
-    /// Reads the rows of the scheduled messages that are about to be claimed, and holds those that the application has tried to change.
+    /// Reads the rows of the scheduled messages that are about to be claimed, and holds those that
+    /// the application has tried to change.
     pub(super) fn check_due_rows(&mut self) -> Result<(), RelayError> {
-        let Some(Follower { mirror: Some(mirror), log: Some(log), .. }) = &mut self.follower else {
+        let Some(Follower {
+            mirror: Some(mirror),
+            log: Some(log),
+            ..
+        }) = &mut self.follower
+        else {
             return Ok(());
         };
 
@@ -170,14 +219,20 @@ impl Link {
         for messages in blocked_scheduled(&self.inbox, source)?.chunks(BATCH as usize) {
             // A released key conflict has a row under the plain key.
             let keys_of = |one: &BlockedMessage| {
-                [fingerprint::original_key(&one.dedup_key).map(str::to_owned), Some(one.dedup_key.clone())]
+                [
+                    fingerprint::original_key(&one.dedup_key).map(str::to_owned),
+                    Some(one.dedup_key.clone()),
+                ]
             };
             let keys = Vec::from_iter(messages.iter().flat_map(keys_of).flatten());
             let edits = mirror.edits(log, &Vec::from_iter(keys.iter().map(String::as_str)))?;
 
             if !edits.is_empty() {
                 let is_edited = |one: &&BlockedMessage| {
-                    keys_of(one).iter().flatten().any(|key| edits.iter().any(|edit| edit.key() == key))
+                    keys_of(one)
+                        .iter()
+                        .flatten()
+                        .any(|key| edits.iter().any(|edit| edit.key() == key))
                 };
                 let ids = Vec::from_iter(messages.iter().filter(is_edited).map(|one| one.id));
                 let reason = ReasonCode::RowChanged.with(format_args!(

@@ -30,7 +30,8 @@ pub struct Intake {
 pub(super) struct Judged {
     pub arrival: Arrival,
     pub rendered: Option<Rendered>,
-    /// As its route says. A shared outbox has made its key conflicts already, so this does not apply there.
+    /// As its route says. A shared outbox has made its key conflicts already, so this does not
+    /// apply there.
     pub keeps_first: bool,
 }
 
@@ -42,34 +43,46 @@ impl Intake {
         let (initial, rendered) = (row.initial.map(|initial| (initial, None)))
             .or_else(|| health.guard(Thread::Relay, || self.examine(&message, opt_outs)))
             .unwrap_or_else(|| {
-                let reason =
-                    ReasonCode::Internal.with("validating this message crashed; please report this bug");
+                let reason = ReasonCode::Internal
+                    .with("validating this message crashed; please report this bug");
                 (InitialStatus::Park(reason), None)
             });
         let initial = match (row.place, initial) {
-            // Hold the key conflict here. The inbox cannot detect it if the application deleted the original row before ingestion.
+            // Hold the key conflict here. The inbox cannot detect it if the application deleted the
+            // original row before ingestion.
             (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
                 ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
             ),
             (_, initial) => initial,
         };
         let keeps_first = policy::route::keeps_first(self.policy.settings(), &message.kind);
-        Judged { arrival: Arrival { message, initial }, rendered, keeps_first }
+        Judged {
+            arrival: Arrival { message, initial },
+            rendered,
+            keeps_first,
+        }
     }
 
     fn examine(&self, input: &Message, opt_outs: &[OptOut]) -> (InitialStatus, Option<Rendered>) {
-        let Some((_, vendor)) = self.vendors.iter().find(|(name, _)| name == input.destination.as_str())
+        let Some((_, vendor)) = self
+            .vendors
+            .iter()
+            .find(|(name, _)| name == input.destination.as_str())
         else {
             return (InitialStatus::Park(no_destination(input)), None);
         };
         let settings = self.policy.settings();
         match render::render(settings, input) {
-            Ok(rendered) => {
-                (self.status_of_rendered(&rendered.apply(input.clone()), &**vendor, opt_outs), Some(rendered))
-            }
+            Ok(rendered) => (
+                self.status_of_rendered(&rendered.apply(input.clone()), &**vendor, opt_outs),
+                Some(rendered),
+            ),
             Err(unfit) => {
                 let invalid = render::invalid(settings, input);
-                (self.status_of_invalid(&invalid.apply(input.clone()), unfit, opt_outs), Some(invalid))
+                (
+                    self.status_of_invalid(&invalid.apply(input.clone()), unfit, opt_outs),
+                    Some(invalid),
+                )
             }
         }
     }
@@ -90,12 +103,22 @@ impl Intake {
         }
     }
 
-    /// Parks or skips a message that cannot be rendered. It is not known which channels the message would use, and SKIPPED is final, so
-    /// only opt-outs that cover all channels count here. If the message is released, the claim checks the other opt-outs.
-    fn status_of_invalid(&self, message: &Message, unfit: Unfit, opt_outs: &[OptOut]) -> InitialStatus {
-        let certain: Vec<OptOut> =
-            opt_outs.iter().filter(|opt_out| opt_out.covers_all_channels()).cloned().collect();
-        self.reason_to_skip(message, &certain).map_or(InitialStatus::Park(unfit.reason), InitialStatus::Skip)
+    /// Parks or skips a message that cannot be rendered. It is not known which channels the message
+    /// would use, and SKIPPED is final, so only opt-outs that cover all channels count here. If the
+    /// message is released, the claim checks the other opt-outs.
+    fn status_of_invalid(
+        &self,
+        message: &Message,
+        unfit: Unfit,
+        opt_outs: &[OptOut],
+    ) -> InitialStatus {
+        let certain: Vec<OptOut> = opt_outs
+            .iter()
+            .filter(|opt_out| opt_out.covers_all_channels())
+            .cloned()
+            .collect();
+        self.reason_to_skip(message, &certain)
+            .map_or(InitialStatus::Park(unfit.reason), InitialStatus::Skip)
     }
 
     fn reason_to_skip(&self, message: &Message, opt_outs: &[OptOut]) -> Option<String> {
@@ -110,7 +133,11 @@ impl Intake {
 
 fn no_destination(message: &Message) -> String {
     match message.destination.as_str() {
-        "" => ReasonCode::NoRoute.with(format_args!("no [[route]] matches the kind {}", message.kind)),
-        name => ReasonCode::NoDestination.with(format_args!("the settings have no destination {name:?}")),
+        "" => ReasonCode::NoRoute.with(format_args!(
+            "no [[route]] matches the kind {}",
+            message.kind
+        )),
+        name => ReasonCode::NoDestination
+            .with(format_args!("the settings have no destination {name:?}")),
     }
 }

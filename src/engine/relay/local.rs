@@ -82,8 +82,11 @@ impl Link {
     }
 
     fn ingest(&mut self, rows: Vec<Row>) -> Result<(), RelayError> {
-        let has_doubt =
-            rows.iter().any(|row| row.initial.as_ref().is_some_and(|initial| initial.implies_doubt()));
+        let has_doubt = rows.iter().any(|row| {
+            row.initial
+                .as_ref()
+                .is_some_and(|initial| initial.implies_doubt())
+        });
 
         self.hand_over(rows, |turn, source, arrivals| {
             let ingest = |new: &Judged| {
@@ -92,8 +95,13 @@ impl Link {
                 {
                     return Ok(first);
                 }
-                let take_over = || turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());
-                if new.arrival.initial.implies_doubt() { turn.adopt_late(take_over) } else { take_over() }
+                let take_over =
+                    || turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());
+                if new.arrival.initial.implies_doubt() {
+                    turn.adopt_late(take_over)
+                } else {
+                    take_over()
+                }
             };
             arrivals.iter().map(ingest).collect()
         })?;
@@ -115,14 +123,16 @@ impl Link {
         }
     }
 
-    /// After a failure, the maintenance thread tries again. It is reported when a message needs the index.
+    /// After a failure, the maintenance thread tries again. It is reported when a message needs the
+    /// index.
     pub(super) fn follow_opt_outs(&self) {
         if self.source.name == outbox::OWN {
             let _ = self.context.dispatcher.sync_opt_outs();
         }
     }
 
-    /// Copies to the inbox the deduplication keys that release 0.1.0 could not read from the outbox. Runs once, before the first claim.
+    /// Copies to the inbox the deduplication keys that release 0.1.0 could not read from the
+    /// outbox. Runs once, before the first claim.
     fn restore_keys(&mut self) -> Result<(), RelayError> {
         if self.has_restored_keys {
             return Ok(());
@@ -136,9 +146,9 @@ impl Link {
             let source = self.source.name.clone();
             self.write(move |turn| match &page.rows[..] {
                 [] => turn.mark_keys_restored(&source),
-                rows => rows
-                    .iter()
-                    .try_for_each(|(_, key, id, _)| turn.restore_key(&source, &MessageId::new(id), key)),
+                rows => rows.iter().try_for_each(|(_, key, id, _)| {
+                    turn.restore_key(&source, &MessageId::new(id), key)
+                }),
             })?;
         }
 

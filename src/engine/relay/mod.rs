@@ -1,7 +1,9 @@
 //! Ingests messages from an outbox and writes status changes back, with one thread per outbox.
 //!
-//! A crash loses nothing, because the outbox itself records which rows are ingested and which changes are written back. A *round* is one
-//! pass of the relay's loop: see `local.rs` for an outbox file, `follow.rs` for what a followed source adds to that, and `shared/` for a shared outbox.
+//! A crash loses nothing, because the outbox itself records which rows are ingested and which
+//! changes are written back. A *round* is one pass of the relay's loop: see `local.rs` for an
+//! outbox file, `follow.rs` for what a followed source adds to that, and `shared/` for a shared
+//! outbox.
 
 mod drift;
 mod error;
@@ -33,9 +35,11 @@ use crate::store::outbox::follow::files;
 use crate::store::outbox::waker::Waker;
 use crate::store::outbox::{Outbox, Source, Taken};
 
-/// The most rows or status changes per exchange. With a smaller batch, ingestion cannot keep up with 64 workers.
+/// The most rows or status changes per exchange. With a smaller batch, ingestion cannot keep up
+/// with 64 workers.
 const BATCH: u32 = 256;
-/// How long the relay delays writing statuses back, so that the same commit can also claim any new rows.
+/// How long the relay delays writing statuses back, so that the same commit can also claim any new
+/// rows.
 const CHANGES_WAIT: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -84,7 +88,8 @@ struct Link {
     /// A warning for `onceward status` that does not stop the source.
     notice: Option<String>,
     changes_wait_since: Option<Instant>,
-    /// The last change number written back, and when the relay found that no later change was pending. `None` if more may be pending.
+    /// The last change number written back, and when the relay found that no later change was
+    /// pending. `None` if more may be pending.
     up_to_date: Option<(i64, Instant)>,
     reported: Option<(SourceCondition, Option<String>)>,
     /// False if writing `reported` to the inbox failed and must be retried.
@@ -98,7 +103,8 @@ struct Link {
 }
 
 impl Relay {
-    /// Creates a relay. `inbox` is a read-only connection. `waker` must be the one that `outbox` waits on.
+    /// Creates a relay. `inbox` is a read-only connection. `waker` must be the one that `outbox`
+    /// waits on.
     pub fn new(
         source: Source,
         outbox: Box<dyn Outbox>,
@@ -106,7 +112,10 @@ impl Relay {
         inbox: Connection,
         context: Arc<RelayContext>,
     ) -> Self {
-        context.dispatcher.requests.register(&source.name, waker.clone());
+        context
+            .dispatcher
+            .requests
+            .register(&source.name, waker.clone());
         let membership = (source.kind() == SourceKind::Shared).then(Membership::default);
         let link = Link {
             follower: files::is_mirror(&source.path).then(Follower::default),
@@ -164,7 +173,8 @@ impl Relay {
         }
     }
 
-    /// Polls the outbox, writes status changes back and ingests new rows. Returns how long to wait before the next round, if at all.
+    /// Polls the outbox, writes status changes back and ingests new rows. Returns how long to wait
+    /// before the next round, if at all.
     pub fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
         match self.try_round(stopping) {
             Ok(NextRound::Now) => Ok(None),
@@ -193,11 +203,13 @@ impl Link {
         self.context = latest;
     }
 
-    /// Waits for [`RETRY`] after a failure. A stop ends the wait early, but an application's commit does not.
+    /// Waits for [`RETRY`] after a failure. A stop ends the wait early, but an application's commit
+    /// does not.
     fn pause(&mut self) {
         let end = clock::mono() + RETRY;
         while !self.waker.is_stopped() && clock::mono() < end {
-            self.outbox.wait(end.saturating_duration_since(clock::mono()));
+            self.outbox
+                .wait(end.saturating_duration_since(clock::mono()));
         }
     }
 

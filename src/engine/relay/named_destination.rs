@@ -32,8 +32,12 @@ impl Link {
 
         // The routes may have changed since these lists were ingested.
         let lists = Definition::parse_all(&batches::definitions(&self.inbox)?);
-        let routed_lists =
-            BTreeSet::from_iter(lists.iter().filter(|list| list.destination.is_none()).map(Definition::key));
+        let routed_lists = BTreeSet::from_iter(
+            lists
+                .iter()
+                .filter(|list| list.destination.is_none())
+                .map(Definition::key),
+        );
 
         let source = self.source.name.clone();
         for ids in sendable(&self.inbox, &source)?.chunks(BATCH as usize) {
@@ -51,7 +55,10 @@ impl Link {
         let mut messages = Vec::new();
         for record in inbox::records(&self.inbox, ids)? {
             let key = Lineage::of(&self.inbox, &record)?.event_key().to_owned();
-            if key.rsplit_once(':').is_none_or(|(list, _)| !routed_lists.contains(list)) {
+            if key
+                .rsplit_once(':')
+                .is_none_or(|(list, _)| !routed_lists.contains(list))
+            {
                 messages.push((record.message.message_id, key));
             }
         }
@@ -59,7 +66,8 @@ impl Link {
         let keys = Vec::from_iter(messages.iter().map(|(_, key)| key.as_str()));
         let mut rows = self.outbox.rows_with_keys(&keys)?;
         let names = Names::read(&self.inbox)?;
-        rows.iter_mut().for_each(|row| names.update(&mut row.message));
+        rows.iter_mut()
+            .for_each(|row| names.update(&mut row.message));
 
         let mut named = Vec::new();
         for (id, key) in messages {
@@ -71,6 +79,10 @@ impl Link {
         if named.is_empty() {
             return Ok(());
         }
-        self.write(move |turn| named.iter().try_for_each(|(id, name)| turn.note_named_destination(id, name)))
+        self.write(move |turn| {
+            named
+                .iter()
+                .try_for_each(|(id, name)| turn.note_named_destination(id, name))
+        })
     }
 }

@@ -1,5 +1,5 @@
-//! Carries requests to cancel or reschedule to the dispatcher, and their answers back. Each round handles one batch, so that a backlog of
-//! requests does not keep new messages waiting.
+//! Carries requests to cancel or reschedule to the dispatcher, and their answers back. Each round
+//! handles one batch, so that a backlog of requests does not keep new messages waiting.
 
 use super::{Link, RelayError};
 use crate::base::kill;
@@ -22,8 +22,9 @@ enum Requests {
 }
 
 impl Link {
-    /// Polls the outbox and, if `may_answer` returns true, answers its requests to cancel or reschedule. If this fails, the source's
-    /// scheduled messages are blocked until the requests can be read.
+    /// Polls the outbox and, if `may_answer` returns true, answers its requests to cancel or
+    /// reschedule. If this fails, the source's scheduled messages are blocked until the requests
+    /// can be read.
     pub(super) fn look_and_answer(
         &mut self,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
@@ -40,8 +41,18 @@ impl Link {
         let look = self.look_at_once_or_in_steps().and_then(|(look, seen)| {
             if may_answer(self, &look) {
                 // A log that is not read may have a cancellation.
-                let has_unread_log = self.outbox.as_file().is_some_and(|file| file.has_unread_log());
-                self.answer_requests(if has_unread_log { RequestProgress::Unreadable } else { began }, seen)?;
+                let has_unread_log = self
+                    .outbox
+                    .as_file()
+                    .is_some_and(|file| file.has_unread_log());
+                self.answer_requests(
+                    if has_unread_log {
+                        RequestProgress::Unreadable
+                    } else {
+                        began
+                    },
+                    seen,
+                )?;
                 self.read_named_destinations_once()?;
             }
             Ok(look)
@@ -64,9 +75,15 @@ impl Link {
         Ok((self.outbox.look()?, Requests::Possible))
     }
 
-    fn answer_requests(&mut self, began: RequestProgress, seen: Requests) -> Result<(), RelayError> {
+    fn answer_requests(
+        &mut self,
+        began: RequestProgress,
+        seen: Requests,
+    ) -> Result<(), RelayError> {
         let requests = match seen {
-            Requests::Possible => self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?,
+            Requests::Possible => {
+                self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?
+            }
             Requests::None => Vec::new(),
         };
         if requests.is_empty() {
@@ -80,9 +97,13 @@ impl Link {
         let mut answers = self.write(move |turn| turn.apply_requests(&source, &requests))?;
         let _ = kill::point("relay-before-answers");
 
-        // A request whose row is not ingested yet stays unanswered, so that it is read again with that row.
+        // A request whose row is not ingested yet stays unanswered, so that it is read again with
+        // that row.
         answers.retain(|answer| !answer.request.awaits_ingestion);
-        let written = self.write_back(&answers, answers.iter().map(|answer| &answer.request.dedup_key))?;
+        let written = self.write_back(
+            &answers,
+            answers.iter().map(|answer| &answer.request.dedup_key),
+        )?;
 
         if is_complete {
             self.resume_after_repair()?;
@@ -93,10 +114,19 @@ impl Link {
         Ok(())
     }
 
-    /// Applies requests again just before ingesting. An application may have cancelled a message and inserted a replacement since this
-    /// round read the requests, and the `same_text` limit would hold the replacement as a repeat. The next round writes the answers.
+    /// Applies requests again just before ingesting. An application may have cancelled a message
+    /// and inserted a replacement since this round read the requests, and the `same_text` limit
+    /// would hold the replacement as a repeat. The next round writes the answers.
     pub(super) fn apply_requests_before_replacements(&mut self) -> Result<(), RelayError> {
-        if self.context.intake.policy.settings().limits.same_text.is_none() {
+        if self
+            .context
+            .intake
+            .policy
+            .settings()
+            .limits
+            .same_text
+            .is_none()
+        {
             return Ok(());
         }
 
@@ -105,7 +135,8 @@ impl Link {
             return Ok(());
         }
         let source = self.source.name.clone();
-        self.write(move |turn| turn.apply_requests(&source, &requests)).map(drop)
+        self.write(move |turn| turn.apply_requests(&source, &requests))
+            .map(drop)
     }
 
     /// At the start, keeps even unscheduled messages waiting until the requests have been applied.
@@ -122,7 +153,10 @@ impl Link {
     pub(super) fn report_progress(&mut self, progress: RequestProgress) -> Result<(), RelayError> {
         let gate = self.context.dispatcher.requests.clone();
         let source = self.source.name.clone();
-        let was_catching_up = matches!(gate.progress(&source), Some(RequestProgress::CatchingUp { .. }));
+        let was_catching_up = matches!(
+            gate.progress(&source),
+            Some(RequestProgress::CatchingUp { .. })
+        );
         gate.report(&source, progress);
 
         let is_unreadable = matches!(progress, RequestProgress::Unreadable);
@@ -140,21 +174,26 @@ impl Link {
     }
 
     pub(super) fn requests_for(&mut self, rows: &[Row]) -> Result<Vec<OutboxRequest>, RelayError> {
-        let keys: Vec<&str> = rows.iter().map(|row| row.message.dedup_key.as_str()).collect();
+        let keys: Vec<&str> = rows
+            .iter()
+            .map(|row| row.message.dedup_key.as_str())
+            .collect();
         self.request_table(|table| table.unanswered(Selection::Keys(&keys)))
     }
 
-    /// Writes back the send times and texts that an operator has changed, or that a restored outbox has lost.
+    /// Writes back the send times and texts that an operator has changed, or that a restored outbox
+    /// has lost.
     pub(super) fn write_send_times(&mut self, changes: &[StatusChange]) -> Result<(), RelayError> {
         // The row of a list may have been updated just before it was sent.
         let is_list_row = |change: &StatusChange| {
             change.dedup_key.starts_with(batches::PREFIX) && change.fingerprint.is_none()
         };
-        let waiting = changes
-            .iter()
-            .filter(|change| !change.status.is_finished() || self.source.name == OWN && is_list_row(change));
+        let waiting = changes.iter().filter(|change| {
+            !change.status.is_finished() || self.source.name == OWN && is_list_row(change)
+        });
         let waiting = Vec::from_iter(waiting);
-        self.write_back(&[], waiting.into_iter().map(|change| &change.dedup_key)).map(drop)
+        self.write_back(&[], waiting.into_iter().map(|change| &change.dedup_key))
+            .map(drop)
     }
 
     fn write_back<'a>(
@@ -162,7 +201,8 @@ impl Link {
         answers: &[Answer],
         keys: impl Iterator<Item = &'a String>,
     ) -> Result<usize, RelayError> {
-        let revisions = keys.filter_map(|key| revised(&self.inbox, &self.source.name, key).transpose());
+        let revisions =
+            keys.filter_map(|key| revised(&self.inbox, &self.source.name, key).transpose());
         let revisions: Vec<_> = revisions.collect::<Result<_, _>>()?;
         if answers.is_empty() && revisions.is_empty() {
             return Ok(0);
@@ -175,7 +215,9 @@ impl Link {
         &mut self,
         work: impl FnOnce(&mut dyn RequestTable) -> Result<T, DbError>,
     ) -> Result<T, RelayError> {
-        let Some(table) = self.outbox.requests() else { return Ok(T::default()) };
+        let Some(table) = self.outbox.requests() else {
+            return Ok(T::default());
+        };
         Ok(work(table)?)
     }
 }

@@ -9,8 +9,9 @@ use crate::model::message::Message;
 use crate::model::reports::{LookedUp, LookupQuery};
 
 impl Fetcher {
-    /// Looks up the message by its id and, if that does not settle it, by the ids of its originals and copies. If a `lookup` rule in the
-    /// settings matched the vendor's answer for the message's own id, returns that result for the caller to apply.
+    /// Looks up the message by its id and, if that does not settle it, by the ids of its originals
+    /// and copies. If a `lookup` rule in the settings matched the vendor's answer for the message's
+    /// own id, returns that result for the caller to apply.
     pub(crate) fn look_up(
         &self,
         queries: &dyn Queries,
@@ -26,15 +27,30 @@ impl Fetcher {
         };
         if !is_settled && !self.capabilities.looks_up_by_recipient {
             for related in &query.related_ids {
-                let message = Message { message_id: related.clone(), ..query.message.clone() };
-                let related_query = LookupQuery { message, related_ids: Vec::new(), ..query };
-                if let Found::ByRule(verdict) = self.find(queries, id, &related_query, dispatcher)? {
+                let message = Message {
+                    message_id: related.clone(),
+                    ..query.message.clone()
+                };
+                let related_query = LookupQuery {
+                    message,
+                    related_ids: Vec::new(),
+                    ..query
+                };
+                if let Found::ByRule(verdict) =
+                    self.find(queries, id, &related_query, dispatcher)?
+                {
                     let related = related.clone();
-                    self.write(dispatcher, move |turn, _| turn.keep_lookup_verdict(id, &related, &verdict))?;
+                    self.write(dispatcher, move |turn, _| {
+                        turn.keep_lookup_verdict(id, &related, &verdict)
+                    })?;
                 }
             }
         }
-        Ok(if let Found::ByRule(verdict) = found { Some(verdict) } else { None })
+        Ok(if let Found::ByRule(verdict) = found {
+            Some(verdict)
+        } else {
+            None
+        })
     }
 
     /// Makes one lookup and stores the result, unless it is `Found::ByRule`.
@@ -50,16 +66,22 @@ impl Fetcher {
             Ok(Found::ByRule(_)) => {}
             Ok(Found::Ours(mut reports)) => {
                 for report in &mut reports {
-                    report.message_id.get_or_insert_with(|| query.message.message_id.clone());
+                    report
+                        .message_id
+                        .get_or_insert_with(|| query.message.message_id.clone());
                 }
                 self.store(&reports, dispatcher)?;
             }
-            Ok(Found::Similar(found)) => {
-                self.write(dispatcher, move |turn, _| turn.store_resemblances(id, &found))?
+            Ok(Found::Similar(found)) => self.write(dispatcher, move |turn, _| {
+                turn.store_resemblances(id, &found)
+            })?,
+            Ok(Found::Nothing) => {
+                self.write(dispatcher, move |turn, _| turn.store_resemblances(id, &[]))?
             }
-            Ok(Found::Nothing) => self.write(dispatcher, move |turn, _| turn.store_resemblances(id, &[]))?,
             Err(NoReports { reason, wait }) => {
-                self.write(dispatcher, move |turn, name| turn.store_lookup_error(name, id, &reason, wait))?;
+                self.write(dispatcher, move |turn, name| {
+                    turn.store_lookup_error(name, id, &reason, wait)
+                })?;
             }
         }
         found

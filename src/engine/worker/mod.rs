@@ -1,4 +1,5 @@
-//! Runs one job at a time: a message (final check, one request, one outcome), a probe, a report fetch or a lookup.
+//! Runs one job at a time: a message (final check, one request, one outcome), a probe, a report
+//! fetch or a lookup.
 
 mod lookup;
 mod own_vendor;
@@ -15,7 +16,9 @@ use crate::adapters::{NoReports, Vendor};
 use crate::base::health::Thread;
 use crate::base::{channel, clock, kill};
 use crate::engine::dispatcher::{Event, Job, ToDispatcher};
-use crate::model::message::{Finished, Message, NotSentKind, NotSentProof, Outcome, Reply, Sending};
+use crate::model::message::{
+    Finished, Message, NotSentKind, NotSentProof, Outcome, Reply, Sending,
+};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::policy::{Policy, Stage, Verdict, consent};
 use crate::store::outbox::opt_outs::OptOutList;
@@ -57,9 +60,17 @@ impl Worker {
                 self.guard(|| self.send(sending, &message, begin_before));
             }
             Job::Probe => {
-                let crashed = || Outcome::Unknown { code: None, reason: ReasonCode::Internal.with(CRASHED) };
-                let outcome = self.guard(|| self.probe()).unwrap_or_else(|| Err(crashed()));
-                self.dispatcher.send(Event::Probed { destination, outcome });
+                let crashed = || Outcome::Unknown {
+                    code: None,
+                    reason: ReasonCode::Internal.with(CRASHED),
+                };
+                let outcome = self
+                    .guard(|| self.probe())
+                    .unwrap_or_else(|| Err(crashed()));
+                self.dispatcher.send(Event::Probed {
+                    destination,
+                    outcome,
+                });
             }
             Job::FetchReports => {
                 let fetch = || match queries {
@@ -67,17 +78,29 @@ impl Worker {
                     None => own_vendor::fetch(&*self.vendor, &self.reports, &self.dispatcher),
                 };
                 let outcome = self.guard(fetch).unwrap_or_else(|| {
-                    Err(NoReports { reason: ReasonCode::Internal.with(CRASHED), wait: None })
+                    Err(NoReports {
+                        reason: ReasonCode::Internal.with(CRASHED),
+                        wait: None,
+                    })
                 });
-                self.dispatcher.send(Event::Fetched { destination, outcome });
+                self.dispatcher.send(Event::Fetched {
+                    destination,
+                    outcome,
+                });
             }
             Job::LookUp(id, message_id) => {
                 let look_up = || match queries {
                     Some(queries) => self.reports.look_up(queries, id, &self.dispatcher).ok()?,
-                    None => own_vendor::look_up(&*self.vendor, id, &message_id, &self.dispatcher).ok()?,
+                    None => own_vendor::look_up(&*self.vendor, id, &message_id, &self.dispatcher)
+                        .ok()?,
                 };
                 let answer = self.guard(look_up).flatten();
-                self.dispatcher.send(Event::LookedUp { destination, id, message_id, answer });
+                self.dispatcher.send(Event::LookedUp {
+                    destination,
+                    id,
+                    message_id,
+                    answer,
+                });
             }
         }
     }
@@ -92,8 +115,9 @@ impl Worker {
             Ok(begin_before_ms) => match self.vendor.prepare(message) {
                 Err(unfit) => Reply::without_answer(not_sent(NotSentKind::Refused, unfit.reason)),
                 Ok(mut prepared) => {
-                    let left =
-                        |ms: i64| Duration::from_millis(u64::try_from(ms - started_at_ms).unwrap_or(0));
+                    let left = |ms: i64| {
+                        Duration::from_millis(u64::try_from(ms - started_at_ms).unwrap_or(0))
+                    };
                     let by_rules = begin_before_ms.map(|ms| clock::mono() + left(ms));
                     prepared.begin_before = by_rules.into_iter().chain(begin_before).min();
                     let by_arrival = begin_before.filter(|_| message.expires_at_ms.is_some());
@@ -103,25 +127,38 @@ impl Worker {
             },
         };
         let _ = kill::point("worker-after-request");
-        log::debug!("{} {:?}{}", message.message_id, reply.http_status, message.traced());
-        sending.finish(Finished { started_at_ms, reply });
+        log::debug!(
+            "{} {:?}{}",
+            message.message_id,
+            reply.http_status,
+            message.traced()
+        );
+        sending.finish(Finished {
+            started_at_ms,
+            reply,
+        });
     }
 
-    /// Rechecks opt-outs and policy right before the request. Returns the deadline for starting it, in UTC milliseconds.
+    /// Rechecks opt-outs and policy right before the request. Returns the deadline for starting it,
+    /// in UTC milliseconds.
     fn final_check(&self, sending: &Sending, message: &Message) -> Result<Option<i64>, Outcome> {
-        let opt_outs = self.dispatcher.recheck_opt_outs(message, sending.cleared_at).map_err(|error| {
-            not_sent(
-                NotSentKind::Postponed,
-                ReasonCode::OptOuts.with(format_args!("cannot read the opt-out list: {error}")),
-            )
-        })?;
+        let opt_outs = self
+            .dispatcher
+            .recheck_opt_outs(message, sending.cleared_at)
+            .map_err(|error| {
+                not_sent(
+                    NotSentKind::Postponed,
+                    ReasonCode::OptOuts.with(format_args!("cannot read the opt-out list: {error}")),
+                )
+            })?;
         if let Some(reason) = consent::judge_at(self.policy.settings(), &opt_outs, message) {
             return Err(not_sent(NotSentKind::NotAllowed, reason));
         }
         let now = clock::now();
         match self.policy.judge(message, Stage::Request, now) {
             Verdict::Go(begin_before_ms) => Ok(begin_before_ms),
-            Verdict::Wait { .. } if sending.is_timed_by_arrival => Ok(None), // the job's `begin_before` enforces the deadline
+            // the job's `begin_before` enforces the deadline
+            Verdict::Wait { .. } if sending.is_timed_by_arrival => Ok(None),
             Verdict::Wait { reason, .. } => Err(not_sent(NotSentKind::Postponed, reason)),
             Verdict::Skip(reason) => Err(not_sent(NotSentKind::NotAllowed, reason)),
             Verdict::Expire(reason) => Err(not_sent(NotSentKind::Expired, reason)),
@@ -130,10 +167,13 @@ impl Worker {
 
     fn probe(&self) -> Result<(), Outcome> {
         self.vendor.ready().map_err(|reply| reply.outcome)?;
-        self.vendor.probe().map(drop).map_err(|reason| match Reason::parse(&reason).code {
-            ReasonCode::AccessDenied => not_sent(NotSentKind::Denied, reason),
-            _ => not_sent(NotSentKind::Unreachable, reason),
-        })
+        self.vendor
+            .probe()
+            .map(drop)
+            .map_err(|reason| match Reason::parse(&reason).code {
+                ReasonCode::AccessDenied => not_sent(NotSentKind::Denied, reason),
+                _ => not_sent(NotSentKind::Unreachable, reason),
+            })
     }
 
     /// Returns `None` after a panic: a bug in one job must not end the worker.
@@ -143,5 +183,10 @@ impl Worker {
 }
 
 fn not_sent(kind: NotSentKind, reason: String) -> Outcome {
-    Outcome::NotSent { kind, code: None, reason, proof: NotSentProof::before_the_request() }
+    Outcome::NotSent {
+        kind,
+        code: None,
+        reason,
+        proof: NotSentProof::before_the_request(),
+    }
 }

@@ -1,5 +1,6 @@
-//! Polls a vendor account for its reports, its balance and its opt-out list. Each page is stored before the agent advances its position in
-//! the vendor's list, or acknowledges the page to the vendor.
+//! Polls a vendor account for its reports, its balance and its opt-out list. Each page is stored
+//! before the agent advances its position in the vendor's list, or acknowledges the page to the
+//! vendor.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -39,14 +40,17 @@ struct Timers {
 struct Timer(Option<Instant>);
 
 impl Timer {
-    /// Runs `poll` if enabled and due. The timer stays due when `poll` fails or returns true (more to fetch).
+    /// Runs `poll` if enabled and due. The timer stays due when `poll` fails or returns true (more
+    /// to fetch).
     fn run(
         &mut self,
         every: Option<Duration>,
         poll: impl FnOnce() -> Result<bool, NoReports>,
     ) -> Result<bool, NoReports> {
         let now = clock::mono();
-        let Some(every) = every.filter(|_| self.0.is_none_or(|due| due <= now)) else { return Ok(false) };
+        let Some(every) = every.filter(|_| self.0.is_none_or(|due| due <= now)) else {
+            return Ok(false);
+        };
         let more = poll()?;
         self.0 = (!more).then_some(now + every);
         Ok(more)
@@ -54,7 +58,8 @@ impl Timer {
 }
 
 impl Fetcher {
-    /// For a worker whose [`Vendor`](crate::adapters::Vendor) was not built by the agent. It polls whenever the dispatcher asks.
+    /// For a worker whose [`Vendor`](crate::adapters::Vendor) was not built by the agent. It polls
+    /// whenever the dispatcher asks.
     pub fn new(destination: &str) -> Self {
         Self {
             destination: DestinationName::new(destination),
@@ -79,19 +84,32 @@ impl Fetcher {
     }
 
     /// Fetches one page for each poll that is due. Returns true if there may be more to fetch.
-    pub(super) fn fetch(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
-        let (can, mut timers) =
-            (&self.capabilities, self.timers.lock().unwrap_or_else(PoisonError::into_inner));
+    pub(super) fn fetch(
+        &self,
+        queries: &dyn Queries,
+        dispatcher: &ToDispatcher,
+    ) -> Result<bool, NoReports> {
+        let (can, mut timers) = (
+            &self.capabilities,
+            self.timers.lock().unwrap_or_else(PoisonError::into_inner),
+        );
         let interval = can.poll_reports_early().or(can.poll_reports);
         let results = [
-            timers.reports.run(interval, || Ok(self.fetch_page(queries, dispatcher)?.more)),
-            can.follow_up.map_or(Ok(false), |rule| self.follow_up(queries, rule, dispatcher)),
-            timers.opt_outs.run(can.poll_opt_outs, || self.fetch_opt_outs(queries, dispatcher)),
             timers
-                .balance
-                .run(can.poll_balance(), || self.fetch_balance(queries, dispatcher).map(|()| false)),
+                .reports
+                .run(interval, || Ok(self.fetch_page(queries, dispatcher)?.more)),
+            can.follow_up
+                .map_or(Ok(false), |rule| self.follow_up(queries, rule, dispatcher)),
+            timers.opt_outs.run(can.poll_opt_outs, || {
+                self.fetch_opt_outs(queries, dispatcher)
+            }),
+            timers.balance.run(can.poll_balance(), || {
+                self.fetch_balance(queries, dispatcher).map(|()| false)
+            }),
         ];
-        results.into_iter().try_fold(false, |more, result| Ok(result? || more))
+        results
+            .into_iter()
+            .try_fold(false, |more, result| Ok(result? || more))
     }
 
     pub(crate) fn fetch_page(
@@ -99,9 +117,14 @@ impl Fetcher {
         queries: &dyn Queries,
         dispatcher: &ToDispatcher,
     ) -> Result<Page<VendorReport>, NoReports> {
-        let account = queries.report_source().map(|source| reserve(source, &self.exchange)).transpose()?;
+        let account = queries
+            .report_source()
+            .map(|source| reserve(source, &self.exchange))
+            .transpose()?;
         let _one_at_a_time = account.as_ref().map(|account| account.lock());
-        let cursor = self.write(dispatcher, |turn, name| turn.cursors(name))?.report_cursor;
+        let cursor = self
+            .write(dispatcher, |turn, name| turn.cursors(name))?
+            .report_cursor;
         let page = queries.poll_reports(cursor.as_deref(), clock::wall_ms())?;
         if self.capabilities.polling_consumes {
             self.store_for_all_agents(&page.items, dispatcher)?;
@@ -111,7 +134,9 @@ impl Fetcher {
         let _ = kill::point("reports-before-confirm");
         if page.cursor != cursor {
             let cursor = page.cursor.clone();
-            self.write(dispatcher, move |turn, name| turn.store_report_cursor(name, cursor.as_deref()))?;
+            self.write(dispatcher, move |turn, name| {
+                turn.store_report_cursor(name, cursor.as_deref())
+            })?;
         }
         if !page.receipts.is_empty() {
             queries.confirm_reports(&page.receipts)?;
@@ -133,32 +158,56 @@ impl Fetcher {
         Ok(awaited.len() == rule.batch as usize)
     }
 
-    /// Fetches one page of opt-outs. A vendor error is stored instead of returned, so that it does not delay the next poll for reports.
-    fn fetch_opt_outs(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
-        let cursor = self.write(dispatcher, |turn, name| turn.cursors(name))?.opt_out_cursor;
-        let Page { items, cursor, more, .. } =
-            match queries.poll_opt_outs(cursor.as_deref(), clock::wall_ms()) {
-                Ok(page) => page,
-                Err(error) => {
-                    return self
-                        .write(dispatcher, move |turn, name| turn.store_opt_out_error(name, &error.reason))
-                        .map(|()| false);
-                }
-            };
+    /// Fetches one page of opt-outs. A vendor error is stored instead of returned, so that it does
+    /// not delay the next poll for reports.
+    fn fetch_opt_outs(
+        &self,
+        queries: &dyn Queries,
+        dispatcher: &ToDispatcher,
+    ) -> Result<bool, NoReports> {
+        let cursor = self
+            .write(dispatcher, |turn, name| turn.cursors(name))?
+            .opt_out_cursor;
+        let Page {
+            items,
+            cursor,
+            more,
+            ..
+        } = match queries.poll_opt_outs(cursor.as_deref(), clock::wall_ms()) {
+            Ok(page) => page,
+            Err(error) => {
+                return self
+                    .write(dispatcher, move |turn, name| {
+                        turn.store_opt_out_error(name, &error.reason)
+                    })
+                    .map(|()| false);
+            }
+        };
         for part in items.chunks(ITEMS_IN_A_TURN) {
             let (part, region) = (part.to_vec(), dispatcher.opt_outs.region);
-            self.write(dispatcher, move |turn, name| turn.take_vendor_opt_outs(name, &part, region))?;
+            self.write(dispatcher, move |turn, name| {
+                turn.take_vendor_opt_outs(name, &part, region)
+            })?;
         }
-        self.write(dispatcher, move |turn, name| turn.store_opt_out_cursor(name, cursor.as_deref()))?;
+        self.write(dispatcher, move |turn, name| {
+            turn.store_opt_out_cursor(name, cursor.as_deref())
+        })?;
         Ok(more)
     }
 
-    fn fetch_balance(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<(), NoReports> {
+    fn fetch_balance(
+        &self,
+        queries: &dyn Queries,
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), NoReports> {
         let result = queries.balance();
         self.write(dispatcher, move |turn, name| match &result {
-            Ok(balance) => {
-                turn.store_balance(name, balance.as_ref().filter(|balance| balance.amount.is_finite()))
-            }
+            Ok(balance) => turn.store_balance(
+                name,
+                balance
+                    .as_ref()
+                    .filter(|balance| balance.amount.is_finite()),
+            ),
             Err(error) => turn.store_balance_error(name, &error.reason),
         })
     }
@@ -178,11 +227,17 @@ impl Fetcher {
         Ok(())
     }
 
-    pub(super) fn store(&self, reports: &[VendorReport], dispatcher: &ToDispatcher) -> Result<(), NoReports> {
+    pub(super) fn store(
+        &self,
+        reports: &[VendorReport],
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), NoReports> {
         for part in reports.chunks(ITEMS_IN_A_TURN) {
             let part = part.to_vec();
-            self.write(dispatcher, move |turn, name| turn.take_vendor_reports(name, &part))?
-                .log(&self.destination);
+            self.write(dispatcher, move |turn, name| {
+                turn.take_vendor_reports(name, &part)
+            })?
+            .log(&self.destination);
         }
         Ok(())
     }
@@ -194,6 +249,9 @@ impl Fetcher {
     ) -> Result<T, NoReports> {
         let name = self.destination.clone();
         let result = dispatcher.write(move |turn| work(turn, &name));
-        result.map_err(|error| NoReports { reason: format!("cannot write to inbox.db: {error}"), wait: None })
+        result.map_err(|error| NoReports {
+            reason: format!("cannot write to inbox.db: {error}"),
+            wait: None,
+        })
     }
 }

@@ -9,21 +9,34 @@ use crate::adapters::{NoReports, ReportSource};
 use crate::model::fingerprint;
 use crate::store::outbox::shared::ReportExchange;
 
-/// The sockets that reserve an account for this process. Workers and `settle` hold the mutex while they poll.
+/// The sockets that reserve an account for this process. Workers and `settle` hold the mutex while
+/// they poll.
 type Reservation = Arc<Mutex<Vec<UnixDatagram>>>;
 
-/// Reserves the account by binding an abstract socket named after it, so that no other agent on this machine takes our reports. The system
-/// frees the socket when the process ends. A second socket is named after both the account and this agent's shared outboxes. If that name
-/// is taken, its owner uses the same outboxes, so both agents may poll: they share their reports through those outboxes.
+/// Reserves the account by binding an abstract socket named after it, so that no other agent on
+/// this machine takes our reports. The system frees the socket when the process ends. A second
+/// socket is named after both the account and this agent's shared outboxes. If that name is taken,
+/// its owner uses the same outboxes, so both agents may poll: they share their reports through
+/// those outboxes.
 pub(super) fn reserve(
     source: &dyn ReportSource,
     exchange: &ReportExchange,
 ) -> Result<Reservation, NoReports> {
     static RESERVED: Mutex<BTreeMap<String, Reservation>> = Mutex::new(BTreeMap::new());
-    let account = format!("onceward-reports-{}", fingerprint::of_parts("", "", &source.account()));
-    let group = format!("{account}-{}", fingerprint::of_parts("", "", exchange.group()));
-    let reservation =
-        RESERVED.lock().unwrap_or_else(PoisonError::into_inner).entry(account.clone()).or_default().clone();
+    let account = format!(
+        "onceward-reports-{}",
+        fingerprint::of_parts("", "", &source.account())
+    );
+    let group = format!(
+        "{account}-{}",
+        fingerprint::of_parts("", "", exchange.group())
+    );
+    let reservation = RESERVED
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .entry(account.clone())
+        .or_default()
+        .clone();
     let mut sockets = reservation.lock().unwrap_or_else(PoisonError::into_inner);
     if sockets.is_empty() {
         match bind(&group).map(|group| (group, bind(&account))) {

@@ -1,4 +1,5 @@
-//! Who gets a Kakao message's fallback, where that is not what its sender would expect. These only warn.
+//! Who gets a Kakao message's fallback, where that is not what its sender would expect. These only
+//! warn.
 
 use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
@@ -11,7 +12,9 @@ pub(crate) fn notes(settings: &Settings, input: &Message) -> Vec<Remark> {
     if !super::is_neutral(settings, input) {
         return Vec::from_iter(has_native_brand_fallback(input).then(fallback_needs_consent));
     }
-    let Ok(Some(expanded)) = content::expand(&input.payload, &settings.templates) else { return Vec::new() };
+    let Ok(Some(expanded)) = content::expand(&input.payload, &settings.templates) else {
+        return Vec::new();
+    };
     let content = &expanded.content;
     if content.text.is_none() {
         return Vec::new();
@@ -54,7 +57,8 @@ pub(super) fn audience_warning(settings: &Settings, outgoing: &Message) -> Optio
     partial_audience(&content).map(|remark| remark.text)
 }
 
-/// Kakao delivers a brand message only to its audience, and the vendor then sends the fallback to everybody else.
+/// Kakao delivers a brand message only to its audience, and the vendor then sends the fallback to
+/// everybody else.
 pub(crate) fn partial_audience(content: &Neutral) -> Option<Remark> {
     let audience = content.brand.as_ref()?.audience;
     if content.text.is_none() || audience == Audience::Consenting {
@@ -80,10 +84,12 @@ fn fallback_needs_consent() -> Remark {
 }
 
 fn drops_kakao_part(settings: &Settings, destination: &str, content: &Neutral) -> bool {
-    let channels =
-        settings.destination(destination).and_then(|destination| destination.capabilities().neutral);
+    let channels = settings
+        .destination(destination)
+        .and_then(|destination| destination.capabilities().neutral);
     channels.is_some_and(|channels| {
-        content.alimtalk.is_some() && !channels.alimtalk || content.brand.is_some() && !channels.brand
+        content.alimtalk.is_some() && !channels.alimtalk
+            || content.brand.is_some() && !channels.brand
     })
 }
 

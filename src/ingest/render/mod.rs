@@ -1,4 +1,5 @@
-//! Turns a producer's input into what its destination sends. Needs no secret and no I/O, so any thread or command can call it.
+//! Turns a producer's input into what its destination sends. Needs no secret and no I/O, so any
+//! thread or command can call it.
 
 pub(crate) mod kakao;
 
@@ -9,7 +10,8 @@ use serde_json::Value;
 use crate::adapters::Unfit;
 use crate::config::{DestinationSettings, Settings};
 use crate::model::content::{
-    self, Expanded, FinalText, MessageType, Native, Neutral, Number, Rendered, Template, advertising,
+    self, Expanded, FinalText, MessageType, Native, Neutral, Number, Rendered, Template,
+    advertising,
 };
 use crate::model::message::{Class, DestinationName, Message};
 use crate::model::reason::ReasonCode;
@@ -18,7 +20,10 @@ use crate::policy::fitness;
 
 /// Whether the payload is neutral and its destination reads it as such.
 pub(crate) fn is_neutral(settings: &Settings, input: &Message) -> bool {
-    settings.neutral_destination(input.destination.as_str()).is_some() && content::is_neutral(&input.payload)
+    settings
+        .neutral_destination(input.destination.as_str())
+        .is_some()
+        && content::is_neutral(&input.payload)
 }
 
 /// Renders a message for its destination. The vendor's limits are left to the adapter.
@@ -43,43 +48,60 @@ pub(crate) fn checked(settings: &Settings, input: &Message) -> Result<Rendered, 
     Ok(rendered)
 }
 
-/// Like [`checked`], for a neutral message that moves to another destination. `queued` is the message as it was last rendered.
+/// Like [`checked`], for a neutral message that moves to another destination. `queued` is the
+/// message as it was last rendered.
 pub(crate) fn moved(
     settings: &Settings,
     input: &Message,
     queued: Option<&Message>,
     to: &DestinationName,
 ) -> Result<Rendered, Unfit> {
-    let moved = Message { destination: to.clone(), ..input.clone() };
+    let moved = Message {
+        destination: to.clone(),
+        ..input.clone()
+    };
     require_neutral(settings, &moved)?;
-    // The input is the better source while it yields the queued text, because it still has the channels that were dropped.
+    // The input is the better source while it yields the queued text, because it still has the
+    // channels that were dropped.
     let is_edited = |queued: &&Message| {
         content::names_template(&input.payload)
-            && !render(settings, input)
-                .is_ok_and(|now| now.class == queued.class && now.payload.as_ref() == Some(&queued.payload))
+            && !render(settings, input).is_ok_and(|now| {
+                now.class == queued.class && now.payload.as_ref() == Some(&queued.payload)
+            })
     };
     let destinations = [&input.destination, to].map(|name| settings.destination(name.as_str()));
-    let (Some(queued), [Some(from), Some(destination)]) = (queued.filter(is_edited), destinations) else {
+    let (Some(queued), [Some(from), Some(destination)]) = (queued.filter(is_edited), destinations)
+    else {
         return checked(settings, &moved);
     };
     let mut content = Neutral::required(queued)?;
     let is_advertising = queued.class == Class::Advertising;
     remove_additions(&mut content, from, is_advertising);
-    let rendered =
-        render_neutral(&moved, Expanded { content, is_advertising }, destination, settings.agent.region)?;
+    let rendered = render_neutral(
+        &moved,
+        Expanded {
+            content,
+            is_advertising,
+        },
+        destination,
+        settings.agent.region,
+    )?;
     fitness::check(settings, &rendered.apply(moved))?;
     Ok(rendered)
 }
 
-/// The payload of a rendered message without its destination's advertising marks, default subject and template code.
+/// The payload of a rendered message without its destination's advertising marks, default subject
+/// and template code.
 pub(crate) fn without_additions<'a>(settings: &Settings, rendered: &'a Message) -> Cow<'a, str> {
     let is_advertising = rendered.class == Class::Advertising;
     let strip = || {
-        let destination = settings.neutral_destination(rendered.destination.as_str()).filter(|one| {
-            is_advertising
-                || one.content.default_subject.is_some()
-                || !one.content.alimtalk_templates.is_empty()
-        })?;
+        let destination = settings
+            .neutral_destination(rendered.destination.as_str())
+            .filter(|one| {
+                is_advertising
+                    || one.content.default_subject.is_some()
+                    || !one.content.alimtalk_templates.is_empty()
+            })?;
         let mut content = Neutral::of(rendered).ok()??;
         remove_additions(&mut content, destination, is_advertising);
         if let (Some(text), true) = (&mut content.text, is_advertising) {
@@ -91,24 +113,34 @@ pub(crate) fn without_additions<'a>(settings: &Settings, rendered: &'a Message) 
 }
 
 /// Undoes what [`render_neutral`] has added for a destination.
-fn remove_additions(content: &mut Neutral, destination: &DestinationSettings, is_advertising: bool) {
+fn remove_additions(
+    content: &mut Neutral,
+    destination: &DestinationSettings,
+    is_advertising: bool,
+) {
     let own = &destination.content;
     if let Some(default) = &own.default_subject {
-        content
-            .subject
-            .take_if(|subject| subject == default || *subject == advertising::mark_subject(default));
+        content.subject.take_if(|subject| {
+            subject == default || *subject == advertising::mark_subject(default)
+        });
     }
-    if let (Some(text), Some(advertiser), true) = (&mut content.text, &own.advertiser, is_advertising) {
+    if let (Some(text), Some(advertiser), true) =
+        (&mut content.text, &own.advertiser, is_advertising)
+    {
         *text = advertiser.unmark(text);
     }
     if let Some(alimtalk) = &mut content.alimtalk
-        && let Some((name, _)) = own.alimtalk_templates.iter().find(|(_, code)| **code == alimtalk.template)
+        && let Some((name, _)) = own
+            .alimtalk_templates
+            .iter()
+            .find(|(_, code)| **code == alimtalk.template)
     {
         alimtalk.template.clone_from(name);
     }
 }
 
-/// Renders a stored message with the current settings. `stored` is the type from its last rendering.
+/// Renders a stored message with the current settings. `stored` is the type from its last
+/// rendering.
 pub(crate) fn again(
     settings: &Settings,
     input: &Message,
@@ -138,7 +170,11 @@ pub(crate) fn require_neutral(settings: &Settings, input: &Message) -> Result<()
 }
 
 /// Whether a stored message must be rendered before it is sent.
-pub(crate) fn is_needed(settings: &Settings, message: &Message, stored: Option<MessageType>) -> bool {
+pub(crate) fn is_needed(
+    settings: &Settings,
+    message: &Message,
+    stored: Option<MessageType>,
+) -> bool {
     match stored {
         None | Some(MessageType::Invalid) => true,
         // The destination may have opted in to neutral payloads since.
@@ -155,7 +191,11 @@ pub(crate) fn invalid(settings: &Settings, input: &Message) -> Rendered {
         Err(_) => Template::named_in(&input.payload, &settings.templates)
             .is_some_and(|template| template.class == Class::Advertising),
     };
-    Rendered { payload: None, class: strictest(input, is_advertising), message_type: MessageType::Invalid }
+    Rendered {
+        payload: None,
+        class: strictest(input, is_advertising),
+        message_type: MessageType::Invalid,
+    }
 }
 
 /// How a message that has no stored rendering would be rendered now. Also assigns its destination.
@@ -166,7 +206,10 @@ pub(crate) fn predict(settings: &Settings, input: &mut Message) -> Rendered {
 
 /// The texts of a rendered message. Empty if the format of its payload is unknown.
 pub(crate) fn final_texts(settings: &Settings, message: &Message) -> Vec<FinalText> {
-    match (settings.neutral_destination(message.destination.as_str()), Neutral::of(message)) {
+    match (
+        settings.neutral_destination(message.destination.as_str()),
+        Neutral::of(message),
+    ) {
         (Some(destination), Ok(Some(content))) => content.final_texts(
             content.recipient(message).ok().as_ref(),
             destination.adapter().text_limits().as_ref(),
@@ -182,15 +225,17 @@ pub(crate) fn warnings(settings: &Settings, message: &Message) -> Vec<String> {
     warnings
 }
 
-/// Warnings about a rendered advertisement to a Korean number whose payload is passed on without the marks.
+/// Warnings about a rendered advertisement to a Korean number whose payload is passed on without
+/// the marks.
 fn missing_marks(settings: &Settings, message: &Message) -> Vec<String> {
     if message.class != Class::Advertising || is_neutral(settings, message) {
         return Vec::new();
     }
 
     let is_abroad = frozen::abroad(frozen::country(&message.payload).as_deref()).is_some();
-    let may_be_korean =
-        recipient::keys(&message.recipient, settings.agent.region).iter().any(|key| key.starts_with("+82"));
+    let may_be_korean = recipient::keys(&message.recipient, settings.agent.region)
+        .iter()
+        .any(|key| key.starts_with("+82"));
     if is_abroad || !may_be_korean {
         return Vec::new();
     }
@@ -198,12 +243,19 @@ fn missing_marks(settings: &Settings, message: &Message) -> Vec<String> {
 }
 
 fn strictest(input: &Message, is_advertising: bool) -> Class {
-    if is_advertising { Class::Advertising } else { input.class }
+    if is_advertising {
+        Class::Advertising
+    } else {
+        input.class
+    }
 }
 
 fn render_neutral(
     input: &Message,
-    Expanded { mut content, is_advertising }: Expanded,
+    Expanded {
+        mut content,
+        is_advertising,
+    }: Expanded,
     destination: &DestinationSettings,
     region: Region,
 ) -> Result<Rendered, Unfit> {
@@ -214,7 +266,11 @@ fn render_neutral(
     fit_channels(&mut content, destination)?;
     let to = content.recipient(input).ok();
     // An HTTP destination may accept a spelling that is too vague for `Number`.
-    let may_be_korean = || recipient::keys(&input.recipient, region).iter().any(|key| key.starts_with("+82"));
+    let may_be_korean = || {
+        recipient::keys(&input.recipient, region)
+            .iter()
+            .any(|key| key.starts_with("+82"))
+    };
     let needs_marks =
         class == Class::Advertising && to.as_ref().map_or_else(may_be_korean, Number::is_korean);
     if needs_marks {
@@ -222,14 +278,23 @@ fn render_neutral(
     }
     let text_type = content.text_type(to.as_ref(), destination.adapter().text_limits().as_ref());
     if text_type == MessageType::Lms && content.subject.is_none() {
-        let complete = if needs_marks { advertising::mark_subject } else { str::to_owned };
+        let complete = if needs_marks {
+            advertising::mark_subject
+        } else {
+            str::to_owned
+        };
         content.subject = destination.content.default_subject.as_deref().map(complete);
     }
     let message_type = content.kakao_type().unwrap_or(text_type);
-    Ok(Rendered { payload: changed_payload(&content, &input.payload), class, message_type })
+    Ok(Rendered {
+        payload: changed_payload(&content, &input.payload),
+        class,
+        message_type,
+    })
 }
 
-/// Drops the channels that the destination lacks, and applies its own code for the Alimtalk template.
+/// Drops the channels that the destination lacks, and applies its own code for the Alimtalk
+/// template.
 fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Result<(), Unfit> {
     if let Some(channels) = destination.capabilities().neutral {
         content.alimtalk.take_if(|_| !channels.alimtalk);
@@ -245,7 +310,10 @@ fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Res
         }
     }
     if let Some(alimtalk) = &mut content.alimtalk
-        && let Some(code) = destination.content.alimtalk_templates.get(&alimtalk.template)
+        && let Some(code) = destination
+            .content
+            .alimtalk_templates
+            .get(&alimtalk.template)
     {
         alimtalk.template.clone_from(code);
     }
@@ -256,8 +324,8 @@ fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Res
 fn changed_payload(content: &Neutral, input: &str) -> Option<String> {
     let json = serde_json::to_value(content).expect("the content consists of strings");
     // `content::region` expects its key without JSON escapes.
-    let is_same =
-        content.region.is_none() && serde_json::from_str::<Value>(input).is_ok_and(|input| input == json);
+    let is_same = content.region.is_none()
+        && serde_json::from_str::<Value>(input).is_ok_and(|input| input == json);
     (!is_same).then(|| json.to_string())
 }
 

@@ -15,14 +15,21 @@ fn parse(more: &str) -> Result<Settings, crate::config::SettingsError> {
 }
 
 fn message(payload: &str) -> Message {
-    Message { payload: payload.into(), ..Message::for_tests("ow-1") }
+    Message {
+        payload: payload.into(),
+        ..Message::for_tests("ow-1")
+    }
 }
 
 /// The first text, or the code of the reason.
 fn outcome(more: &str, input: Message) -> String {
     let settings = parse(more).expect("valid settings");
     match checked(&settings, &input) {
-        Ok(rendered) => final_texts(&settings, &rendered.apply(input)).remove(0).text,
+        Ok(rendered) => {
+            final_texts(&settings, &rendered.apply(input))
+                .remove(0)
+                .text
+        }
         Err(Unfit { reason }) => {
             assert!(!reason.contains("0100"), "{reason}");
             reason.split(':').next().unwrap_or_default().to_owned()
@@ -34,21 +41,36 @@ fn outcome(more: &str, input: Message) -> String {
 fn payloads_are_filled_once_or_refused() {
     let of_bytes = |bytes: usize| json!({"text": "a".repeat(bytes)}).to_string();
     for (payload, expected) in [
-        (r##"{"template":"t","variables":{"a":"#{b}","b":12.50,"c":""}}"##, "#{b}/12.50/#{b}"),
-        (r##"{"template":"t","variables":{"#{a}":"","b":"\",{{x}}#{"}}"##, "/\",{{x}}#{/"),
+        (
+            r##"{"template":"t","variables":{"a":"#{b}","b":12.50,"c":""}}"##,
+            "#{b}/12.50/#{b}",
+        ),
+        (
+            r##"{"template":"t","variables":{"#{a}":"","b":"\",{{x}}#{"}}"##,
+            "/\",{{x}}#{/",
+        ),
         (r##"{"text":"#{a}"}"##, "#{a}"),
         (r##"{"text":"#{\u1100\u1161}","variables":{"가":1}}"##, "1"),
         (r##"{"text":"#{a}","variables":[]}"##, "MISSING_VARIABLE"),
         (r##"{"text":"#{a}","variables":null}"##, "MISSING_VARIABLE"),
         (r##"{"text":"#{a","variables":{"a":1}}"##, "INVALID_PAYLOAD"),
-        (r#"{"template":"t","variables":{"a":1,"b":null}}"#, "MISSING_VARIABLE"),
-        (r#"{"template":"t","variables":{"a":1,"b":["01000000001"]}}"#, "MISSING_VARIABLE"),
+        (
+            r#"{"template":"t","variables":{"a":1,"b":null}}"#,
+            "MISSING_VARIABLE",
+        ),
+        (
+            r#"{"template":"t","variables":{"a":1,"b":["01000000001"]}}"#,
+            "MISSING_VARIABLE",
+        ),
         (r#"{"template":"t","text":"a"}"#, "INVALID_PAYLOAD"),
         (r#"{"template":"01000000001"}"#, "NO_TEMPLATE"),
         (r#"{"text":"a","01000000001":1}"#, "INVALID_PAYLOAD"),
         (r#"{"text":" \u200b"}"#, "MISSING_FIELD"),
         (r#"{"text":"😀"}"#, "INVALID_CHARACTER"),
-        (r#"{"alimtalk":{"template":"needs_kakao_channel","text":"a"}}"#, "MISSING_FIELD"),
+        (
+            r#"{"alimtalk":{"template":"needs_kakao_channel","text":"a"}}"#,
+            "MISSING_FIELD",
+        ),
         (&of_bytes(2_000), &"a".repeat(2_000)),
         (&of_bytes(2_001), "TOO_LONG"),
     ] {
@@ -69,15 +91,29 @@ fn only_missing_marks_are_added_and_only_in_korea() {
         (MARKS, "01000000001", "할인\n", complete),
         (MARKS, "+821000000001", " [광고] 할인", complete),
         (MARKS, "01000000001", complete, complete),
-        (MARKS, "01000000001", "[가게] 할인 무료거부0801112222", "(광고)[가게] 할인 무료거부0801112222"),
+        (
+            MARKS,
+            "01000000001",
+            "[가게] 할인 무료거부0801112222",
+            "(광고)[가게] 할인 무료거부0801112222",
+        ),
         ("", "01000000001", complete, complete),
         ("", "01000000001", "(광고)할인", "ADVERTISING_MARKS"),
         ("", "+12125550100", "Sale", "Sale"),
         ("[agent]\nregion = 'US'", "(212) 555-0100", "Sale", "Sale"),
-        ("", "2125550100", "(광고)a 무료거부 0801112222", "INVALID_RECIPIENT"),
+        (
+            "",
+            "2125550100",
+            "(광고)a 무료거부 0801112222",
+            "INVALID_RECIPIENT",
+        ),
     ] {
         let payload = json!({"text": text}).to_string();
-        let input = Message { class: Class::Advertising, recipient: recipient.into(), ..message(&payload) };
+        let input = Message {
+            class: Class::Advertising,
+            recipient: recipient.into(),
+            ..message(&payload)
+        };
         assert_eq!(outcome(settings, input), expected, "{recipient} {text}");
     }
 }
@@ -87,17 +123,26 @@ fn an_http_payload_is_classified_and_left_untouched() {
     let settings = parse("").expect("valid settings");
     for (payload, is_advertising) in [
         (r#"{"a":[{"b":"(\uad11\uace0) sale"}]}"#, true),
-        ("{\"a\":\"(\u{1100}\u{116a}\u{11bc}\u{1100}\u{1169})\"}", true),
+        (
+            "{\"a\":\"(\u{1100}\u{116a}\u{11bc}\u{1100}\u{1169})\"}",
+            true,
+        ),
         (r#"{"text":"\ufeff [Web발신]\n（ 광 고 ）"}"#, true),
         (r#"{"text":"가게 (광고) 할인\n무료 수신 거부 080"}"#, true),
         (r#"{"type":"rcs","content":{"rcs":{"header":"1"}}}"#, true),
-        (r#"{"type":"rcs","content":{"rcs":{"header":"0"}},"resend":{"first":"ui"}}"#, true),
+        (
+            r#"{"type":"rcs","content":{"rcs":{"header":"0"}},"resend":{"first":"ui"}}"#,
+            true,
+        ),
         (r#"{"type":"rcs","content":{"rcs":{"header":"0"}}}"#, false),
         (r#"{"text":"주문하신 현수막(광고) 배송"}"#, false),
         (r#"{"type":"up"}"#, false),
         (r#"{"template":"t"}"#, false),
     ] {
-        let input = Message { destination: DestinationName::new("http"), ..message(payload) };
+        let input = Message {
+            destination: DestinationName::new("http"),
+            ..message(payload)
+        };
         let rendered = render(&settings, &input).expect("passed on");
         assert_eq!(
             (rendered.payload, rendered.class == Class::Advertising),
@@ -111,13 +156,19 @@ fn an_http_payload_is_classified_and_left_untouched() {
 fn mistakes_in_the_settings_name_their_key() {
     for (more, key) in [
         ("advertising = { name = 'a' }", "advertising.opt_out_number"),
-        ("advertising = { name = 'a', opt_out_number = '02-123-4567' }", "advertising.opt_out_number"),
+        (
+            "advertising = { name = 'a', opt_out_number = '02-123-4567' }",
+            "advertising.opt_out_number",
+        ),
         ("default_subject = '😀'", "default_subject"),
         ("alimtalk_templates = { a = 1 }", "alimtalk_templates.a"),
         ("[[template]]\nname = 't'\ntext = 'a'", "name"),
         ("[[template]]\nname = 'u'", "text"),
         ("[[template]]\nname = 'u'\ntext = '#{a'", "text"),
-        ("[[template]]\nname = 'u'\nalimtalk = { template = 'a' }", "alimtalk.text"),
+        (
+            "[[template]]\nname = 'u'\nalimtalk = { template = 'a' }",
+            "alimtalk.text",
+        ),
         (
             "[[template]]\nname = 'u'\ntext = 'a'\nalimtalk = { template = 'a', buttons = [{ name = 'a' }] }",
             "alimtalk.buttons",

@@ -1,4 +1,5 @@
-//! Rule 1: the reminders and marks of one number. Marks are stored, or are shown by a reminder's state.
+//! Rule 1: the reminders and marks of one number. Marks are stored, or are shown by a reminder's
+//! state.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,11 @@ pub(super) struct Earlier<'a> {
 
 impl Earlier<'_> {
     pub(super) fn place_of(&self, row: &Entry) -> Place {
-        if self.time == row.time { Place::Own(self.key) } else { Place::Moved(self.key) }
+        if self.time == row.time {
+            Place::Own(self.key)
+        } else {
+            Place::Moved(self.key)
+        }
     }
 }
 
@@ -38,20 +43,42 @@ impl<'a> History<'a> {
         let mut history = Self::default();
 
         for (key, marks) in plan.marks.range(number.siblings()) {
-            history
-                .marks
-                .extend(marks.iter().flat_map(|mark| fallback.expand(*mark)).map(|mark| (mark, *key)));
+            history.marks.extend(
+                marks
+                    .iter()
+                    .flat_map(|mark| fallback.expand(*mark))
+                    .map(|mark| (mark, *key)),
+            );
         }
 
         for (key, known) in plan.members.range(number.siblings()) {
             let origin = fallback.origin(*key, known);
-            history.marks.extend(shown_marks(plan, known, &origin).into_iter().map(|mark| (mark, *key)));
-            let Origin { time, identity, possible_row, .. } = origin;
-            history.reminders.push(Earlier { key: *key, known, time, identity, possible_row });
+            history.marks.extend(
+                shown_marks(plan, known, &origin)
+                    .into_iter()
+                    .map(|mark| (mark, *key)),
+            );
+            let Origin {
+                time,
+                identity,
+                possible_row,
+                ..
+            } = origin;
+            history.reminders.push(Earlier {
+                key: *key,
+                known,
+                time,
+                identity,
+                possible_row,
+            });
         }
 
-        history.marks.extend(fallback.closed_slots().map(|mark| (mark, number)));
-        history.marks.retain(|mark, _| plan.calendar.is_ahead(mark.time));
+        history
+            .marks
+            .extend(fallback.closed_slots().map(|mark| (mark, number)));
+        history
+            .marks
+            .retain(|mark, _| plan.calendar.is_ahead(mark.time));
         history
     }
 }
@@ -77,7 +104,11 @@ fn shown_marks(plan: &Plan<'_>, known: &Known, origin: &Origin) -> Vec<Mark> {
     if known.content.is_some() && (known.has_row || known.may_still_go()) {
         let stop = |kind| Mark::new(kind, origin.time, origin.identity);
         marks.extend(known.is_held_by_hand().then(|| stop(MarkKind::Held)));
-        marks.extend(known.is_cancelled_by_hand().then(|| stop(MarkKind::Cancelled)));
+        marks.extend(
+            known
+                .is_cancelled_by_hand()
+                .then(|| stop(MarkKind::Cancelled)),
+        );
     }
     marks
 }

@@ -1,7 +1,9 @@
-//! Decides which reminder each appointment of a file gets, by the six rules in `docs/reference/reminders.md`.
+//! Decides which reminder each appointment of a file gets, by the six rules in
+//! `docs/reference/reminders.md`.
 //!
-//! Numbers are independent. For each, `history.rs` collects its reminders and marks (rule 1), `pairs.rs` gives each row its reminder
-//! (rule 2), and `rule.rs` judges the rows that have changed (rules 3 to 5). Names are equal or different, and never alike.
+//! Numbers are independent. For each, `history.rs` collects its reminders and marks (rule 1),
+//! `pairs.rs` gives each row its reminder (rule 2), and `rule.rs` judges the rows that have changed
+//! (rules 3 to 5). Names are equal or different, and never alike.
 
 mod history;
 mod pairs;
@@ -45,7 +47,8 @@ pub(super) enum Bar {
 pub(super) struct Pairing {
     pub(super) places: BTreeMap<u32, Place>,
     pub(super) identities: BTreeMap<u32, Identity>,
-    /// Rows that get a new message for a new time, each with the one that may have gone for the old time.
+    /// Rows that get a new message for a new time, each with the one that may have gone for the old
+    /// time.
     pub(super) moved_from: BTreeMap<u32, RowKey>,
     /// Messages that may be about a listed row, and so are not known to be out of date.
     pub(super) unsure: BTreeMap<RowKey, u32>,
@@ -67,7 +70,11 @@ impl Pairing {
         let pairs = Pairs::find(plan, rows, &history.reminders);
         let rule = Rule::new(plan, rows, &history);
         let mut keys = FreeKeys::new(&history);
-        if history.marks.keys().any(|mark| mark.kind == MarkKind::Erased) {
+        if history
+            .marks
+            .keys()
+            .any(|mark| mark.kind == MarkKind::Erased)
+        {
             self.erased_numbers.insert(rows[0].key.number());
         }
 
@@ -77,17 +84,25 @@ impl Pairing {
             let origin = pairs.origins.get(&row.row).copied();
             let place = match (pairs.doubles.get(&row.row), own.or(origin)) {
                 (Some(double), _) => *double,
-                (None, Some(kept)) if row.text.is_none() || plan.update.is_none() => kept.place_of(row),
+                (None, Some(kept)) if row.text.is_none() || plan.update.is_none() => {
+                    kept.place_of(row)
+                }
                 (None, None) if row.text.is_none() => continue,
                 (None, _) => self.judge(plan, &rule, row, own, || keys.take(plan, row)),
             };
 
             self.places.insert(row.row, place);
             self.identities.insert(row.row, row.identity);
-            self.moved_from.extend(origin.map(|origin| (row.row, origin.key)));
+            self.moved_from
+                .extend(origin.map(|origin| (row.row, origin.key)));
         }
 
-        self.unsure.extend(pairs.free.iter().filter_map(|one| Some((one.key, one.possible_row?))));
+        self.unsure.extend(
+            pairs
+                .free
+                .iter()
+                .filter_map(|one| Some((one.key, one.possible_row?))),
+        );
     }
 
     fn judge(
@@ -109,16 +124,23 @@ impl Pairing {
         if let Some(Bar::Replaces(key)) = bar {
             self.replaced.insert(key);
         } else if bar.is_none() && !has_ended {
-            self.to_hold.extend((!verdict.stops.is_empty()).then_some(row.row));
+            self.to_hold
+                .extend((!verdict.stops.is_empty()).then_some(row.row));
             self.spared.extend(verdict.is_spared.then_some(row.row));
-            self.exchanged.extend(verdict.has_exchanged.then_some(row.row));
+            self.exchanged
+                .extend(verdict.has_exchanged.then_some(row.row));
         }
 
         // Rule 6. A row that is not listed has its doubt in its message.
-        let doubt = (bar.is_some() && row.may_have_lost_reminder).then(|| row.mark(MarkKind::InDoubt));
+        let doubt =
+            (bar.is_some() && row.may_have_lost_reminder).then(|| row.mark(MarkKind::InDoubt));
         let key = place.key().unwrap_or(row.key.number());
         for mark in verdict.stops.into_iter().chain(doubt) {
-            if !plan.marks.get(&key).is_some_and(|stored| stored.contains(&mark)) {
+            if !plan
+                .marks
+                .get(&key)
+                .is_some_and(|stored| stored.contains(&mark))
+            {
                 self.new_marks.insert((key, mark));
             }
         }
@@ -148,13 +170,23 @@ struct FreeKeys {
 
 impl FreeKeys {
     fn new(history: &History<'_>) -> Self {
-        let taken = history.reminders.iter().map(|one| one.key.in_id()).collect();
-        Self { taken, last_choices: BTreeMap::new() }
+        let taken = history
+            .reminders
+            .iter()
+            .map(|one| one.key.in_id())
+            .collect();
+        Self {
+            taken,
+            last_choices: BTreeMap::new(),
+        }
     }
 
     fn take(&mut self, plan: &Plan<'_>, row: &Entry) -> RowKey {
         let (_, appointment) = row.times.expect("a valid row has its appointment");
-        let choose = |choice| plan.composer.appointment_key(&plan.row(row.row), appointment.at, choice);
+        let choose = |choice| {
+            plan.composer
+                .appointment_key(&plan.row(row.row), appointment.at, choice)
+        };
 
         let last_choice = self.last_choices.entry(row.time).or_default();
         let mut key = choose(0);

@@ -1,4 +1,5 @@
-//! Checks every row of a file, and compares it with the batch. Only a few bytes per row stay in memory.
+//! Checks every row of a file, and compares it with the batch. Only a few bytes per row stay in
+//! memory.
 
 mod rows;
 
@@ -64,7 +65,8 @@ pub(super) struct Plan<'a> {
     pub(super) in_file: BTreeMap<RowKey, Checked>,
     /// The rows to queue, in the order of the file.
     pub(super) additions: Vec<Checked>,
-    /// The numbers of the rows that are hidden, or excluded by another condition than the batch's. Their earlier messages stay as they are.
+    /// The numbers of the rows that are hidden, or excluded by another condition than the batch's.
+    /// Their earlier messages stay as they are.
     pub(super) kept: BTreeMap<RowKey, u32>,
     pub(super) left_out: LeftOut,
     pub(super) update: Option<Update>,
@@ -91,7 +93,11 @@ impl<'a> Plan<'a> {
         update: Option<Update>,
     ) -> Result<Self, ListError> {
         check_size(composer, options)?;
-        let Message { not_before_ms, expires_at_ms, .. } = composer.blank;
+        let Message {
+            not_before_ms,
+            expires_at_ms,
+            ..
+        } = composer.blank;
         let report = ListReport {
             not_before_ms: Some(not_before_ms).filter(|ms| *ms != 0),
             expires_at_ms,
@@ -101,7 +107,9 @@ impl<'a> Plan<'a> {
         };
         let (in_file, additions, kept, doubts, pairing, unreadable, claims) = Default::default();
         let now_ms = clock::wall_ms();
-        let quiet_until_ms = Policy::new(&operator.settings).quiet_until(now_ms).filter(|_| options.is_job);
+        let quiet_until_ms = Policy::new(&operator.settings)
+            .quiet_until(now_ms)
+            .filter(|_| options.is_job);
         let mut plan = Self {
             composer,
             members: &batch.members,
@@ -111,7 +119,11 @@ impl<'a> Plan<'a> {
             pairing,
             unreadable,
             claims,
-            calendar: Calendar { zone: &operator.settings.agent.timezone, now_ms, batch: &batch.definition },
+            calendar: Calendar {
+                zone: &operator.settings.agent.timezone,
+                now_ms,
+                batch: &batch.definition,
+            },
             settings: &operator.settings,
             report,
             in_file,
@@ -130,18 +142,28 @@ impl<'a> Plan<'a> {
             plan.kept.clone_from(&plan.pairing.unsure);
         }
         for row in composer.mailing.titles() {
-            let remark =
-                remark!("NOT_A_CUSTOMER", "the row is above the headings", "열 제목보다 위에 있는 행입니다");
+            let remark = remark!(
+                "NOT_A_CUSTOMER",
+                "the row is above the headings",
+                "열 제목보다 위에 있는 행입니다"
+            );
             plan.report.skip(row.number, remark);
             plan.report.titles += 1;
         }
         let mut rows = composer.mailing.rows().peekable();
         while rows.peek().is_some() {
-            let unknown = rows.by_ref().take(OPT_OUT_CHUNK).filter_map(|row| plan.read(&row)).collect();
+            let unknown = rows
+                .by_ref()
+                .take(OPT_OUT_CHUNK)
+                .filter_map(|row| plan.read(&row))
+                .collect();
             plan.add(operator, unknown)?;
         }
         for row in composer.mailing.sheet().hidden_rows() {
-            plan.keep(&row, remark!("HIDDEN", "the row is hidden", "숨겨진 행입니다"));
+            plan.keep(
+                &row,
+                remark!("HIDDEN", "the row is hidden", "숨겨진 행입니다"),
+            );
         }
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
@@ -160,13 +182,16 @@ impl<'a> Plan<'a> {
             && row.appointment.is_none()
             && known.is_changeable()
             && !row.timing.is_like(known.timing, self.now_ms);
-        known.content.is_some_and(|content| content != row.content) || row.has_moved || has_other_time
+        known.content.is_some_and(|content| content != row.content)
+            || row.has_moved
+            || has_other_time
     }
 
     pub(super) fn is_too_late(&self, row: &Checked) -> bool {
         self.composer.row_times.as_ref().is_some_and(|times| {
             row.timing.is_too_late(self.now_ms)
-                || !times.catches_up() && schedule::has_passed(row.timing.not_before_ms, self.now_ms)
+                || !times.catches_up()
+                    && schedule::has_passed(row.timing.not_before_ms, self.now_ms)
         })
     }
 
@@ -190,7 +215,8 @@ impl<'a> Plan<'a> {
     }
 
     pub(super) fn is_upcoming(&self, row: &Checked) -> bool {
-        row.appointment.is_some_and(|appointment| self.calendar.is_ahead(mark::time(appointment.at)))
+        row.appointment
+            .is_some_and(|appointment| self.calendar.is_ahead(mark::time(appointment.at)))
     }
 
     /// Counts a row under its message's state.
@@ -206,8 +232,10 @@ impl<'a> Plan<'a> {
     }
 
     fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), ListError> {
-        let opted_out =
-            verdict::opted_out(operator, &Vec::from_iter(rows.iter().map(|(_, message)| message)));
+        let opted_out = verdict::opted_out(
+            operator,
+            &Vec::from_iter(rows.iter().map(|(_, message)| message)),
+        );
         if opted_out.len() != rows.len() {
             return Err(ListError::TryAgain(remark!(
                 "OPT_OUTS",
@@ -223,32 +251,42 @@ impl<'a> Plan<'a> {
                 .map_or(Ok(false), |recent| recent.contains(&message))
                 .map_err(Refusal::from)?;
             let billed_parts = match row.message_type {
-                MessageType::Sms => {
-                    render::final_texts(self.settings, &message).first().map_or(1, |text| text.segments)
-                }
+                MessageType::Sms => render::final_texts(self.settings, &message)
+                    .first()
+                    .map_or(1, |text| text.segments),
                 _ => 1,
             };
-            self.additions.push(Checked { is_opted_out, repeats_sent_text, billed_parts, ..row });
+            self.additions.push(Checked {
+                is_opted_out,
+                repeats_sent_text,
+                billed_parts,
+                ..row
+            });
         }
         Ok(())
     }
 
     /// The earlier messages whose rows the file does not have.
     pub(super) fn missing(&self) -> impl Iterator<Item = (&'a RowKey, &'a Known)> {
-        self.members.iter().filter(|(key, _)| !self.in_file.contains_key(key) && !self.kept.contains_key(key))
+        self.members
+            .iter()
+            .filter(|(key, _)| !self.in_file.contains_key(key) && !self.kept.contains_key(key))
     }
 
     /// Those of them whose rows are not among the invalid ones either.
     pub(super) fn deleted(&self) -> impl Iterator<Item = (&'a RowKey, &'a Known)> {
-        self.missing().filter(|(key, known)| !self.may_be_invalid(**key, known))
+        self.missing()
+            .filter(|(key, known)| !self.may_be_invalid(**key, known))
     }
 
     pub(super) fn may_be_invalid(&self, key: RowKey, known: &Known) -> bool {
-        self.unreadable.may_own(key, known, self.calendar.appointment_of(known))
+        self.unreadable
+            .may_own(key, known, self.calendar.appointment_of(known))
     }
 
-    /// A corrected or reformatted key cell gives an old row a new key. So a customer gets a further message only if each of that
-    /// customer's earlier rows is still in the file, or was certainly never sent because an update has removed it.
+    /// A corrected or reformatted key cell gives an old row a new key. So a customer gets a further
+    /// message only if each of that customer's earlier rows is still in the file, or was certainly
+    /// never sent because an update has removed it.
     fn leave_out_rekeyed_rows(&mut self) {
         if self.composer.has_appointments() {
             return;
@@ -256,10 +294,14 @@ impl<'a> Plan<'a> {
         let is_removed = |key: RowKey, known: &Known| {
             !known.was_requested
                 && (known.may_return
-                    || self.update.is_some() && known.is_changeable() && !self.may_be_invalid(key, known))
+                    || self.update.is_some()
+                        && known.is_changeable()
+                        && !self.may_be_invalid(key, known))
         };
         let missing = BTreeSet::from_iter(
-            self.missing().filter(|(key, known)| !is_removed(**key, known)).map(|(key, _)| *key),
+            self.missing()
+                .filter(|(key, known)| !is_removed(**key, known))
+                .map(|(key, _)| *key),
         );
         let is_rekeyed = |row: &mut Checked| missing.range(row.key.siblings()).next().is_some();
         for rekeyed in self.additions.extract_if(.., is_rekeyed) {
@@ -278,16 +320,31 @@ impl<'a> Plan<'a> {
 
     /// The earlier messages that get a new text or time.
     pub(super) fn to_change(&self) -> impl Iterator<Item = &Checked> {
-        self.update.iter().flat_map(|update| update.changed.iter().chain(&update.returning))
+        self.update
+            .iter()
+            .flat_map(|update| update.changed.iter().chain(&update.returning))
     }
 
     pub(super) fn row(&self, number: u32) -> Row<'a> {
-        self.composer.mailing.sheet().rows_from(number).next().expect("the row was read before")
+        self.composer
+            .mailing
+            .sheet()
+            .rows_from(number)
+            .next()
+            .expect("the row was read before")
     }
 
     pub(super) fn message(&self, row: u32) -> Message {
-        let (key, message, _) = self.composer.compose(&self.row(row)).expect("the row was checked before");
-        Message { dedup_key: self.composer.dedup_key(self.pairing.key_of(row).unwrap_or(key)), ..message }
+        let (key, message, _) = self
+            .composer
+            .compose(&self.row(row))
+            .expect("the row was checked before");
+        Message {
+            dedup_key: self
+                .composer
+                .dedup_key(self.pairing.key_of(row).unwrap_or(key)),
+            ..message
+        }
     }
 }
 
@@ -308,7 +365,10 @@ fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Rema
         ));
     }
     let found = visible + sheet.hidden_rows().count();
-    match options.expect_rows.filter(|expected| *expected as usize != found) {
+    match options
+        .expect_rows
+        .filter(|expected| *expected as usize != found)
+    {
         None => Ok(()),
         Some(expected) => Err(remark!(
             "ROW_COUNT",

@@ -18,7 +18,14 @@ impl Plan<'_> {
         match self.skip_of(row) {
             Some(Skip::Struck) => {
                 self.doubts.note(Doubt::Struck, row.number);
-                self.skip(row, remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"));
+                self.skip(
+                    row,
+                    remark!(
+                        "STRUCK",
+                        "the row is struck through",
+                        "취소선이 있는 행입니다"
+                    ),
+                );
             }
             Some(Skip::FreeSlot) => {
                 let remark = remark!(
@@ -37,10 +44,15 @@ impl Plan<'_> {
                 self.skip(row, remark);
             }
             Some(Skip::Footer) => self.report.skip(row.number, not_a_customer()),
-            Some(Skip::Excluded { column, keeps_message }) => {
+            Some(Skip::Excluded {
+                column,
+                keeps_message,
+            }) => {
                 let name = self.composer.mailing.describe(column);
                 // A value with digits may be a phone number.
-                let value = row.text_in(column).filter(|value| !value.contains(char::is_numeric));
+                let value = row
+                    .text_in(column)
+                    .filter(|value| !value.contains(char::is_numeric));
                 let value = value
                     .map(|value| format!(": {:.40}", value.escape_debug().to_string()))
                     .unwrap_or_default();
@@ -49,7 +61,11 @@ impl Plan<'_> {
                     "column {name} does not meet the condition{value}",
                     "{name} 열이 조건에 맞지 않습니다{value}"
                 );
-                if keeps_message { self.keep(row, remark) } else { self.skip(row, remark) }
+                if keeps_message {
+                    self.keep(row, remark)
+                } else {
+                    self.skip(row, remark)
+                }
             }
             None => return false,
         }
@@ -58,7 +74,11 @@ impl Plan<'_> {
 
     /// A sheet's past rows must not crowd an upcoming one out of the report.
     fn skip(&mut self, row: &Row<'_>, remark: Remark) {
-        if self.composer.appointment(row).is_some_and(|(_, own)| self.calendar.is_ahead(mark::time(own.at))) {
+        if self
+            .composer
+            .appointment(row)
+            .is_some_and(|(_, own)| self.calendar.is_ahead(mark::time(own.at)))
+        {
             *self.report.skipped.entry(remark.code.clone()).or_default() += 1;
             self.report.leave_out_upcoming(row.number, remark);
         } else {
@@ -73,7 +93,9 @@ impl Plan<'_> {
         } else {
             self.composer.key_of(row)
         };
-        let Some((key, known)) = key.and_then(|key| Some((key, self.members.get(&key)?))) else { return };
+        let Some((key, known)) = key.and_then(|key| Some((key, self.members.get(&key)?))) else {
+            return;
+        };
         self.kept.insert(key, row.number);
         if known.may_still_go() && !self.in_file.contains_key(&key) {
             self.doubts.note(Doubt::StaysQueued, row.number);
@@ -93,9 +115,16 @@ impl Plan<'_> {
         self.report.rows += 1;
         let (mut checked, outgoing) = result.map_err(|problems| self.reject(row, problems)).ok()?;
         if self.composer.row_times.is_some() {
-            let Timing { not_before_ms, expires_at_ms } = checked.timing;
+            let Timing {
+                not_before_ms,
+                expires_at_ms,
+            } = checked.timing;
             self.digest.update(
-                format!("{not_before_ms} {expires_at_ms:?} {}", self.is_too_late(&checked)).as_bytes(),
+                format!(
+                    "{not_before_ms} {expires_at_ms:?} {}",
+                    self.is_too_late(&checked)
+                )
+                .as_bytes(),
             );
         }
         let key_cell = &self.composer.key_cells(row).join("\0");
@@ -134,12 +163,15 @@ impl Plan<'_> {
                 self.count_repeat(first.row, row.number)
             }
             _ if first.row != checked.row => self.reject_collision(first.row, row),
-            // A row that a lost upload may have reminded gets a message all the same, to keep that doubt.
+            // A row that a lost upload may have reminded gets a message all the same, to keep that
+            // doubt.
             None if self.is_too_late(&checked) && !self.may_have_lost_reminder(&checked) => {
                 self.count_too_late(&checked)
             }
             // Another server may claim the row, and would not hold it.
-            None if self.pairing.to_hold.contains(&row.number) && self.calendar.batch.source != OWN => {
+            None if self.pairing.to_hold.contains(&row.number)
+                && self.calendar.batch.source != OWN =>
+            {
                 let remark = remark!(
                     "CHANGED",
                     "an earlier reminder to this customer may have been held or cancelled",
@@ -173,7 +205,8 @@ impl Plan<'_> {
     }
 
     fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
-        self.digest.update(format!("invalid {}", row.number).as_bytes());
+        self.digest
+            .update(format!("invalid {}", row.number).as_bytes());
         self.unreadable.add(self.composer, row);
         self.note_invalid(row, &problems[0]);
         self.report.reject(problems);
@@ -183,7 +216,11 @@ impl Plan<'_> {
         self.report.repeated += 1;
         self.report.leave_out(
             repeat,
-            remark!("REPEATED", "the row repeats row {row}", "{row}행과 같아 한 번만 보냅니다"),
+            remark!(
+                "REPEATED",
+                "the row repeats row {row}",
+                "{row}행과 같아 한 번만 보냅니다"
+            ),
         );
     }
 

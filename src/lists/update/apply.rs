@@ -50,8 +50,15 @@ struct Change {
 type Slot = (RowKey, DateTime);
 
 impl Step {
-    /// Returns false if the message no longer waits, although the step needs that. `reached` are the slots of such messages.
-    fn apply(&self, turn: &Turn<'_>, key: &str, reached: &BTreeSet<Slot>, by: &By) -> rusqlite::Result<bool> {
+    /// Returns false if the message no longer waits, although the step needs that. `reached` are
+    /// the slots of such messages.
+    fn apply(
+        &self,
+        turn: &Turn<'_>,
+        key: &str,
+        reached: &BTreeSet<Slot>,
+        by: &By,
+    ) -> rusqlite::Result<bool> {
         match self {
             Self::Remove => return turn.remove_row(key, by),
             Self::Change(change) if change.to.is_some_and(|slot| reached.contains(&slot)) => {
@@ -59,14 +66,18 @@ impl Step {
             }
             Self::Change(change) => return change.apply(turn, key, by),
             Self::Hold => turn.hold_row(key, by),
-            Self::Call => turn.stop_row(key, by).and_then(|()| turn.set_to_call(key, true)),
+            Self::Call => turn
+                .stop_row(key, by)
+                .and_then(|()| turn.set_to_call(key, true)),
             Self::AlsoCall => turn.set_to_call(key, true),
             Self::ForgetCall => turn.set_to_call(key, false),
             Self::Supersede => turn
                 .stop_row(key, by)
                 .and_then(|()| turn.set_to_call(key, false))
                 .and_then(|()| turn.set_superseded(key, true)),
-            Self::Restore => turn.set_to_call(key, false).and_then(|()| turn.set_superseded(key, false)),
+            Self::Restore => turn
+                .set_to_call(key, false)
+                .and_then(|()| turn.set_superseded(key, false)),
         }
         .map(|()| true)
     }
@@ -82,7 +93,8 @@ impl Change {
             turn.hold_again(key)?;
         }
 
-        // The key of a reminder depends on the uploads before it, so a lost history may have sent it under another id.
+        // The key of a reminder depends on the uploads before it, so a lost history may have sent
+        // it under another id.
         let may_have_other_id =
             self.returns && self.row.appointment.is_some() && MissingPeriod::read(turn)?.is_some();
         if self.has_moved || may_have_other_id {
@@ -93,14 +105,30 @@ impl Change {
 }
 
 impl Plan<'_> {
-    /// Changes the earlier messages. Those that were claimed since the plan was made join the customers to call.
-    pub(in crate::lists) fn apply_update(&mut self, operator: &Operator, who: &str) -> Result<(), Refusal> {
-        let Some(mut update) = self.update.take() else { return Ok(()) };
-        let mut writer = Writer { operator, by: By::new(who, Did::SendList, None), reached: BTreeSet::new() };
+    /// Changes the earlier messages. Those that were claimed since the plan was made join the
+    /// customers to call.
+    pub(in crate::lists) fn apply_update(
+        &mut self,
+        operator: &Operator,
+        who: &str,
+    ) -> Result<(), Refusal> {
+        let Some(mut update) = self.update.take() else {
+            return Ok(());
+        };
+        let mut writer = Writer {
+            operator,
+            by: By::new(who, Did::SendList, None),
+            reached: BTreeSet::new(),
+        };
         let composer = self.composer;
         let own = |key: &RowKey, step| (composer.dedup_key(*key), step);
 
-        let related = Vec::from_iter(self.report.related.iter().filter(|_| self.options.cancel_related));
+        let related = Vec::from_iter(
+            self.report
+                .related
+                .iter()
+                .filter(|_| self.options.cancel_related),
+        );
         let too_late = writer.write(&related, |one| (one.dedup_key.clone(), Step::Remove))?;
         writer.write(&too_late, |one| (one.dedup_key.clone(), Step::AlsoCall))?;
 
@@ -110,26 +138,44 @@ impl Plan<'_> {
         writer.write(&update.restored, |key| own(key, Step::Restore))?;
         writer.write(&update.held, |key| own(key, Step::Hold))?;
         let mut missed = BTreeSet::from_iter(
-            writer.write(&update.removed, |key| own(key, Step::Remove))?.into_iter().copied(),
+            writer
+                .write(&update.removed, |key| own(key, Step::Remove))?
+                .into_iter()
+                .copied(),
         );
-        writer.reached.extend(missed.iter().filter_map(|key| self.stored_slot(*key)));
+        writer
+            .reached
+            .extend(missed.iter().filter_map(|key| self.stored_slot(*key)));
 
         // In a plain list, a new row of the same customer may be the same one under another key.
         let numbers: BTreeSet<_> = missed.iter().map(|key| key.recipient).collect();
-        let is_rekeyed = |row: &Checked| row.appointment.is_none() && numbers.contains(&row.key.recipient);
-        missed.extend(update.returning.extract_if(.., |row| is_rekeyed(row)).map(|row| row.key));
+        let is_rekeyed =
+            |row: &Checked| row.appointment.is_none() && numbers.contains(&row.key.recipient);
+        missed.extend(
+            update
+                .returning
+                .extract_if(.., |row| is_rekeyed(row))
+                .map(|row| row.key),
+        );
 
         let mut changes = Vec::from_iter(update.changed.iter().chain(&update.returning));
         changes.sort_by_key(|row| row.key);
         missed.extend(
-            writer.write(&changes, |row| own(&row.key, self.change(row)))?.into_iter().map(|row| row.key),
+            writer
+                .write(&changes, |row| own(&row.key, self.change(row)))?
+                .into_iter()
+                .map(|row| row.key),
         );
 
         let is_reached = |row: &mut Checked| {
             is_rekeyed(row) || slot(row).is_some_and(|slot| writer.reached.contains(&slot))
         };
         for row in self.additions.extract_if(.., is_reached) {
-            let count = if row.is_opted_out { &mut self.report.opted_out } else { &mut self.report.new };
+            let count = if row.is_opted_out {
+                &mut self.report.opted_out
+            } else {
+                &mut self.report.new
+            };
             *count -= 1;
             missed.insert(row.key);
         }
@@ -139,20 +185,34 @@ impl Plan<'_> {
         update.removed.retain(|key| !missed.contains(key));
         update.changed.retain(|row| !missed.contains(&row.key));
         update.returning.retain(|row| !missed.contains(&row.key));
-        self.report.changed += missed.iter().filter(|key| self.in_file.contains_key(key)).count() as u32;
+        self.report.changed += missed
+            .iter()
+            .filter(|key| self.in_file.contains_key(key))
+            .count() as u32;
         update.to_call.extend(missed);
         self.update = Some(update);
         self.report_update(operator)
     }
 
     fn stored_slot(&self, key: RowKey) -> Option<Slot> {
-        Some((key.number(), self.calendar.appointment_of(self.members.get(&key)?)?))
+        Some((
+            key.number(),
+            self.calendar.appointment_of(self.members.get(&key)?)?,
+        ))
     }
 
     fn change(&self, row: &Checked) -> Step {
-        let Timing { not_before_ms, expires_at_ms } = row.timing;
+        let Timing {
+            not_before_ms,
+            expires_at_ms,
+        } = row.timing;
         let not_before_ms = self.postponed_ms(row).unwrap_or(not_before_ms);
-        let mut message = Message { class: row.class, not_before_ms, expires_at_ms, ..self.message(row.row) };
+        let mut message = Message {
+            class: row.class,
+            not_before_ms,
+            expires_at_ms,
+            ..self.message(row.row)
+        };
         let rendered = render::predict(self.settings, &mut message);
 
         let (known, identity) = (&self.members[&row.key], self.identity(row));
@@ -178,12 +238,14 @@ fn slot(row: &Checked) -> Option<Slot> {
 struct Writer<'a> {
     operator: &'a Operator,
     by: By,
-    /// The slots that were reminded since the plan was made, under a name that the file no longer has there.
+    /// The slots that were reminded since the plan was made, under a name that the file no longer
+    /// has there.
     reached: BTreeSet<Slot>,
 }
 
 impl Writer<'_> {
-    /// Takes a step for the message of each item. Returns the items whose step was no longer possible.
+    /// Takes a step for the message of each item. Returns the items whose step was no longer
+    /// possible.
     fn write<'a, T>(
         &mut self,
         items: &'a [T],
@@ -192,28 +254,43 @@ impl Writer<'_> {
         let (mut outbox, mut results) = (OwnOutbox::open(self.operator)?, Vec::new());
         let (mut steps, mut turn) = (items.iter().map(step).peekable(), Vec::new());
         while let Some((key, step)) = steps.next() {
-            // A household's reminders change together, so that none goes from a slot into which another has moved.
+            // A household's reminders change together, so that none goes from a slot into which
+            // another has moved.
             let limit = match steps.peek() {
                 Some((next, _)) if number_of(next) == number_of(&key) => 10 * ROWS_PER_TURN,
                 Some(_) => ROWS_PER_TURN,
                 None => 0,
             };
             let found = outbox.run(|outbox| batches::with_key(outbox, &key))?;
-            turn.push((key, found.and_then(|(message, is_waiting)| is_waiting.then_some(message)), step));
+            turn.push((
+                key,
+                found.and_then(|(message, is_waiting)| is_waiting.then_some(message)),
+                step,
+            ));
             if turn.len() >= limit {
                 results.extend(self.commit(std::mem::take(&mut turn))?);
             }
         }
-        Ok(items.iter().zip(results).filter(|(_, is_done)| !is_done).map(|(item, _)| item).collect())
+        Ok(items
+            .iter()
+            .zip(results)
+            .filter(|(_, is_done)| !is_done)
+            .map(|(item, _)| item)
+            .collect())
     }
 
     /// Each step has its key, and its message if that is still in the outbox.
-    fn commit(&mut self, steps: Vec<(String, Option<Message>, Step)>) -> Result<Vec<bool>, Refusal> {
+    fn commit(
+        &mut self,
+        steps: Vec<(String, Option<Message>, Step)>,
+    ) -> Result<Vec<bool>, Refusal> {
         let (by, known) = (self.by.clone(), std::mem::take(&mut self.reached));
         let (results, reached) = self.operator.write(move |turn| {
             let mut reached = known.clone();
             for (key, in_outbox, step) in &steps {
-                in_outbox.iter().try_for_each(|message| turn.ingest_ahead(message))?;
+                in_outbox
+                    .iter()
+                    .try_for_each(|message| turn.ingest_ahead(message))?;
                 if let Step::Change(change) = step
                     && let Some(slot) = change.from
                     && !turn.is_changeable(key)?
@@ -222,7 +299,9 @@ impl Writer<'_> {
                 }
             }
 
-            let results = steps.iter().map(|(key, _, step)| step.apply(turn, key, &reached, &by));
+            let results = steps
+                .iter()
+                .map(|(key, _, step)| step.apply(turn, key, &reached, &by));
             Ok((results.collect::<rusqlite::Result<_>>()?, reached))
         })?;
 

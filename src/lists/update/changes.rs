@@ -15,11 +15,18 @@ use crate::store::outbox::sqlite::batches;
 impl Plan<'_> {
     /// Counts and lists the changes.
     pub(in crate::lists) fn report_update(&mut self, operator: &Operator) -> Result<(), Refusal> {
-        let Some(update) = &self.update else { return Ok(()) };
+        let Some(update) = &self.update else {
+            return Ok(());
+        };
         let keys = |rows: &[Checked]| Vec::from_iter(rows.iter().map(|row| row.key));
         // In a new batch, every row would be listed.
-        let added = Vec::from_iter(self.to_send().filter(|_| !self.members.is_empty()).map(|row| row.key));
-        let to_call = BTreeSet::from_iter(update.to_call.iter().chain(&update.maybe_reached).copied());
+        let added = Vec::from_iter(
+            self.to_send()
+                .filter(|_| !self.members.is_empty())
+                .map(|row| row.key),
+        );
+        let to_call =
+            BTreeSet::from_iter(update.to_call.iter().chain(&update.maybe_reached).copied());
         let groups = [
             (RowAction::Call, Vec::from_iter(to_call.iter().copied())),
             (RowAction::Hold, update.held.clone()),
@@ -28,15 +35,22 @@ impl Plan<'_> {
             (RowAction::Return, keys(&update.returning)),
             (RowAction::Add, added),
         ];
-        let all =
-            groups.into_iter().flat_map(|(action, keys)| keys.into_iter().map(move |key| (action, key)));
+        let all = groups
+            .into_iter()
+            .flat_map(|(action, keys)| keys.into_iter().map(move |key| (action, key)));
         let (mut outbox, mut changes) = (OwnOutbox::open(operator)?, Vec::new());
         for (action, key) in all.take(UpdateReport::LISTED_MAX) {
             changes.push(self.describe(operator, &mut outbox, action, key)?);
         }
         // After the update, only its plan still has the earlier rows.
-        let planned = self.report.update.take().into_iter().flat_map(|planned| planned.changes);
-        let mut earlier = BTreeMap::from_iter(planned.map(|one| ((one.action, one.dedup_key), one.earlier)));
+        let planned = self
+            .report
+            .update
+            .take()
+            .into_iter()
+            .flat_map(|planned| planned.changes);
+        let mut earlier =
+            BTreeMap::from_iter(planned.map(|one| ((one.action, one.dedup_key), one.earlier)));
         for change in &mut changes {
             if let Some(row) = earlier.remove(&(change.action, change.dedup_key.clone())) {
                 change.earlier = row;
@@ -44,7 +58,11 @@ impl Plan<'_> {
         }
 
         changes.sort_by_key(|change| (change.action, change.row.number, change.from_ms));
-        let waiting = self.members.values().filter(|known| known.is_changeable()).count();
+        let waiting = self
+            .members
+            .values()
+            .filter(|known| known.is_changeable())
+            .count();
         self.report.update = Some(UpdateReport {
             updated: update.changed.len() as u32,
             returned: update.returning.len() as u32,
@@ -65,12 +83,22 @@ impl Plan<'_> {
         action: RowAction,
         key: RowKey,
     ) -> Result<RowChange, Refusal> {
-        let (dedup_key, known, in_file) =
-            (self.composer.dedup_key(key), self.members.get(&key), self.in_file.get(&key));
-        let listed = self.left_out.calls.get(&key).filter(|_| action == RowAction::Call).map(|call| call.row);
+        let (dedup_key, known, in_file) = (
+            self.composer.dedup_key(key),
+            self.members.get(&key),
+            self.in_file.get(&key),
+        );
+        let listed = self
+            .left_out
+            .calls
+            .get(&key)
+            .filter(|_| action == RowAction::Call)
+            .map(|call| call.row);
         let number = listed.or(in_file.map(|checked| checked.row));
         let earlier_key = match action {
-            RowAction::Add => number.and_then(|number| self.pairing.moved_from.get(&number).copied()),
+            RowAction::Add => {
+                number.and_then(|number| self.pairing.moved_from.get(&number).copied())
+            }
             RowAction::Return => None,
             _ => Some(key),
         };
@@ -80,15 +108,27 @@ impl Plan<'_> {
         };
 
         let (row, recipient) = match number {
-            Some(number) => (self.composer.booking(&self.row(number)), self.message(number).recipient),
+            Some(number) => (
+                self.composer.booking(&self.row(number)),
+                self.message(number).recipient,
+            ),
             None => {
                 let message = outbox.run(|outbox| batches::with_key(outbox, &dedup_key))?;
-                let row = SheetRow { number: None, ..earlier.take().unwrap_or_default() };
-                (row, message.map(|(message, _)| message.recipient).unwrap_or_default())
+                let row = SheetRow {
+                    number: None,
+                    ..earlier.take().unwrap_or_default()
+                };
+                (
+                    row,
+                    message
+                        .map(|(message, _)| message.recipient)
+                        .unwrap_or_default(),
+                )
             }
         };
 
-        let upcoming = |timing: Timing| Some(timing.not_before_ms).filter(|time_ms| *time_ms > self.now_ms);
+        let upcoming =
+            |timing: Timing| Some(timing.not_before_ms).filter(|time_ms| *time_ms > self.now_ms);
         let changed = self
             .update
             .iter()
@@ -100,16 +140,21 @@ impl Plan<'_> {
             earlier,
             recipient: words::masked(&recipient),
             status: known.and_then(|known| known.status),
-            from_ms: known.filter(|known| known.is_changeable()).and_then(|known| upcoming(known.timing)),
+            from_ms: known
+                .filter(|known| known.is_changeable())
+                .and_then(|known| upcoming(known.timing)),
             to_ms: changed
                 .or(in_file)
                 .filter(|_| action > RowAction::Remove)
                 .and_then(|row| upcoming(row.timing)),
-            has_new_text: known.zip(in_file).is_some_and(|(known, row)| known.content != Some(row.content)),
+            has_new_text: known
+                .zip(in_file)
+                .is_some_and(|(known, row)| known.content != Some(row.content)),
             is_open_call: action == RowAction::Call
                 && number.is_none()
                 && known.is_some_and(|known| known.facts.is_to_call && !known.has_row),
-            is_held: action > RowAction::Remove && in_file.is_some_and(|row| self.is_held_afterwards(row)),
+            is_held: action > RowAction::Remove
+                && in_file.is_some_and(|row| self.is_held_afterwards(row)),
             dedup_key,
         })
     }

@@ -1,5 +1,6 @@
-//! `--update`: makes the messages of earlier uploads follow the file. The plan is made from what is stored, and the inbox decides again
-//! for each message when it is changed, because it may have been claimed meanwhile.
+//! `--update`: makes the messages of earlier uploads follow the file. The plan is made from what is
+//! stored, and the inbox decides again for each message when it is changed, because it may have
+//! been claimed meanwhile.
 
 mod apply;
 mod changes;
@@ -16,7 +17,8 @@ use crate::model::lifecycle::Status;
 
 type SentText = (RowKey, Option<u64>, Option<i64>, RowKey);
 
-/// For each number and name, when its first reminder goes after this update. `None` stands for any name.
+/// For each number and name, when its first reminder goes after this update. `None` stands for any
+/// name.
 type FirstReminders = BTreeMap<RowKey, BTreeMap<Option<u64>, i64>>;
 
 #[derive(Default)]
@@ -40,35 +42,47 @@ pub(super) struct Update {
     maybe_reached: Vec<RowKey>,
     /// Their customers were called, but not about the row that is now listed at their slot.
     to_call_again: Vec<RowKey>,
-    /// In a plain list: the number, text and deadline of each message that may have gone, with its key.
+    /// In a plain list: the number, text and deadline of each message that may have gone, with its
+    /// key.
     sent_texts: Option<BTreeSet<SentText>>,
 }
 
 impl Update {
     pub(super) fn new(becomes_advertising: bool, removes_excluded_rows: bool) -> Self {
-        Self { becomes_advertising, removes_excluded_rows, ..Self::default() }
+        Self {
+            becomes_advertising,
+            removes_excluded_rows,
+            ..Self::default()
+        }
     }
 
     /// The messages that no longer go, if they were waiting.
     pub(super) fn stopped(&self) -> impl Iterator<Item = &RowKey> {
-        [&self.removed, &self.held, &self.superseded, &self.to_call].into_iter().flatten()
+        [&self.removed, &self.held, &self.superseded, &self.to_call]
+            .into_iter()
+            .flatten()
     }
 }
 
 impl Plan<'_> {
     fn update(&mut self) -> &mut Update {
-        self.update.as_mut().expect("only an update follows its rows")
+        self.update
+            .as_mut()
+            .expect("only an update follows its rows")
     }
 
-    /// Decides about a row that the batch has. Returns true if it is to be queued again, which needs the checks of a new row.
+    /// Decides about a row that the batch has. Returns true if it is to be queued again, which
+    /// needs the checks of a new row.
     pub(super) fn follow(&mut self, mut row: Checked, known: &Known) -> bool {
         // Without a time of its own or a given one, a message keeps the time that it has.
         if self.composer.row_times.is_none() && self.options.at.is_none() {
             row.timing.not_before_ms = known.timing.not_before_ms;
         }
         let is_outdated = self.is_outdated(&row, known);
-        let keeps_doubt = (known.may_return || known.waits_in_doubt()) && self.may_have_lost_reminder(&row);
-        let is_too_late = !keeps_doubt && (self.is_too_late(&row) || row.timing.is_too_late(self.now_ms));
+        let keeps_doubt =
+            (known.may_return || known.waits_in_doubt()) && self.may_have_lost_reminder(&row);
+        let is_too_late =
+            !keeps_doubt && (self.is_too_late(&row) || row.timing.is_too_late(self.now_ms));
         let differs = is_outdated
             || self.update().becomes_advertising
             || known.is_held_for_its_row()
@@ -78,13 +92,22 @@ impl Plan<'_> {
         let is_misleading = is_outdated
             && (row.appointment.is_none()
                 || row.has_moved
-                || known.person.is_other_than(self.composer.person(&self.row(row.row))));
+                || known
+                    .person
+                    .is_other_than(self.composer.person(&self.row(row.row))));
         let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
         if is_misleading {
             self.note_if_reached(row.key, known);
-        } else if known.appointment.is_some() && known.was_found_early() && !self.calendar.is_over(known) {
-            self.update().restored.extend(known.facts.is_superseded.then_some(row.key));
-            self.update().maybe_reached.extend((!known.facts.was_called).then_some(row.key));
+        } else if known.appointment.is_some()
+            && known.was_found_early()
+            && !self.calendar.is_over(known)
+        {
+            self.update()
+                .restored
+                .extend(known.facts.is_superseded.then_some(row.key));
+            self.update()
+                .maybe_reached
+                .extend((!known.facts.was_called).then_some(row.key));
         } else if self.pairing.replaced.contains(&row.key) {
             // Its call is about another row.
         } else if known.facts.is_superseded
@@ -160,12 +183,31 @@ impl Plan<'_> {
 
     fn was_sent_under_another_key(&mut self, row: &Checked) -> bool {
         let sent = self.members.iter().filter(|(_, known)| known.was_requested);
-        let texts = sent.map(|(key, known)| (key.number(), known.content, known.timing.expires_at_ms, *key));
-        let texts = self.update().sent_texts.get_or_insert_with(|| texts.collect());
+        let texts = sent.map(|(key, known)| {
+            (
+                key.number(),
+                known.content,
+                known.timing.expires_at_ms,
+                *key,
+            )
+        });
+        let texts = self
+            .update()
+            .sent_texts
+            .get_or_insert_with(|| texts.collect());
 
-        let with_key = |key| (row.key.number(), Some(row.content), row.timing.expires_at_ms, key);
+        let with_key = |key| {
+            (
+                row.key.number(),
+                Some(row.content),
+                row.timing.expires_at_ms,
+                key,
+            )
+        };
         let (first, last) = row.key.siblings().into_inner();
-        texts.range(with_key(first)..=with_key(last)).any(|(.., key)| *key != row.key)
+        texts
+            .range(with_key(first)..=with_key(last))
+            .any(|(.., key)| *key != row.key)
     }
 
     pub(super) fn find_removed_rows(&mut self) {
@@ -202,22 +244,27 @@ impl Plan<'_> {
         let first_reminders = LazyCell::new(|| self.first_reminders());
         let begins_later = LazyCell::new(|| self.begins_after_today());
         let is_before_the_file = |known: &Known| {
-            self.calendar.appointment_of(known).is_some_and(|at| at.date() == self.calendar.day(self.now_ms))
+            self.calendar
+                .appointment_of(known)
+                .is_some_and(|at| at.date() == self.calendar.day(self.now_ms))
                 && *begins_later
         };
 
-        update
-            .maybe_reached
-            .retain(|key| self.in_file.contains_key(key) || !is_before_the_file(&self.members[key]));
-        for (key, known) in
-            outdated.iter().filter(|(_, known)| known.may_still_go() || !is_before_the_file(known))
+        update.maybe_reached.retain(|key| {
+            self.in_file.contains_key(key) || !is_before_the_file(&self.members[key])
+        });
+        for (key, known) in outdated
+            .iter()
+            .filter(|(_, known)| known.may_still_go() || !is_before_the_file(known))
         {
             let is_put_right = (known.facts.is_superseded || moved.contains(key))
                 && !known.may_have_told_another_time
                 && !known.was_found_early()
                 && self.is_reminded_in_time(*key, known, &first_reminders);
             if is_put_right {
-                update.superseded.extend((!known.facts.is_superseded).then_some(*key));
+                update
+                    .superseded
+                    .extend((!known.facts.is_superseded).then_some(*key));
             } else if !known.facts.was_called {
                 update.to_call.push(*key);
             }
@@ -225,28 +272,45 @@ impl Plan<'_> {
 
         for (key, call) in &self.left_out.calls {
             let was_called = self.members[key].facts.was_called;
-            update.to_call_again.extend((was_called && call.is_new).then_some(*key));
-            update.maybe_reached.extend((!was_called || call.is_new).then_some(*key));
+            update
+                .to_call_again
+                .extend((was_called && call.is_new).then_some(*key));
+            update
+                .maybe_reached
+                .extend((!was_called || call.is_new).then_some(*key));
         }
     }
 
-    /// An export of the coming days says nothing about today's appointments. Rows that are left out count too.
+    /// An export of the coming days says nothing about today's appointments. Rows that are left out
+    /// count too.
     fn begins_after_today(&self) -> bool {
         let mailing = &self.composer.mailing;
         let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
-        let first = rows.filter_map(|row| Some(self.composer.appointment(&row)?.1.at.date())).min();
+        let first = rows
+            .filter_map(|row| Some(self.composer.appointment(&row)?.1.at.date()))
+            .min();
         first > Some(self.calendar.day(self.now_ms))
     }
 
     fn first_reminders(&self) -> FirstReminders {
-        let opted_out =
-            BTreeSet::from_iter(self.additions.iter().filter(|row| row.is_opted_out).map(|row| row.key));
+        let opted_out = BTreeSet::from_iter(
+            self.additions
+                .iter()
+                .filter(|row| row.is_opted_out)
+                .map(|row| row.key),
+        );
         let mut all = FirstReminders::new();
         for (key, row) in &self.in_file {
-            let goes = self.members.get(key).map_or(!self.is_too_late(row), |known| {
-                known.may_return
-                    || matches!(known.status, Some(Status::Pending | Status::Sending | Status::Sent))
-            });
+            let goes = self
+                .members
+                .get(key)
+                .map_or(!self.is_too_late(row), |known| {
+                    known.may_return
+                        || matches!(
+                            known.status,
+                            Some(Status::Pending | Status::Sending | Status::Sent)
+                        )
+                });
             if goes
                 && self.is_upcoming(row)
                 && !opted_out.contains(key)
@@ -264,12 +328,21 @@ impl Plan<'_> {
 
     /// Whether another reminder to the same person goes before the appointment of an outdated one.
     fn is_reminded_in_time(&self, key: RowKey, outdated: &Known, all: &FirstReminders) -> bool {
-        let first_ms = all.get(&key.number()).and_then(|names| names.get(&outdated.person.name));
-        first_ms.is_some_and(|ms| Some(self.calendar.local(*ms)) < self.calendar.appointment_of(outdated))
+        let first_ms = all
+            .get(&key.number())
+            .and_then(|names| names.get(&outdated.person.name));
+        first_ms.is_some_and(|ms| {
+            Some(self.calendar.local(*ms)) < self.calendar.appointment_of(outdated)
+        })
     }
 
     pub(super) fn set_returning_rows_apart(&mut self) {
-        let Some(update) = &mut self.update else { return };
-        update.returning.extend(self.additions.extract_if(.., |row| self.members.contains_key(&row.key)));
+        let Some(update) = &mut self.update else {
+            return;
+        };
+        update.returning.extend(
+            self.additions
+                .extract_if(.., |row| self.members.contains_key(&row.key)),
+        );
     }
 }

@@ -1,5 +1,6 @@
-//! The marks that Korean law requires on advertising (Network Act, Article 50): `(광고)` and the sender's name at the start, and a
-//! toll-free number for opting out at the end. Recognizes them in any text, and adds them to neutral content.
+//! The marks that Korean law requires on advertising (Network Act, Article 50): `(광고)` and the
+//! sender's name at the start, and a toll-free number for opting out at the end. Recognizes them in
+//! any text, and adds them to neutral content.
 
 use super::{ContentError, Neutral};
 use crate::base::text::normalize;
@@ -23,13 +24,18 @@ pub(super) fn may_be_marked(text: &str) -> bool {
     text.contains('광') || text.contains('\u{116a}')
 }
 
-/// Whether a text declares itself as advertising. A mark in mid-text may be a quotation, so it counts only with an opt-out notice.
+/// Whether a text declares itself as advertising. A mark in mid-text may be a quotation, so it
+/// counts only with an opt-out notice.
 pub(super) fn is_marked(text: &str) -> bool {
     if !may_be_marked(text) {
         return false;
     }
     let compact: String = normalize::for_parsing(text).split_whitespace().collect();
-    captures!(&format!("^([^0-9A-Za-z가-힣]|{})*{}", tag_pattern(), mark_pattern()), &compact).is_some()
+    captures!(
+        &format!("^([^0-9A-Za-z가-힣]|{})*{}", tag_pattern(), mark_pattern()),
+        &compact
+    )
+    .is_some()
         || captures!(&format!("{}.*(수신|무료)거부", mark_pattern()), &compact).is_some()
 }
 
@@ -43,9 +49,16 @@ fn mark_pattern() -> String {
     format!("[{OPEN}]([^{CLOSE}]*[/|])?광고([/|:][^{CLOSE}]*)?[{CLOSE}]")
 }
 
-pub(crate) fn add_marks(content: &mut Neutral, advertiser: Option<&Advertiser>) -> Result<(), ContentError> {
+pub(crate) fn add_marks(
+    content: &mut Neutral,
+    advertiser: Option<&Advertiser>,
+) -> Result<(), ContentError> {
     let unmarked = |detail: &str| Err(ContentError::new(ReasonCode::AdvertisingMarks, detail));
-    if content.alimtalk.as_ref().is_some_and(|alimtalk| !has_all_marks(&alimtalk.text)) {
+    if content
+        .alimtalk
+        .as_ref()
+        .is_some_and(|alimtalk| !has_all_marks(&alimtalk.text))
+    {
         return unmarked(
             "an Alimtalk must match its registered template, so it cannot be marked as advertising; use only text",
         );
@@ -74,7 +87,10 @@ impl Advertiser {
     fn mark(&self, text: &str) -> String {
         let body = without_mark(text);
         let mut marked = MARK.to_owned();
-        if !body.trim_start_matches(['[', '(']).starts_with(self.name.trim_start_matches(['[', '('])) {
+        if !body
+            .trim_start_matches(['[', '('])
+            .starts_with(self.name.trim_start_matches(['[', '(']))
+        {
             marked.extend([&self.name, "\n"]);
         }
         marked += body;
@@ -85,7 +101,9 @@ impl Advertiser {
     }
 
     pub(crate) fn unmark(&self, text: &str) -> String {
-        let text = text.strip_prefix(&format!("{MARK}{}\n", self.name)).unwrap_or(text);
+        let text = text
+            .strip_prefix(&format!("{MARK}{}\n", self.name))
+            .unwrap_or(text);
         text.strip_suffix(&self.notice()).unwrap_or(text).to_owned()
     }
 
@@ -104,7 +122,11 @@ fn has_all_marks(text: &str) -> bool {
 }
 
 fn ends_with_opt_out_number(text: &str) -> bool {
-    captures!(r"무료 ?(수신)? ?거부[\s:\])]*080[-. ]?\d{3,4}[-. ]?\d{4}[\s.\])]*$", text).is_some()
+    captures!(
+        r"무료 ?(수신)? ?거부[\s:\])]*080[-. ]?\d{3,4}[-. ]?\d{4}[\s.\])]*$",
+        text
+    )
+    .is_some()
 }
 
 /// The marks that a text lacks, in words. Its notice may have any wording.

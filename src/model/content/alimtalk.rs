@@ -1,4 +1,5 @@
-//! A KakaoTalk notification, with every part of its template except images. Vendors refuse a message that lacks one of them.
+//! A KakaoTalk notification, with every part of its template except images. Vendors refuse a
+//! message that lacks one of them.
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -59,13 +60,25 @@ impl Item {
     }
 
     fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
-        let item =
-            Self { title: fields.required_text("title")?, description: fields.required_text("description")? };
+        let item = Self {
+            title: fields.required_text("title")?,
+            description: fields.required_text("description")?,
+        };
         fields.finish("title and description").map(|()| item)
     }
 
-    fn validate(&self, part: &str, title_max: usize, description_max: usize) -> Result<(), ContentError> {
-        check_size(&format!("alimtalk.{part}.title"), self.title.chars().count(), "characters", title_max)?;
+    fn validate(
+        &self,
+        part: &str,
+        title_max: usize,
+        description_max: usize,
+    ) -> Result<(), ContentError> {
+        check_size(
+            &format!("alimtalk.{part}.title"),
+            self.title.chars().count(),
+            "characters",
+            title_max,
+        )?;
         check_size(
             &format!("alimtalk.{part}.description"),
             self.description.chars().count(),
@@ -81,7 +94,11 @@ impl Alimtalk {
             template: fields.required_text("template")?,
             text: fields.required_text("text")?,
             variables: variables::read(&mut fields)?.unwrap_or_default(),
-            buttons: fields.objects("buttons")?.into_iter().map(Button::read).collect::<Result<_, _>>()?,
+            buttons: fields
+                .objects("buttons")?
+                .into_iter()
+                .map(Button::read)
+                .collect::<Result<_, _>>()?,
             quick_replies: fields
                 .objects("quick_replies")?
                 .into_iter()
@@ -90,7 +107,11 @@ impl Alimtalk {
             title: fields.text("title")?,
             header: fields.text("header")?,
             highlight: fields.object("highlight")?.map(Item::read).transpose()?,
-            items: fields.objects("items")?.into_iter().map(Item::read).collect::<Result<_, _>>()?,
+            items: fields
+                .objects("items")?
+                .into_iter()
+                .map(Item::read)
+                .collect::<Result<_, _>>()?,
             summary: fields.object("summary")?.map(Item::read).transpose()?,
             link: fields.object("link")?.map(Link::read).transpose()?,
             rendered: fields.take("rendered", "true or false")?.unwrap_or(false),
@@ -101,10 +122,19 @@ impl Alimtalk {
 
     /// Every text that can have placeholders.
     fn parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let items = self.highlight.iter_mut().chain(&mut self.items).chain(&mut self.summary);
+        let items = self
+            .highlight
+            .iter_mut()
+            .chain(&mut self.items)
+            .chain(&mut self.summary);
         [&mut self.text]
             .into_iter()
-            .chain(self.buttons.iter_mut().chain(&mut self.quick_replies).flat_map(Button::texts_mut))
+            .chain(
+                self.buttons
+                    .iter_mut()
+                    .chain(&mut self.quick_replies)
+                    .flat_map(Button::texts_mut),
+            )
             .chain(self.title.iter_mut().chain(&mut self.header))
             .chain(items.flat_map(|item| [&mut item.title, &mut item.description]))
             .chain(self.link.iter_mut().flat_map(Link::texts_mut))
@@ -119,7 +149,11 @@ impl Alimtalk {
         for text in self.parts_mut() {
             // The vendor gets no values that only other texts use.
             for name in variables::names(text)? {
-                used.extend(values.get(&name).map(|value| (name, normalize::for_unicode(value))));
+                used.extend(
+                    values
+                        .get(&name)
+                        .map(|value| (name, normalize::for_unicode(value))),
+                );
             }
             *text = normalize::for_unicode(&variables::fill(text, values)?);
         }
@@ -141,26 +175,44 @@ impl Alimtalk {
                 chars_max,
             )?;
         }
-        let buttons_max =
-            if self.quick_replies.is_empty() { BUTTONS_MAX } else { BUTTONS_BESIDE_QUICK_REPLIES_MAX };
+        let buttons_max = if self.quick_replies.is_empty() {
+            BUTTONS_MAX
+        } else {
+            BUTTONS_BESIDE_QUICK_REPLIES_MAX
+        };
         check_size("alimtalk", self.buttons.len(), "buttons", buttons_max)?;
-        check_size("alimtalk", self.quick_replies.len(), "quick_replies", QUICK_REPLIES_MAX)?;
-        if (!self.items.is_empty() || self.summary.is_some()) && !ITEMS.contains(&self.items.len()) {
+        check_size(
+            "alimtalk",
+            self.quick_replies.len(),
+            "quick_replies",
+            QUICK_REPLIES_MAX,
+        )?;
+        if (!self.items.is_empty() || self.summary.is_some()) && !ITEMS.contains(&self.items.len())
+        {
             return Err(ContentError::invalid(format_args!(
                 "alimtalk.items needs {} to {} items",
                 ITEMS.start(),
                 ITEMS.end()
             )));
         }
-        self.highlight.iter().try_for_each(|item| item.validate("highlight", 30, 19))?;
-        self.items.iter().try_for_each(|item| item.validate("items", 6, 23))?;
-        self.summary.iter().try_for_each(|item| item.validate("summary", 6, 14))?;
+        self.highlight
+            .iter()
+            .try_for_each(|item| item.validate("highlight", 30, 19))?;
+        self.items
+            .iter()
+            .try_for_each(|item| item.validate("items", 6, 23))?;
+        self.summary
+            .iter()
+            .try_for_each(|item| item.validate("summary", 6, 14))?;
         self.link.iter().try_for_each(Link::validate)?;
         self.buttons.iter().try_for_each(Button::validate)?;
-        self.quick_replies.iter().try_for_each(Button::validate_as_quick_reply)
+        self.quick_replies
+            .iter()
+            .try_for_each(Button::validate_as_quick_reply)
     }
 
-    /// Checks the limits that no values of a template's variables could meet. The text and the buttons are checked with each message.
+    /// Checks the limits that no values of a template's variables could meet. The text and the
+    /// buttons are checked with each message.
     pub(crate) fn validate_fixed_parts(&self) -> Result<(), ContentError> {
         let mut fixed = Self {
             text: String::new(),
@@ -170,8 +222,10 @@ impl Alimtalk {
             ..self.clone()
         };
         for part in fixed.parts_mut() {
-            let empty: Variables =
-                variables::names(part)?.into_iter().map(|name| (name, String::new())).collect();
+            let empty: Variables = variables::names(part)?
+                .into_iter()
+                .map(|name| (name, String::new()))
+                .collect();
             *part = variables::fill(part, &empty).unwrap_or_default();
         }
         fixed.validate()
@@ -187,7 +241,11 @@ impl Alimtalk {
 
     /// One line for each part besides the text and the buttons, for a preview.
     pub(super) fn other_parts(&self) -> Vec<String> {
-        let items = self.highlight.iter().chain(&self.items).chain(&self.summary);
+        let items = self
+            .highlight
+            .iter()
+            .chain(&self.items)
+            .chain(&self.summary);
         let lines = self
             .title
             .iter()

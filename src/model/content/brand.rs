@@ -1,4 +1,5 @@
-//! A Kakao brand message of text and buttons, free or from a registered template. It is always advertising, which Kakao marks itself.
+//! A Kakao brand message of text and buttons, free or from a registered template. It is always
+//! advertising, which Kakao marks itself.
 
 use serde::Serialize;
 
@@ -32,7 +33,8 @@ pub(crate) struct Brand {
     pub rendered: bool,
 }
 
-/// Kakao delivers the message only if its recipient is among these. *Consenting* customers have agreed to the sender's advertising.
+/// Kakao delivers the message only if its recipient is among these. *Consenting* customers have
+/// agreed to the sender's advertising.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Audience {
@@ -49,9 +51,14 @@ impl Audience {
         r#""friends", "consenting", "consenting_friends" or "consenting_non_friends""#;
 
     pub(crate) fn parse(name: &str) -> Option<Self> {
-        [Self::Friends, Self::Consenting, Self::ConsentingFriends, Self::ConsentingNonFriends]
-            .into_iter()
-            .find(|audience| audience.name() == name)
+        [
+            Self::Friends,
+            Self::Consenting,
+            Self::ConsentingFriends,
+            Self::ConsentingNonFriends,
+        ]
+        .into_iter()
+        .find(|audience| audience.name() == name)
     }
 
     pub(crate) fn name(self) -> &'static str {
@@ -74,9 +81,15 @@ impl Brand {
         };
         let brand = Self {
             text: fields.required_text("text")?,
-            template: fields.text("template")?.filter(|code| !code.trim().is_empty()),
+            template: fields
+                .text("template")?
+                .filter(|code| !code.trim().is_empty()),
             variables: variables::read(&mut fields)?.unwrap_or_default(),
-            buttons: fields.objects("buttons")?.into_iter().map(Button::read).collect::<Result<_, _>>()?,
+            buttons: fields
+                .objects("buttons")?
+                .into_iter()
+                .map(Button::read)
+                .collect::<Result<_, _>>()?,
             audience,
             rendered: fields.take("rendered", "true or false")?.unwrap_or(false),
         };
@@ -86,7 +99,9 @@ impl Brand {
 
     /// Every text that can have placeholders.
     fn parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        [&mut self.text].into_iter().chain(self.buttons.iter_mut().flat_map(Button::texts_mut))
+        [&mut self.text]
+            .into_iter()
+            .chain(self.buttons.iter_mut().flat_map(Button::texts_mut))
     }
 
     pub(super) fn parts(&self) -> Vec<String> {
@@ -108,11 +123,26 @@ impl Brand {
         if self.text.trim().is_empty() {
             return Err(ContentError::missing("brand.text is empty"));
         }
-        check_size("brand.text", self.text.chars().count(), "characters", TEXT_CHARS_MAX)?;
-        check_size("brand.text", self.text.matches('\n').count(), "line breaks", LINE_BREAKS_MAX)?;
+        check_size(
+            "brand.text",
+            self.text.chars().count(),
+            "characters",
+            TEXT_CHARS_MAX,
+        )?;
+        check_size(
+            "brand.text",
+            self.text.matches('\n').count(),
+            "line breaks",
+            LINE_BREAKS_MAX,
+        )?;
 
         for button in &self.buttons {
-            check_size("a button's name", button.name.chars().count(), "characters", BUTTON_CHARS_MAX)?;
+            check_size(
+                "a button's name",
+                button.name.chars().count(),
+                "characters",
+                BUTTON_CHARS_MAX,
+            )?;
             button.validate()?;
             if button.kind == "BF" {
                 button.require_name(&FORM_BUTTON_NAMES)?;
@@ -124,10 +154,18 @@ impl Brand {
     /// Checks the rules that no variable affects.
     pub(crate) fn validate_fixed_parts(&self) -> Result<(), ContentError> {
         let code = self.template.as_deref().unwrap_or_default();
-        check_size("brand.template", code.chars().count(), "characters", TEMPLATE_CHARS_MAX)?;
+        check_size(
+            "brand.template",
+            code.chars().count(),
+            "characters",
+            TEMPLATE_CHARS_MAX,
+        )?;
         check_size("brand", self.buttons.len(), "buttons", BUTTONS_MAX)?;
 
-        let is_for_friends = matches!(self.audience, Audience::Friends | Audience::ConsentingFriends);
+        let is_for_friends = matches!(
+            self.audience,
+            Audience::Friends | Audience::ConsentingFriends
+        );
         for (position, button) in self.buttons.iter().enumerate() {
             if !BUTTON_TYPES.contains(&button.kind) || button.has("target") {
                 let types = BUTTON_TYPES.join(", ");

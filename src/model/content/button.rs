@@ -1,4 +1,5 @@
-//! The buttons, quick replies and links of Kakao messages. Types and fields have Kakao's names, except that `url_mobile` is `url`.
+//! The buttons, quick replies and links of Kakao messages. Types and fields have Kakao's names,
+//! except that `url_mobile` is `url`.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +35,11 @@ const TYPES: [Type; 14] = [
     ("BF", &[FORM_ID], (1, 1)),
     ("P1", &["plugin_id", "relay_id"], (0, 0)),
     ("P2", &["plugin_id", "relay_id"], (0, 0)),
-    ("P3", &["oneclick_id", "product_id", "plugin_id", "relay_id"], (2, 1)),
+    (
+        "P3",
+        &["oneclick_id", "product_id", "plugin_id", "relay_id"],
+        (2, 1),
+    ),
     ("TN", &["tel_number"], (1, 1)),
     ("MP", &["map_address", "map_coordinates"], (2, 1)),
 ];
@@ -74,14 +79,30 @@ impl Button {
                 ))
             })?;
         let link = Link::take(&mut fields, names)?;
-        if names[..first].iter().filter(|name| link.0.contains_key(*name)).count() < needed {
-            let count = if first == 1 { String::new() } else { format!("{needed} of ") };
+        if names[..first]
+            .iter()
+            .filter(|name| link.0.contains_key(*name))
+            .count()
+            < needed
+        {
+            let count = if first == 1 {
+                String::new()
+            } else {
+                format!("{needed} of ")
+            };
             return Err(ContentError::missing(format_args!(
                 "a button of the type {kind} needs {count}{}",
                 names[..first].join(", ")
             )));
         }
-        fields.finish(&["name", "type"].iter().chain(names).copied().collect::<Vec<_>>().join(", "))?;
+        fields.finish(
+            &["name", "type"]
+                .iter()
+                .chain(names)
+                .copied()
+                .collect::<Vec<_>>()
+                .join(", "),
+        )?;
         Ok(Self { name, kind, link })
     }
 
@@ -94,7 +115,12 @@ impl Button {
         if self.kind == ADD_CHANNEL {
             self.require_name(&[ADD_CHANNEL_NAME])?;
         }
-        check_size("a button's name", self.name.chars().count(), "characters", NAME_CHARS_MAX)
+        check_size(
+            "a button's name",
+            self.name.chars().count(),
+            "characters",
+            NAME_CHARS_MAX,
+        )
     }
 
     /// Kakao fixes the names of some types.
@@ -117,7 +143,12 @@ impl Button {
             )));
         }
         self.link.validate()?;
-        check_size("a quick reply's name", self.name.chars().count(), "characters", QUICK_REPLY_CHARS_MAX)
+        check_size(
+            "a quick reply's name",
+            self.name.chars().count(),
+            "characters",
+            QUICK_REPLY_CHARS_MAX,
+        )
     }
 
     /// With the vendor's name for each field.
@@ -133,7 +164,11 @@ impl Button {
 
     pub(super) fn describe(&self) -> String {
         let target = self.link.0.get("url").or(self.link.0.values().next());
-        format!("{}: {}", self.name, target.map_or(self.kind, String::as_str))
+        format!(
+            "{}: {}",
+            self.name,
+            target.map_or(self.kind, String::as_str)
+        )
     }
 }
 
@@ -159,7 +194,10 @@ impl Link {
                     .map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned)),
                 _ => fields.text(name)?,
             };
-            found.extend(text.filter(|text| !text.trim().is_empty()).map(|text| (*name, text)));
+            found.extend(
+                text.filter(|text| !text.trim().is_empty())
+                    .map(|text| (*name, text)),
+            );
         }
         Ok(Self(found))
     }
@@ -171,7 +209,9 @@ impl Link {
     pub(super) fn validate(&self) -> Result<(), ContentError> {
         for (name, text) in &self.0 {
             if *name == FORM_ID && text.parse::<u64>().is_err() {
-                return Err(ContentError::invalid("a button's biz_form_id must be a whole number"));
+                return Err(ContentError::invalid(
+                    "a button's biz_form_id must be a whole number",
+                ));
             }
             if name.starts_with("url") && !is_web_address(text) {
                 return Err(ContentError::invalid(format_args!(
@@ -179,7 +219,12 @@ impl Link {
                 )));
             }
             if LINK_FIELDS.contains(name) {
-                check_size(&format!("a button's {name}"), text.chars().count(), "characters", URL_CHARS_MAX)?;
+                check_size(
+                    &format!("a button's {name}"),
+                    text.chars().count(),
+                    "characters",
+                    URL_CHARS_MAX,
+                )?;
             }
         }
         Ok(())
@@ -192,13 +237,19 @@ impl Link {
                 .filter(|_| name == FORM_ID)
                 .map_or_else(|| text.as_str().into(), Value::from)
         };
-        self.0.iter().map(|(name, text)| (field_name(name), value(*name, text))).collect()
+        self.0
+            .iter()
+            .map(|(name, text)| (field_name(name), value(*name, text)))
+            .collect()
     }
 }
 
 /// The host can be in Hangul. Browsers encode whatever follows it.
 fn is_web_address(text: &str) -> bool {
-    let Some(rest) = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://")) else {
+    let Some(rest) = text
+        .strip_prefix("https://")
+        .or_else(|| text.strip_prefix("http://"))
+    else {
         return false;
     };
     if text.contains(|letter: char| letter.is_whitespace() || letter.is_control()) {
@@ -206,11 +257,20 @@ fn is_web_address(text: &str) -> bool {
     }
 
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    let ascii = authority.replace(|letter: char| !letter.is_ascii() && letter.is_alphanumeric(), "x");
-    let Ok(parsed) = ascii.parse::<Authority>() else { return false };
+    let ascii = authority.replace(
+        |letter: char| !letter.is_ascii() && letter.is_alphanumeric(),
+        "x",
+    );
+    let Ok(parsed) = ascii.parse::<Authority>() else {
+        return false;
+    };
 
     let host = parsed.host();
-    let has_labels = !host.strip_suffix('.').unwrap_or(host).split('.').any(str::is_empty);
+    let has_labels = !host
+        .strip_suffix('.')
+        .unwrap_or(host)
+        .split('.')
+        .any(str::is_empty);
     let has_valid_end = ascii.ends_with(host) || parsed.port_u16().is_some();
     has_labels && has_valid_end
 }

@@ -1,4 +1,5 @@
-//! Reads the fields of a JSON object one by one. Serde's own errors would quote values, which may be personal data.
+//! Reads the fields of a JSON object one by one. Serde's own errors would quote values, which may
+//! be personal data.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,8 @@ use serde_json::value::RawValue;
 
 use super::{ContentError, quoted_name};
 
-/// The fields that have not been read yet. `null` counts as absent, because SQL's `json_object` writes it for a missing value.
+/// The fields that have not been read yet. `null` counts as absent, because SQL's `json_object`
+/// writes it for a missing value.
 pub(super) struct Fields<'a> {
     /// Such as `payload.alimtalk`.
     path: String,
@@ -18,7 +20,9 @@ impl<'a> Fields<'a> {
     pub(super) fn parse(path: String, json: &'a str) -> Result<Self, ContentError> {
         match serde_json::from_str(json) {
             Ok(values) => Ok(Self { path, values }),
-            Err(_) => Err(ContentError::invalid(format_args!("{path} must be a JSON object"))),
+            Err(_) => Err(ContentError::invalid(format_args!(
+                "{path} must be a JSON object"
+            ))),
         }
     }
 
@@ -31,9 +35,12 @@ impl<'a> Fields<'a> {
         key: &str,
         expected: &str,
     ) -> Result<Option<T>, ContentError> {
-        let Some(value) = self.values.remove(key) else { return Ok(None) };
-        serde_json::from_str(value.get())
-            .map_err(|_| ContentError::invalid(format_args!("{}.{key} must be {expected}", self.path)))
+        let Some(value) = self.values.remove(key) else {
+            return Ok(None);
+        };
+        serde_json::from_str(value.get()).map_err(|_| {
+            ContentError::invalid(format_args!("{}.{key} must be {expected}", self.path))
+        })
     }
 
     pub(super) fn text(&mut self, key: &str) -> Result<Option<String>, ContentError> {
@@ -48,8 +55,16 @@ impl<'a> Fields<'a> {
     pub(super) fn object(&mut self, key: &str) -> Result<Option<Self>, ContentError> {
         let value: Option<&RawValue> = self.take(key, "an object")?;
         // PHP encodes an empty map as a list.
-        let value = value.map(|value| if value.get() == "[]" { "{}" } else { value.get() });
-        value.map(|json| Self::parse(format!("{}.{key}", self.path), json)).transpose()
+        let value = value.map(|value| {
+            if value.get() == "[]" {
+                "{}"
+            } else {
+                value.get()
+            }
+        });
+        value
+            .map(|json| Self::parse(format!("{}.{key}", self.path), json))
+            .transpose()
     }
 
     pub(super) fn objects(&mut self, key: &str) -> Result<Vec<Self>, ContentError> {
@@ -60,13 +75,20 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn remaining(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.values.iter().map(|(key, value)| (key.as_str(), value.get())).filter(|(_, json)| *json != "null")
+        self.values
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.get()))
+            .filter(|(_, json)| *json != "null")
     }
 
     /// Fails if a field is left. `expected` lists the valid ones.
     pub(super) fn finish(self, expected: &str) -> Result<(), ContentError> {
-        let Some((key, _)) = self.remaining().next() else { return Ok(()) };
+        let Some((key, _)) = self.remaining().next() else {
+            return Ok(());
+        };
         let (path, key) = (&self.path, quoted_name(key));
-        Err(ContentError::invalid(format_args!("{path} has an unexpected field {key}; it takes {expected}")))
+        Err(ContentError::invalid(format_args!(
+            "{path} has an unexpected field {key}; it takes {expected}"
+        )))
     }
 }

@@ -1,6 +1,8 @@
-//! What a message says, independent of any vendor: the neutral payload, templates and the marks of advertising.
+//! What a message says, independent of any vendor: the neutral payload, templates and the marks of
+//! advertising.
 //!
-//! Everything here is a pure function. Errors name fields and sizes, never a text or a phone number.
+//! Everything here is a pure function. Errors name fields and sizes, never a text or a phone
+//! number.
 
 pub(crate) mod advertising;
 mod alimtalk;
@@ -40,7 +42,10 @@ pub(crate) struct ContentError {
 
 impl ContentError {
     fn new(code: ReasonCode, detail: impl Display) -> Self {
-        Self { code, reason: code.with(detail) }
+        Self {
+            code,
+            reason: code.with(detail),
+        }
     }
 
     fn invalid(detail: impl Display) -> Self {
@@ -56,10 +61,18 @@ fn check_size(what: &str, size: usize, unit: &str, limit: usize) -> Result<(), C
     if size <= limit {
         return Ok(());
     }
-    Err(ContentError::new(ReasonCode::TooLong, format_args!("{what} has {size} {unit}, {limit} are allowed")))
+    Err(ContentError::new(
+        ReasonCode::TooLong,
+        format_args!("{what} has {size} {unit}, {limit} are allowed"),
+    ))
 }
 
-/// A name from a payload, for an error. Anything can end up there by mistake, so only an identifier is repeated.
+/// A name from a payload, for an error. Anything can end up there by mistake, so only an identifier
+/// is repeated.
 fn quoted_name(name: &str) -> String {
-    if identifier::is_plain(name) { format!("{name:?}") } else { "(name not shown)".to_owned() }
+    if identifier::is_plain(name) {
+        format!("{name:?}")
+    } else {
+        "(name not shown)".to_owned()
+    }
 }

@@ -1,4 +1,5 @@
-//! Inspects payloads that are passed on unchanged. Channels are named as in BizPpurio's format, which gateways often share.
+//! Inspects payloads that are passed on unchanged. Channels are named as in BizPpurio's format,
+//! which gateways often share.
 
 use serde_json::Value;
 
@@ -9,7 +10,9 @@ pub(crate) struct Native(pub(super) Value);
 impl Native {
     /// Skips parsing if the payload can have neither a channel nor a mark.
     pub(crate) fn parse(payload: &str) -> Self {
-        let is_relevant = ["\"type\"", "\"resend\"", "\\u"].iter().any(|hint| payload.contains(hint))
+        let is_relevant = ["\"type\"", "\"resend\"", "\\u"]
+            .iter()
+            .any(|hint| payload.contains(hint))
             || advertising::may_be_marked(payload);
         Self(if is_relevant {
             serde_json::from_str(payload).unwrap_or_else(|_| payload.into())
@@ -21,26 +24,38 @@ impl Native {
     /// The main channel, then its fallbacks.
     pub(crate) fn channels(&self) -> impl Iterator<Item = &str> {
         let resend = &self.0["resend"];
-        [&self.0["type"], &resend["first"], &resend["second"]].into_iter().filter_map(Value::as_str)
+        [&self.0["type"], &resend["first"], &resend["second"]]
+            .into_iter()
+            .filter_map(Value::as_str)
     }
 
     pub(crate) fn message_type(&self) -> MessageType {
-        match self.0["type"].as_str().map_or(MessageType::Other, MessageType::of_channel) {
-            MessageType::Brand | MessageType::Alimtalk if !self.has_bizppurio_shape() => MessageType::Other,
+        match self.0["type"]
+            .as_str()
+            .map_or(MessageType::Other, MessageType::of_channel)
+        {
+            MessageType::Brand | MessageType::Alimtalk if !self.has_bizppurio_shape() => {
+                MessageType::Other
+            }
             known => known,
         }
     }
 
     pub(crate) fn has_brand_channel(&self) -> bool {
         self.has_bizppurio_shape()
-            && self.channels().any(|channel| MessageType::of_channel(channel) == MessageType::Brand)
+            && self
+                .channels()
+                .any(|channel| MessageType::of_channel(channel) == MessageType::Brand)
     }
 
-    /// Whether any channel is a brand message, an RCS message with the advertising header, or a marked text.
+    /// Whether any channel is a brand message, an RCS message with the advertising header, or a
+    /// marked text.
     pub(crate) fn is_advertising(&self) -> bool {
         let is_advertising_channel = |channel: &str| match MessageType::of_channel(channel) {
             MessageType::Brand => true,
-            MessageType::Rcs => self.part(channel)["header"] == "1" || self.part(channel)["header"] == 1,
+            MessageType::Rcs => {
+                self.part(channel)["header"] == "1" || self.part(channel)["header"] == 1
+            }
             _ => false,
         };
         (self.has_bizppurio_shape() && self.channels().any(is_advertising_channel))
@@ -49,12 +64,18 @@ impl Native {
 
     /// A warning for each text message that lacks a mark of advertising.
     pub(crate) fn missing_marks(&self) -> Vec<String> {
-        let main_text = self.channels().next().and_then(|channel| self.part(channel)["message"].as_str());
+        let main_text = self
+            .channels()
+            .next()
+            .and_then(|channel| self.part(channel)["message"].as_str());
 
         let mut warnings = Vec::new();
         for (position, channel) in self.channels().enumerate() {
             let message_type = MessageType::of_channel(channel);
-            if !matches!(message_type, MessageType::Sms | MessageType::Lms | MessageType::Mms) {
+            if !matches!(
+                message_type,
+                MessageType::Sms | MessageType::Lms | MessageType::Mms
+            ) {
                 continue;
             }
 
@@ -72,12 +93,16 @@ impl Native {
     }
 
     pub(super) fn part(&self, channel: &str) -> &Value {
-        self.0["content"].get(channel).unwrap_or(&self.0["recontent"][channel])
+        self.0["content"]
+            .get(channel)
+            .unwrap_or(&self.0["recontent"][channel])
     }
 
     /// In other formats, a `type` such as `up` or `ai` means something else.
     fn has_bizppurio_shape(&self) -> bool {
-        self.0["type"].as_str().is_some_and(|channel| self.0["content"][channel].is_object())
+        self.0["type"]
+            .as_str()
+            .is_some_and(|channel| self.0["content"][channel].is_object())
     }
 }
 

@@ -1,4 +1,5 @@
-//! The vendor-neutral payload: a text message, or an Alimtalk or a brand message with an optional text message as its fallback.
+//! The vendor-neutral payload: a text message, or an Alimtalk or a brand message with an optional
+//! text message as its fallback.
 
 use serde::Serialize;
 
@@ -22,7 +23,8 @@ pub(crate) struct Neutral {
     pub alimtalk: Option<Alimtalk>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub brand: Option<Brand>,
-    /// The region of a recipient without a country code, if it is not Korea. Rendering copies it from the settings.
+    /// The region of a recipient without a country code, if it is not Korea. Rendering copies it
+    /// from the settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
 }
@@ -35,26 +37,35 @@ pub(crate) fn is_neutral(payload: &str) -> bool {
 /// The channels of a rendered neutral payload, by the names that opt-outs use.
 pub(crate) fn channels(message: &Message) -> Option<Vec<&'static str>> {
     let content = Neutral::of(message).ok()??;
-    let channels = [content.alimtalk.map(|_| "at"), content.brand.map(|_| "ut"), content.text.map(|_| "sms")];
+    let channels = [
+        content.alimtalk.map(|_| "at"),
+        content.brand.map(|_| "ut"),
+        content.text.map(|_| "sms"),
+    ];
     Some(channels.into_iter().flatten().collect())
 }
 
 /// The region in which the adapter reads the recipient, if a rendered payload names one.
 pub(crate) fn region(payload: &str) -> Option<Region> {
-    let mut fields = payload.contains("\"region\"").then(|| neutral_fields(payload))??;
+    let mut fields = payload
+        .contains("\"region\"")
+        .then(|| neutral_fields(payload))??;
     fields.text("region").ok()??.parse().ok()
 }
 
 pub(super) fn neutral_fields(payload: &str) -> Option<Fields<'_>> {
     let fields = Fields::parse("payload".to_owned(), payload).ok()?;
     let has_any = |keys: &[&str]| keys.iter().any(|key| fields.has(key));
-    ((has_any(&["text", "alimtalk", "template"]) || has_brand(&fields)) && !has_any(&["type", "content"]))
-        .then_some(fields)
+    ((has_any(&["text", "alimtalk", "template"]) || has_brand(&fields))
+        && !has_any(&["type", "content"]))
+    .then_some(fields)
 }
 
 /// In an application's own format, `brand` is usually a name.
 fn has_brand(fields: &Fields<'_>) -> bool {
-    fields.remaining().any(|(key, json)| key == "brand" && json.starts_with('{'))
+    fields
+        .remaining()
+        .any(|(key, json)| key == "brand" && json.starts_with('{'))
 }
 
 /// Also true of a brand message that is invalid.
@@ -63,7 +74,8 @@ pub(crate) fn is_brand(payload: &str) -> bool {
 }
 
 impl Neutral {
-    /// The finished content of a message, or `None` if its payload is vendor-specific. Fails for an unrendered template.
+    /// The finished content of a message, or `None` if its payload is vendor-specific. Fails for an
+    /// unrendered template.
     pub(crate) fn of(message: &Message) -> Result<Option<Self>, ContentError> {
         neutral_fields(&message.payload).map(Self::read).transpose()
     }
@@ -79,15 +91,20 @@ impl Neutral {
 
     pub(crate) fn recipient(&self, message: &Message) -> Result<Number, ContentError> {
         let region = self.region.as_deref().map_or(Ok(Region::KOREA), str::parse);
-        let region = region.map_err(|why| ContentError::invalid(format_args!("payload.region {why}")))?;
+        let region =
+            region.map_err(|why| ContentError::invalid(format_args!("payload.region {why}")))?;
         Number::parse(&message.recipient, region)
     }
 
     /// The text as an SMS or LMS. `None` for a Kakao message without a fallback.
     pub(crate) fn sms(&self, to: &Number, limits: &Limits) -> Result<Option<Sms>, ContentError> {
-        let Some(text) = &self.text else { return Ok(None) };
+        let Some(text) = &self.text else {
+            return Ok(None);
+        };
         match Sms::new(text, self.subject.as_deref(), to, limits) {
-            Err(error) if error.code == ReasonCode::InvalidCharacter && self.kakao_type().is_some() => {
+            Err(error)
+                if error.code == ReasonCode::InvalidCharacter && self.kakao_type().is_some() =>
+            {
                 let detail = format!(
                     "only the fallback cannot be sent: {}. Remove that character, or leave out the outer text, \
                      which sends the Kakao message without a fallback",
@@ -99,7 +116,8 @@ impl Neutral {
         }
     }
 
-    /// The type that [`Neutral::sms`] chooses. A text that it refuses counts as an LMS only if it is too long.
+    /// The type that [`Neutral::sms`] chooses. A text that it refuses counts as an LMS only if it
+    /// is too long.
     pub(super) fn sms_type(&self, to: &Number, limits: &Limits) -> Option<SmsType> {
         match self.sms(to, limits) {
             Ok(sms) => sms.map(|sms| sms.kind),
@@ -118,7 +136,11 @@ impl Neutral {
 
     pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
         let alimtalk = self.alimtalk.iter().map(|alimtalk| &alimtalk.text);
-        self.subject.iter().chain(&self.text).chain(alimtalk).map(String::as_str)
+        self.subject
+            .iter()
+            .chain(&self.text)
+            .chain(alimtalk)
+            .map(String::as_str)
     }
 
     pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
@@ -136,11 +158,19 @@ impl Neutral {
             region: fields.text("region")?,
         };
         fields.finish("text, subject, alimtalk, brand and variables")?;
-        if let Some(alimtalk) = neutral.alimtalk.as_ref().filter(|alimtalk| !alimtalk.rendered) {
-            values.get_or_insert_default().extend(alimtalk.variables.clone());
+        if let Some(alimtalk) = neutral
+            .alimtalk
+            .as_ref()
+            .filter(|alimtalk| !alimtalk.rendered)
+        {
+            values
+                .get_or_insert_default()
+                .extend(alimtalk.variables.clone());
         }
         if let Some(brand) = neutral.brand.as_ref().filter(|brand| !brand.rendered) {
-            values.get_or_insert_default().extend(brand.variables.clone());
+            values
+                .get_or_insert_default()
+                .extend(brand.variables.clone());
         }
         if let Some(values) = &values {
             neutral.fill(values)?;
@@ -155,7 +185,9 @@ impl Neutral {
         if let Some(brand) = &mut self.brand {
             brand.fill(values)?;
         }
-        self.alimtalk.as_mut().map_or(Ok(()), |alimtalk| alimtalk.fill(values))
+        self.alimtalk
+            .as_mut()
+            .map_or(Ok(()), |alimtalk| alimtalk.fill(values))
     }
 
     pub(super) fn validated(mut self) -> Result<Self, ContentError> {
@@ -163,11 +195,15 @@ impl Neutral {
         self.subject.take_if(|subject| is_blank(subject));
         match (&self.alimtalk, &self.brand) {
             (Some(_), Some(_)) => {
-                return Err(ContentError::invalid("a message takes alimtalk or brand, not both"));
+                return Err(ContentError::invalid(
+                    "a message takes alimtalk or brand, not both",
+                ));
             }
             (Some(alimtalk), None) => alimtalk.validate()?,
             (None, Some(brand)) => brand.validate()?,
-            (None, None) if self.text.is_none() => return Err(ContentError::missing("the text is empty")),
+            (None, None) if self.text.is_none() => {
+                return Err(ContentError::missing("the text is empty"));
+            }
             (None, None) => {}
         }
         Ok(self)

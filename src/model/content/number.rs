@@ -15,8 +15,12 @@ pub(crate) struct Number {
 impl Number {
     /// A number without a country code belongs to `region`.
     pub(crate) fn parse(text: &str, region: Region) -> Result<Self, ContentError> {
-        let number = recipient::for_sending(text, region)
-            .and_then(|e164| Some(Self { national_at: 1 + recipient::calling_code(&e164)?.len(), e164 }));
+        let number = recipient::for_sending(text, region).and_then(|e164| {
+            Some(Self {
+                national_at: 1 + recipient::calling_code(&e164)?.len(),
+                e164,
+            })
+        });
         number.ok_or_else(|| {
             let detail = format!("recipient: is not a phone number of region {region}; write other numbers with + and the country code");
             ContentError::new(ReasonCode::InvalidRecipient, detail)
@@ -33,19 +37,31 @@ impl Number {
         &self.e164[1..self.national_at]
     }
 
-    /// As Korean vendors take it beside the country: `01000000001` in Korea, and without a trunk prefix elsewhere.
+    /// As Korean vendors take it beside the country: `01000000001` in Korea, and without a trunk
+    /// prefix elsewhere.
     pub(crate) fn national(&self) -> String {
-        format!("{}{}", if self.is_korean() { "0" } else { "" }, &self.e164[self.national_at..])
+        format!(
+            "{}{}",
+            if self.is_korean() { "0" } else { "" },
+            &self.e164[self.national_at..]
+        )
     }
 
     /// In Korea the national form, which people and Korean gateways expect. Otherwise E.164.
     pub(crate) fn for_region(&self, region: Region) -> String {
-        if self.is_korean() && region == Region::KOREA { self.national() } else { self.e164.clone() }
+        if self.is_korean() && region == Region::KOREA {
+            self.national()
+        } else {
+            self.e164.clone()
+        }
     }
 
     /// Known only for Korea. Its 050 numbers forward to mobile phones.
     pub(crate) fn is_landline(&self) -> bool {
-        self.is_korean() && !["+821", "+8250"].iter().any(|prefix| self.e164.starts_with(prefix))
+        self.is_korean()
+            && !["+821", "+8250"]
+                .iter()
+                .any(|prefix| self.e164.starts_with(prefix))
     }
 
     pub(crate) fn is_korean(&self) -> bool {

@@ -39,7 +39,11 @@ fn one() -> u32 {
 impl FinalText {
     fn new(message_type: MessageType, text: &str, is_euc_kr: bool) -> Self {
         let text = normalize::for_unicode(text);
-        let bytes = if is_euc_kr { euckr::measure(&text).bytes } else { euckr::measure_abroad(&text) };
+        let bytes = if is_euc_kr {
+            euckr::measure(&text).bytes
+        } else {
+            euckr::measure_abroad(&text)
+        };
         Self {
             segments: if message_type == MessageType::Sms && !is_euc_kr {
                 euckr::segments_abroad(&text)
@@ -58,11 +62,19 @@ impl FinalText {
 
     fn of_brand(brand: &Brand) -> Self {
         let buttons = brand.buttons.iter().map(Button::describe).collect();
-        Self { buttons, ..Self::new(MessageType::Brand, &brand.text, true) }
+        Self {
+            buttons,
+            ..Self::new(MessageType::Brand, &brand.text, true)
+        }
     }
 
     fn of_alimtalk(alimtalk: &Alimtalk) -> Self {
-        let buttons = alimtalk.buttons.iter().chain(&alimtalk.quick_replies).map(Button::describe).collect();
+        let buttons = alimtalk
+            .buttons
+            .iter()
+            .chain(&alimtalk.quick_replies)
+            .map(Button::describe)
+            .collect();
         Self {
             buttons,
             parts: alimtalk.other_parts(),
@@ -74,28 +86,53 @@ impl FinalText {
 impl fmt::Display for FinalText {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = if self.fallback { "Fallback " } else { "" };
-        write!(formatter, "{role}{}, {} bytes", self.message_type, self.bytes)?;
+        write!(
+            formatter,
+            "{role}{}, {} bytes",
+            self.message_type, self.bytes
+        )?;
         if self.segments > 1 {
             write!(formatter, ", billed as {} parts", self.segments)?;
         }
-        self.subject.iter().try_for_each(|subject| write!(formatter, ", subject {subject:?}"))?;
+        self.subject
+            .iter()
+            .try_for_each(|subject| write!(formatter, ", subject {subject:?}"))?;
         // Indented, so that no text can pass for the program's own output.
-        self.text.lines().try_for_each(|line| write!(formatter, "\n  {line}"))?;
-        self.parts.iter().try_for_each(|part| write!(formatter, "\nPart {part:?}"))?;
-        self.buttons.iter().try_for_each(|button| write!(formatter, "\nButton {button:?}"))
+        self.text
+            .lines()
+            .try_for_each(|line| write!(formatter, "\n  {line}"))?;
+        self.parts
+            .iter()
+            .try_for_each(|part| write!(formatter, "\nPart {part:?}"))?;
+        self.buttons
+            .iter()
+            .try_for_each(|button| write!(formatter, "\nButton {button:?}"))
     }
 }
 
 impl Neutral {
-    /// The type of `text`. Without `limits`, the vendor has no LMS and splits a long SMS into segments.
+    /// The type of `text`. Without `limits`, the vendor has no LMS and splits a long SMS into
+    /// segments.
     pub(crate) fn text_type(&self, to: Option<&Number>, limits: Option<&Limits>) -> MessageType {
-        let kind = to.zip(limits).and_then(|(to, limits)| self.sms_type(to, limits));
-        if kind == Some(SmsType::Lms) { MessageType::Lms } else { MessageType::Sms }
+        let kind = to
+            .zip(limits)
+            .and_then(|(to, limits)| self.sms_type(to, limits));
+        if kind == Some(SmsType::Lms) {
+            MessageType::Lms
+        } else {
+            MessageType::Sms
+        }
     }
 
     /// Includes a text that breaks a limit, so that an operator can see why it is parked.
-    pub(crate) fn final_texts(&self, to: Option<&Number>, limits: Option<&Limits>) -> Vec<FinalText> {
-        let sms = to.zip(limits).and_then(|(to, limits)| self.sms(to, limits).ok()?);
+    pub(crate) fn final_texts(
+        &self,
+        to: Option<&Number>,
+        limits: Option<&Limits>,
+    ) -> Vec<FinalText> {
+        let sms = to
+            .zip(limits)
+            .and_then(|(to, limits)| self.sms(to, limits).ok()?);
         let (text, subject) = match sms {
             Some(sms) => (Some(sms.text), sms.subject),
             None => (self.text.clone(), limits.and(self.subject.clone())),
@@ -123,7 +160,11 @@ impl Native {
             Some(FinalText {
                 fallback: position > 0,
                 subject: part["subject"].as_str().map(str::to_owned),
-                ..FinalText::new(MessageType::of_channel(channel), part["message"].as_str()?, is_euc_kr)
+                ..FinalText::new(
+                    MessageType::of_channel(channel),
+                    part["message"].as_str()?,
+                    is_euc_kr,
+                )
             })
         };
         self.channels().enumerate().filter_map(text_of).collect()

@@ -13,14 +13,22 @@ pub(crate) struct Rendered {
 
 impl Rendered {
     pub(crate) fn apply(&self, input: Message) -> Message {
-        Message { payload: self.payload.clone().unwrap_or(input.payload), class: self.class, ..input }
+        Message {
+            payload: self.payload.clone().unwrap_or(input.payload),
+            class: self.class,
+            ..input
+        }
     }
 }
 
 /// Leaves out the payload, as [`Message`] does.
 impl std::fmt::Debug for Rendered {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "Rendered({:?}, {:?})", self.message_type, self.class)
+        write!(
+            formatter,
+            "Rendered({:?}, {:?})",
+            self.message_type, self.class
+        )
     }
 }
 

@@ -1,4 +1,5 @@
-//! Chooses between SMS and LMS, and enforces their limits. Some vendors silently truncate a text that is too long.
+//! Chooses between SMS and LMS, and enforces their limits. Some vendors silently truncate a text
+//! that is too long.
 
 use super::{ContentError, Number, check_size};
 use crate::base::text::{euckr, normalize};
@@ -19,7 +20,11 @@ pub(crate) struct Limits {
 
 impl Limits {
     /// What every Korean vendor accepts.
-    pub(crate) const COMMON: Self = Self { subject: 40, sms_abroad: 140, lms_abroad: None };
+    pub(crate) const COMMON: Self = Self {
+        subject: 40,
+        sms_abroad: 140,
+        lms_abroad: None,
+    };
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,10 +56,22 @@ impl Sms {
             true => (SMS_BYTES_MAX, Some(LMS_BYTES_MAX)),
             false => (limits.sms_abroad, limits.lms_abroad),
         };
-        let normalize = if to.is_korean() { normalize::for_euc_kr } else { normalize::for_unicode };
-        let (text, subject) = (normalize(text), subject.filter(|_| lms_max.is_some()).map(normalize));
+        let normalize = if to.is_korean() {
+            normalize::for_euc_kr
+        } else {
+            normalize::for_unicode
+        };
+        let (text, subject) = (
+            normalize(text),
+            subject.filter(|_| lms_max.is_some()).map(normalize),
+        );
         if let Some(subject) = &subject {
-            check_size("the subject", measure("the subject", subject, to)?, "bytes", limits.subject)?;
+            check_size(
+                "the subject",
+                measure("the subject", subject, to)?,
+                "bytes",
+                limits.subject,
+            )?;
         }
         let bytes = measure("the text", &text, to)?;
         let (kind, bytes_max) = match lms_max {
@@ -62,10 +79,17 @@ impl Sms {
             _ => (SmsType::Sms, sms_max),
         };
         check_size("the text", bytes, "bytes", bytes_max)?;
-        Ok(Self { kind, text, subject, bytes, bytes_max })
+        Ok(Self {
+            kind,
+            text,
+            subject,
+            bytes,
+            bytes_max,
+        })
     }
 
-    /// For a vendor that requires a subject: the message's own, or else as much of the first line as fits.
+    /// For a vendor that requires a subject: the message's own, or else as much of the first line
+    /// as fits.
     pub(crate) fn required_subject(&self, limits: &Limits) -> String {
         self.subject.clone().unwrap_or_else(|| {
             let mut bytes = 0;
@@ -87,7 +111,9 @@ fn measure(what: &str, text: &str, to: &Number) -> Result<usize, ContentError> {
     let Some(character) = measured.unencodable.or(text.contains('\0').then_some('\0')) else {
         return Ok(measured.bytes);
     };
-    let detail =
-        format!("{what} has U+{:04X}, which a Korean text message cannot carry", u32::from(character));
+    let detail = format!(
+        "{what} has U+{:04X}, which a Korean text message cannot carry",
+        u32::from(character)
+    );
     Err(ContentError::new(ReasonCode::InvalidCharacter, detail))
 }

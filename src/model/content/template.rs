@@ -1,4 +1,5 @@
-//! Named texts from the settings, which a payload selects with `{"template": NAME, "variables": {...}}`.
+//! Named texts from the settings, which a payload selects with
+//! `{"template": NAME, "variables": {...}}`.
 
 use super::neutral::neutral_fields;
 use super::{Alimtalk, Brand, ContentError, Neutral, quoted_name, variables};
@@ -18,12 +19,18 @@ pub(crate) struct Template {
 impl Template {
     /// The variables that a payload must provide, in the order of their first use.
     pub(crate) fn variable_names(&self) -> Vec<String> {
-        let mut parts = self.content.alimtalk.as_ref().map(Alimtalk::parts).unwrap_or_default();
+        let mut parts = self
+            .content
+            .alimtalk
+            .as_ref()
+            .map(Alimtalk::parts)
+            .unwrap_or_default();
         parts.extend(self.content.brand.iter().flat_map(Brand::parts));
         let texts = self.content.texts().chain(parts.iter().map(String::as_str));
         // Malformed placeholders are refused when the settings are loaded.
-        let mut names: Vec<String> =
-            texts.flat_map(|text| variables::names(text).unwrap_or_default()).collect();
+        let mut names: Vec<String> = texts
+            .flat_map(|text| variables::names(text).unwrap_or_default())
+            .collect();
         let mut seen = std::collections::BTreeSet::new();
         names.retain(|name| seen.insert(name.clone()));
         names
@@ -35,7 +42,10 @@ impl Template {
 
     pub(crate) fn fill(&self, values: &variables::Variables) -> Result<Neutral, ContentError> {
         let names = self.variable_names();
-        let missing: Vec<String> = names.into_iter().filter(|name| !values.contains_key(name)).collect();
+        let missing: Vec<String> = names
+            .into_iter()
+            .filter(|name| !values.contains_key(name))
+            .collect();
         if !missing.is_empty() {
             let detail = format!(
                 "the template {:?} needs a value for {}; each must be a string or a number",
@@ -61,8 +71,13 @@ pub(crate) fn names_template(payload: &str) -> bool {
 }
 
 /// Reads a producer's payload. `None` if it is vendor-specific.
-pub(crate) fn expand(payload: &str, templates: &[Template]) -> Result<Option<Expanded>, ContentError> {
-    let Some(mut fields) = neutral_fields(payload) else { return Ok(None) };
+pub(crate) fn expand(
+    payload: &str,
+    templates: &[Template],
+) -> Result<Option<Expanded>, ContentError> {
+    let Some(mut fields) = neutral_fields(payload) else {
+        return Ok(None);
+    };
     let (content, class) = match fields.text("template")? {
         None => (Neutral::read(fields)?, Class::Transactional),
         Some(name) => {
@@ -75,13 +90,22 @@ pub(crate) fn expand(payload: &str, templates: &[Template]) -> Result<Option<Exp
     let is_advertising = class == Class::Advertising
         || content.brand.is_some()
         || content.texts().any(super::advertising::is_marked);
-    Ok(Some(Expanded { content, is_advertising }))
+    Ok(Some(Expanded {
+        content,
+        is_advertising,
+    }))
 }
 
 fn find<'a>(templates: &'a [Template], name: &str) -> Result<&'a Template, ContentError> {
     let name = normalize::for_unicode(name);
-    templates.iter().find(|template| template.name == name).ok_or_else(|| {
-        let detail = format!("the agent's settings have no template {}", quoted_name(&name));
-        ContentError::new(ReasonCode::NoTemplate, detail)
-    })
+    templates
+        .iter()
+        .find(|template| template.name == name)
+        .ok_or_else(|| {
+            let detail = format!(
+                "the agent's settings have no template {}",
+                quoted_name(&name)
+            );
+            ContentError::new(ReasonCode::NoTemplate, detail)
+        })
 }

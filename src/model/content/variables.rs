@@ -1,4 +1,5 @@
-//! Placeholders such as `#{name}`, in the syntax of Kakao's templates. A value is inserted once and never scanned again.
+//! Placeholders such as `#{name}`, in the syntax of Kakao's templates. A value is inserted once and
+//! never scanned again.
 
 use std::collections::BTreeMap;
 
@@ -14,17 +15,28 @@ const FILLED_BYTES_MAX: usize = 64 * 1024;
 pub(crate) type Variables = BTreeMap<String, String>;
 
 /// Reads the field `variables`. A number keeps its spelling, so `12.50` does not become `12.5`.
-/// A value that is neither a string nor a number counts as missing, so it matters only if a text uses it.
+/// A value that is neither a string nor a number counts as missing, so it matters only if a text
+/// uses it.
 pub(super) fn read(parent: &mut Fields<'_>) -> Result<Option<Variables>, ContentError> {
-    // `"variables": null` means that the values are missing, not that the placeholders are literal text.
+    // `"variables": null` means that the values are missing, not that the placeholders are literal
+    // text.
     let is_named = parent.has("variables");
-    let Some(fields) = parent.object("variables")? else { return Ok(is_named.then(Variables::new)) };
+    let Some(fields) = parent.object("variables")? else {
+        return Ok(is_named.then(Variables::new));
+    };
 
     let mut values = Variables::new();
     for (key, json) in fields.remaining() {
-        let name = key.strip_prefix("#{").and_then(|rest| rest.strip_suffix('}')).unwrap_or(key);
+        let name = key
+            .strip_prefix("#{")
+            .and_then(|rest| rest.strip_suffix('}'))
+            .unwrap_or(key);
         let is_number = json.starts_with(|first: char| first.is_ascii_digit() || first == '-');
-        let value = if is_number { Ok(json.to_owned()) } else { serde_json::from_str(json) };
+        let value = if is_number {
+            Ok(json.to_owned())
+        } else {
+            serde_json::from_str(json)
+        };
         if let Ok(value) = value {
             values.insert(normalize::for_unicode(name), value);
         }
@@ -39,12 +51,20 @@ struct Placeholder<'a> {
 }
 
 fn first_placeholder(text: &str) -> Result<Option<Placeholder<'_>>, ContentError> {
-    let Some((before, rest)) = text.split_once("#{") else { return Ok(None) };
+    let Some((before, rest)) = text.split_once("#{") else {
+        return Ok(None);
+    };
     match rest.split_once('}') {
         Some((name, after)) if !name.trim().is_empty() && !name.contains(['{', '\n']) => {
-            Ok(Some(Placeholder { before, name: normalize::for_unicode(name), after }))
+            Ok(Some(Placeholder {
+                before,
+                name: normalize::for_unicode(name),
+                after,
+            }))
         }
-        _ => Err(ContentError::invalid("a placeholder is empty or not closed; write it as #{name}")),
+        _ => Err(ContentError::invalid(
+            "a placeholder is empty or not closed; write it as #{name}",
+        )),
     }
 }
 
@@ -59,7 +79,12 @@ pub(crate) fn names(mut text: &str) -> Result<Vec<String>, ContentError> {
 
 pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, ContentError> {
     let mut filled = String::with_capacity(text.len());
-    while let Some(Placeholder { before, name, after }) = first_placeholder(text)? {
+    while let Some(Placeholder {
+        before,
+        name,
+        after,
+    }) = first_placeholder(text)?
+    {
         let value = variables.get(&name).ok_or_else(|| {
             ContentError::new(
                 ReasonCode::MissingVariable,
@@ -70,7 +95,12 @@ pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, Cont
             )
         })?;
         filled.extend([before, value]);
-        check_size("the text with its variables", filled.len(), "bytes or more", FILLED_BYTES_MAX)?;
+        check_size(
+            "the text with its variables",
+            filled.len(),
+            "bytes or more",
+            FILLED_BYTES_MAX,
+        )?;
         text = after;
     }
     Ok(filled + text)

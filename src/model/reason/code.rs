@@ -1,4 +1,5 @@
-//! The list of reason codes. Their spelling is stored, matched in SQL and published as `reason_code`, so it never changes.
+//! The list of reason codes. Their spelling is stored, matched in SQL and published as
+//! `reason_code`, so it never changes.
 
 use std::fmt::Display;
 
@@ -45,10 +46,14 @@ macro_rules! codes {
 impl ReasonCode {
     /// Whether a destination that is closed for this reason needs an operator to fix its account.
     pub(crate) fn is_about_the_account(self) -> bool {
-        matches!(self, Self::AccessDenied | Self::InvalidSender | Self::NoBalance | Self::AccountLimit)
+        matches!(
+            self,
+            Self::AccessDenied | Self::InvalidSender | Self::NoBalance | Self::AccountLimit
+        )
     }
 
-    /// Formats a reason for storage. The detail can reach logs and alerts: keep phone numbers and message texts out of it.
+    /// Formats a reason for storage. The detail can reach logs and alerts: keep phone numbers and
+    /// message texts out of it.
     pub(crate) fn with(self, detail: impl Display) -> String {
         format!("{}: {detail}", self.as_str())
     }
@@ -68,7 +73,8 @@ codes! {
     Window = "WINDOW",
     /// The message is late, and would arrive during the quiet hours.
     QuietHours = "QUIET_HOURS",
-    /// The message is older than its route's `max_age`, or nobody decided within `[retention] undecided`.
+    /// The message is older than its route's `max_age`, or nobody decided within
+    /// `[retention] undecided`.
     MaxAge = "MAX_AGE",
     /// The server's clock is not trusted.
     Clock = "CLOCK",
@@ -176,7 +182,8 @@ codes! {
     RowRemoved = "ROW_REMOVED",
 /// A copy from `resend` was cancelled, because its original was delivered after all.
 OriginalDelivered = "ORIGINAL_DELIVERED",
-    /// A request to cancel or reschedule came after the message was, or may have been, passed to the vendor.
+    /// A request to cancel or reschedule came after the message was, or may have been, passed to
+    /// the vendor.
     AlreadyStarted = "ALREADY_STARTED",
     /// A message that ended without being sent cannot be rescheduled.
     AlreadyEnded = "ALREADY_ENDED",
@@ -234,11 +241,13 @@ OriginalDelivered = "ORIGINAL_DELIVERED",
     SourceUnusable = "SOURCE_UNUSABLE",
     /// The outbox's schema differs from the expected one.
     SourceDrift = "SOURCE_DRIFT",
-    /// The message's row was changed or deleted while the schema had drifted, or was edited in a followed table.
+    /// The message's row was changed or deleted while the schema had drifted, or was edited in a
+    /// followed table.
     RowChanged = "ROW_CHANGED",
     /// An update of its list went on without an invalid row, which may be this message's.
     RowInvalid = "ROW_INVALID",
-    /// Rows of a followed table were deleted before they were read, or are older than the retained keys.
+    /// Rows of a followed table were deleted before they were read, or are older than the retained
+    /// keys.
     RowsMissed = "ROWS_MISSED",
     /// The application inserts into a table that the agent does not read.
     RowsUnread = "ROWS_UNREAD",

@@ -1,5 +1,6 @@
-//! Remembers that an outbox row had an invalid value. The inbox has only a stand-in for that value, so the message must never
-//! be released. The stored form is `DAMAGED: COLUMN problem`, as one of its [`Holds`].
+//! Remembers that an outbox row had an invalid value. The inbox has only a stand-in for that value,
+//! so the message must never be released. The stored form is `DAMAGED: COLUMN problem`, as one of
+//! its [`Holds`].
 
 use super::{Holds, ReasonCode};
 
@@ -22,13 +23,21 @@ const COLUMNS: [&str; 13] = [
 
 /// The invalid column and its problem, if the reason names one.
 pub(crate) fn invalid_column(stored: &str) -> Option<&str> {
-    let damage = Holds::parse(Some(stored)).iter().find(|reason| reason.code == ReasonCode::Damaged)?.detail;
-    COLUMNS.contains(&damage.split(' ').next()?).then_some(damage)
+    let damage = Holds::parse(Some(stored))
+        .iter()
+        .find(|reason| reason.code == ReasonCode::Damaged)?
+        .detail;
+    COLUMNS
+        .contains(&damage.split(' ').next()?)
+        .then_some(damage)
 }
 
 /// A reason that replaces `previous` and still names its invalid column.
 pub(crate) fn carry_over(reason: &str, previous: Option<&str>) -> String {
-    match previous.and_then(invalid_column).filter(|_| invalid_column(reason).is_none()) {
+    match previous
+        .and_then(invalid_column)
+        .filter(|_| invalid_column(reason).is_none())
+    {
         Some(damage) => Holds::parse(Some(reason))
             .with(&Holds::parse(Some(&ReasonCode::Damaged.with(damage))))
             .to_string(),

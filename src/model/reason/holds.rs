@@ -1,7 +1,9 @@
-//! Why a message is HELD or PARKED. It can wait for several reasons at once, and lifting one leaves the others.
+//! Why a message is HELD or PARKED. It can wait for several reasons at once, and lifting one leaves
+//! the others.
 //!
-//! The list is stored as `CODE: detail; CODE: detail` in the `reason` column, so it also reaches the outbox row, from which `adopt` and
-//! other agents read it. An operator's note is always last, so no text in a note is ever taken for another hold.
+//! The list is stored as `CODE: detail; CODE: detail` in the `reason` column, so it also reaches
+//! the outbox row, from which `adopt` and other agents read it. An operator's note is always last,
+//! so no text in a note is ever taken for another hold.
 
 use std::fmt;
 
@@ -14,7 +16,8 @@ const SEPARATOR: &str = "; ";
 pub(crate) struct Holds<'a>(Vec<Reason<'a>>);
 
 impl ReasonCode {
-    /// Whether this reason makes a message HELD. Any other reason that stops a waiting message makes it PARKED.
+    /// Whether this reason makes a message HELD. Any other reason that stops a waiting message
+    /// makes it PARKED.
     pub(crate) fn is_hold(self) -> bool {
         use ReasonCode::*;
         self.implies_doubt()
@@ -39,7 +42,8 @@ impl ReasonCode {
         matches!(self, Self::Hold | Self::Cancel | Self::Settle)
     }
 
-    /// Shared outboxes and earlier releases read only the first code, so it has to be the one that warns of a duplicate.
+    /// Shared outboxes and earlier releases read only the first code, so it has to be the one that
+    /// warns of a duplicate.
     fn position(self) -> u8 {
         match self {
             Self::Adopted | Self::MayBeSent | Self::Reassigned => 0,
@@ -93,15 +97,21 @@ impl<'a> Holds<'a> {
 }
 
 fn start_of_next(stored: &str) -> Option<usize> {
-    stored.match_indices(SEPARATOR).map(|(at, _)| at).find(|at| {
-        let prefix = stored[at + SEPARATOR.len()..].split_once(": ");
-        prefix.is_some_and(|(prefix, _)| ReasonCode::from_prefix(prefix).is_some())
-    })
+    stored
+        .match_indices(SEPARATOR)
+        .map(|(at, _)| at)
+        .find(|at| {
+            let prefix = stored[at + SEPARATOR.len()..].split_once(": ");
+            prefix.is_some_and(|(prefix, _)| ReasonCode::from_prefix(prefix).is_some())
+        })
 }
 
 impl fmt::Display for Holds<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let parts: Vec<String> = self.iter().map(|reason| reason.code.with(reason.detail)).collect();
+        let parts: Vec<String> = self
+            .iter()
+            .map(|reason| reason.code.with(reason.detail))
+            .collect();
         f.write_str(&parts.join(SEPARATOR))
     }
 }
@@ -116,18 +126,25 @@ mod tests {
 
     #[test]
     fn lifting_one_hold_leaves_the_others_unchanged() {
-        for stored in
-            ["HOLD: wrong price; ask Kim", "TOO_LONG: 91 bytes; at most 90", "OTHER_CONTENT: x; HOLD: y"]
-        {
+        for stored in [
+            "HOLD: wrong price; ask Kim",
+            "TOO_LONG: 91 bytes; at most 90",
+            "OTHER_CONTENT: x; HOLD: y",
+        ] {
             let adopted = holds(stored).with(&holds("ADOPTED: restored")).to_string();
             assert_eq!(adopted, format!("ADOPTED: restored; {stored}"));
-            assert_eq!(holds(&adopted).without(ReasonCode::Adopted).to_string(), stored);
+            assert_eq!(
+                holds(&adopted).without(ReasonCode::Adopted).to_string(),
+                stored
+            );
         }
     }
 
     #[test]
     fn a_note_cannot_pass_for_a_hold() {
-        let stored = holds("HOLD: x; ADOPTED: y").with(&holds("ROW_CHANGED: z")).to_string();
+        let stored = holds("HOLD: x; ADOPTED: y")
+            .with(&holds("ROW_CHANGED: z"))
+            .to_string();
         let codes: Vec<_> = holds(&stored).iter().map(|reason| reason.code).collect();
         assert_eq!(codes, [ReasonCode::RowChanged, ReasonCode::Hold]);
     }

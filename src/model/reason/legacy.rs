@@ -1,5 +1,5 @@
-//! The wording of release 0.1.0. **Never reword or extend this file**: these texts are in existing databases, and 0.1.0 agents on
-//! a shared outbox still write and compare them.
+//! The wording of release 0.1.0. **Never reword or extend this file**: these texts are in existing
+//! databases, and 0.1.0 agents on a shared outbox still write and compare them.
 
 use super::code::ReasonCode;
 use super::code::ReasonCode::*;
@@ -8,7 +8,8 @@ use super::code::ReasonCode::*;
 
 /// The outbox's reason for a SENT message that was not delivered.
 pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that it did not arrive";
-/// Holds a message that was fetched from a shared outbox, until the action that fetched it is applied.
+/// Holds a message that was fetched from a shared outbox, until the action that fetched it is
+/// applied.
 pub const FETCHED: &str = "HOLD: fetched from the shared outbox";
 /// The detail of HOLD and CANCEL when the operator wrote no note.
 pub const NO_NOTE: &str = "no reason given";
@@ -21,11 +22,12 @@ pub(crate) const SETTLED_NOT_SENT: &str = "the vendor never got it";
 /// Codes and the texts that identify them. The first matching row wins.
 type Table = [(ReasonCode, &'static [&'static str])];
 
-/// Classifies prose without a code. The result only ever explains a state: every reason that affects sending has a stored code.
+/// Classifies prose without a code. The result only ever explains a state: every reason that
+/// affects sending has a stored code.
 pub(super) fn classify(text: &str) -> ReasonCode {
     let text = text.strip_prefix("login: ").unwrap_or(text);
-    if let Some(code) =
-        find(REPORTS, |report| text == report).or_else(|| find(STARTS, |start| text.starts_with(start)))
+    if let Some(code) = find(REPORTS, |report| text == report)
+        .or_else(|| find(STARTS, |start| text.starts_with(start)))
     {
         return code;
     }
@@ -33,10 +35,15 @@ pub(super) fn classify(text: &str) -> ReasonCode {
         return find(RESPONSES, |part| text.contains(part)).unwrap_or(UnclearResponse);
     }
     let field = text.split([' ', '.']).next().unwrap_or_default();
-    if PAYLOAD_FIELDS.contains(&field) || text.starts_with('"') || text.starts_with("the main text") {
+    if PAYLOAD_FIELDS.contains(&field) || text.starts_with('"') || text.starts_with("the main text")
+    {
         return find(PAYLOADS, |part| text.contains(part)).unwrap_or(InvalidPayload);
     }
-    if text.contains("certificate") { TlsFailed } else { Other }
+    if text.contains("certificate") {
+        TlsFailed
+    } else {
+        Other
+    }
 }
 
 pub(super) fn classify_source(text: &str) -> ReasonCode {
@@ -47,7 +54,10 @@ pub(super) fn classify_source(text: &str) -> ReasonCode {
 }
 
 fn find(table: &Table, matches: impl Fn(&str) -> bool) -> Option<ReasonCode> {
-    table.iter().find(|(_, texts)| texts.iter().any(|text| matches(text))).map(|(code, _)| *code)
+    table
+        .iter()
+        .find(|(_, texts)| texts.iter().any(|text| matches(text)))
+        .map(|(code, _)| *code)
 }
 
 /// How errors of the HTTP client and of validation start.

@@ -1,5 +1,5 @@
-//! Why a message, a destination or a source is in its state. A reason is stored as `CODE: detail`. The code is stable, and the detail is
-//! prose that may be reworded at any time.
+//! Why a message, a destination or a source is in its state. A reason is stored as `CODE: detail`.
+//! The code is stable, and the detail is prose that may be reworded at any time.
 
 mod code;
 pub(crate) mod damage;
@@ -30,12 +30,14 @@ pub(crate) enum Settlement {
 }
 
 impl<'a> Reason<'a> {
-    /// Parses the reason of a message, an attempt, a report or a destination, whichever release stored it.
+    /// Parses the reason of a message, an attempt, a report or a destination, whichever release
+    /// stored it.
     pub(crate) fn parse(stored: &'a str) -> Self {
         Self::parse_or(stored, legacy::classify)
     }
 
-    /// Parses the reason of a source. Those of 0.1.0 can start with any path, so they are classified separately.
+    /// Parses the reason of a source. Those of 0.1.0 can start with any path, so they are
+    /// classified separately.
     pub(crate) fn parse_source(stored: &'a str) -> Self {
         Self::parse_or(stored, legacy::classify_source)
     }
@@ -43,8 +45,14 @@ impl<'a> Reason<'a> {
     fn parse_or(stored: &'a str, classify: fn(&str) -> ReasonCode) -> Self {
         let (prefix, detail) = stored.split_once(':').unwrap_or((stored, stored));
         match ReasonCode::from_prefix(prefix) {
-            Some(code) => Self { code, detail: detail.strip_prefix(' ').unwrap_or(detail) },
-            None => Self { code: classify(stored), detail: stored },
+            Some(code) => Self {
+                code,
+                detail: detail.strip_prefix(' ').unwrap_or(detail),
+            },
+            None => Self {
+                code: classify(stored),
+                detail: stored,
+            },
         }
     }
 
@@ -55,7 +63,8 @@ impl<'a> Reason<'a> {
     /// The note that an operator wrote when holding or cancelling a message.
     pub(crate) fn note(self) -> Option<&'a str> {
         let is_generated = self.detail == legacy::NO_NOTE || self == Self::parse(legacy::FETCHED);
-        (matches!(self.code, ReasonCode::Hold | ReasonCode::Cancel) && !is_generated).then_some(self.detail)
+        (matches!(self.code, ReasonCode::Hold | ReasonCode::Cancel) && !is_generated)
+            .then_some(self.detail)
     }
 
     pub(crate) fn settlement(self) -> Option<Settlement> {
@@ -68,15 +77,20 @@ impl<'a> Reason<'a> {
         }
     }
 
-    /// Names the cause in an alert. For a failed request, that is the detail up to its first colon, such as `status 500`.
-    /// Other details can quote notes or values from the application, so only their code is used.
+    /// Names the cause in an alert. For a failed request, that is the detail up to its first colon,
+    /// such as `status 500`. Other details can quote notes or values from the application, so only
+    /// their code is used.
     pub(crate) fn alert_label(self) -> String {
         use ReasonCode::*;
         match self.code {
-            Unreachable | TlsFailed | Misconfigured | Timeout | ConnectionLost | UnclearResponse
-            | VendorBusy | AccessDenied | VendorRefused | VendorRejected | Other => {
-                self.detail.chars().take_while(|c| *c != ':').take(ALERT_DETAIL_MAX).collect()
-            }
+            Unreachable | TlsFailed | Misconfigured | Timeout | ConnectionLost
+            | UnclearResponse | VendorBusy | AccessDenied | VendorRefused | VendorRejected
+            | Other => self
+                .detail
+                .chars()
+                .take_while(|c| *c != ':')
+                .take(ALERT_DETAIL_MAX)
+                .collect(),
             code => code.as_str().to_owned(),
         }
     }
@@ -86,9 +100,14 @@ pub(crate) fn code(stored: Option<&str>) -> Option<ReasonCode> {
     stored.map(|stored| Reason::parse(stored).code)
 }
 
-/// A stored reason without its code, for use in a sentence. Codes of later releases and of custom adapters are removed, too.
+/// A stored reason without its code, for use in a sentence. Codes of later releases and of custom
+/// adapters are removed, too.
 pub(crate) fn detail(stored: &str) -> &str {
-    let is_code = |prefix: &str| prefix.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
+    let is_code = |prefix: &str| {
+        prefix
+            .bytes()
+            .all(|byte| byte.is_ascii_uppercase() || byte == b'_')
+    };
     let reason = Reason::parse(stored);
     match (reason.code, stored.split_once(": ")) {
         (ReasonCode::Report, _) => Reason::parse(reason.detail).detail,

@@ -1,7 +1,9 @@
-//! The number rules of release 0.1.0, and the format that Korean vendors accept. No error repeats a number.
+//! The number rules of release 0.1.0, and the format that Korean vendors accept. No error repeats a
+//! number.
 //!
-//! **[`in_country`] and its helpers are frozen.** Stored fingerprints of version 3 depend on their exact output, and so does the
-//! guarantee that old opt-outs still match. New spellings belong in [`crate::model::recipient`].
+//! **[`in_country`] and its helpers are frozen.** Stored fingerprints of version 3 depend on their
+//! exact output, and so does the guarantee that old opt-outs still match. New spellings belong in
+//! [`crate::model::recipient`].
 
 use serde_json::Value;
 
@@ -13,7 +15,8 @@ const SUBSCRIBER_DIGITS_MIN: usize = 7;
 const DIGITS_MIN: usize = 3;
 const RECIPIENT_LABEL: &str = "recipient: ";
 
-/// The form in which recipients are compared: `01012345678` in Korea, `12125550100` elsewhere. Other text is unchanged.
+/// The form in which recipients are compared: `01012345678` in Korea, `12125550100` elsewhere.
+/// Other text is unchanged.
 pub fn canonical(text: &str) -> String {
     in_country(text, None)
 }
@@ -27,14 +30,25 @@ pub fn forms(text: &str, country: Option<&str>) -> Vec<String> {
 
 /// Like [`canonical`], but a number without a country code belongs to the payload's `country`.
 pub fn in_country(text: &str, country: Option<&str>) -> String {
-    let Some(digits) = digits_of(text) else { return text.to_owned() };
-    let number = match (digits.strip_prefix('+').or_else(|| digits.strip_prefix("00")), abroad(country)) {
+    let Some(digits) = digits_of(text) else {
+        return text.to_owned();
+    };
+    let number = match (
+        digits
+            .strip_prefix('+')
+            .or_else(|| digits.strip_prefix("00")),
+        abroad(country),
+    ) {
         (Some(number), _) => number.to_owned(),
         (None, Some(country)) => format!("{country}{digits}"),
         // Many lists omit the +, and spreadsheets drop the leading 0 of a mobile number.
         (None, None) => {
-            let korean = digits.strip_prefix("82").or(digits.strip_prefix("10").and(Some(digits.as_str())));
-            let rest = korean.map(|rest| rest.trim_start_matches('0')).filter(|rest| is_korean(rest));
+            let korean = digits
+                .strip_prefix("82")
+                .or(digits.strip_prefix("10").and(Some(digits.as_str())));
+            let rest = korean
+                .map(|rest| rest.trim_start_matches('0'))
+                .filter(|rest| is_korean(rest));
             return rest.map_or(digits.clone(), |rest| format!("0{rest}"));
         }
     };
@@ -51,11 +65,15 @@ pub fn in_country(text: &str, country: Option<&str>) -> String {
 /// The digits of a phone number, and its `+`, if the text is one.
 fn digits_of(text: &str) -> Option<String> {
     let text = text.trim_start_matches("tel:");
-    if text.chars().any(|c| (c.is_alphabetic() && !c.is_numeric()) || "@_#:".contains(c)) {
+    if text
+        .chars()
+        .any(|c| (c.is_alphabetic() && !c.is_numeric()) || "@_#:".contains(c))
+    {
         return None;
     }
     let plain = |c: char| match c {
-        '\u{ff10}'..='\u{ff19}' => char::from_digit(u32::from(c) - 0xff10, 10), // as Korean keyboards write them
+        // as Korean keyboards write them
+        '\u{ff10}'..='\u{ff19}' => char::from_digit(u32::from(c) - 0xff10, 10),
         '0'..='9' | '+' => Some(c),
         _ => None,
     };
@@ -63,7 +81,8 @@ fn digits_of(text: &str) -> Option<String> {
     (digits.len() >= SUBSCRIBER_DIGITS_MIN).then_some(digits)
 }
 
-/// Whether this may be a Korean number without its 0: areas 2 to 6, services 5, 7 and 8, or mobile prefixes 10, 11 and 16 to 19.
+/// Whether this may be a Korean number without its 0: areas 2 to 6, services 5, 7 and 8, or mobile
+/// prefixes 10, 11 and 16 to 19.
 fn is_korean(rest: &str) -> bool {
     // 02-123-4567 to 0505-1234-5678
     (8..=11).contains(&rest.len())
@@ -85,12 +104,13 @@ fn is_calling_code(text: &str) -> bool {
         }
 }
 
-/// The calling code that starts an international number. 1 and 7 have one digit, `TWO` two, and all others three (ITU-T E.164).
+/// The calling code that starts an international number. 1 and 7 have one digit, `TWO` two, and all
+/// others three (ITU-T E.164).
 fn calling_code(digits: &str) -> &str {
     const TWO: &[&str] = &[
-        "20", "27", "30", "31", "32", "33", "34", "36", "39", "40", "41", "43", "44", "45", "46", "47", "48",
-        "49", "51", "52", "53", "54", "55", "56", "57", "58", "60", "61", "62", "63", "64", "65", "66", "81",
-        "82", "84", "86", "90", "91", "92", "93", "94", "95", "98",
+        "20", "27", "30", "31", "32", "33", "34", "36", "39", "40", "41", "43", "44", "45", "46",
+        "47", "48", "49", "51", "52", "53", "54", "55", "56", "57", "58", "60", "61", "62", "63",
+        "64", "65", "66", "81", "82", "84", "86", "90", "91", "92", "93", "94", "95", "98",
     ];
     let length = match digits.as_bytes().first() {
         Some(b'1' | b'7') => 1,
@@ -105,8 +125,8 @@ pub fn sender(text: &str) -> Result<String, String> {
     digits(&domestic(&without_marks(text))).map_err(|why| format!("from: {why}"))
 }
 
-/// A recipient in the vendor's format. A foreign number loses its calling code, which the payload's `country` gives, but keeps a leading 0,
-/// which is part of the number in some countries.
+/// A recipient in the vendor's format. A foreign number loses its calling code, which the payload's
+/// `country` gives, but keeps a leading 0, which is part of the number in some countries.
 pub fn recipient(text: &str, country: Option<&str>) -> Result<String, String> {
     parse_recipient(text, country).map_err(|why| format!("{RECIPIENT_LABEL}{why}"))
 }
@@ -120,10 +140,15 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
     let plain = without_marks(text);
     let Some(country) = abroad(country) else {
         let number = domestic(&plain);
-        if let Some(foreign) = number.strip_prefix('+').or_else(|| number.strip_prefix("00")) {
+        if let Some(foreign) = number
+            .strip_prefix('+')
+            .or_else(|| number.strip_prefix("00"))
+        {
             let number = digits(foreign)?;
             let code = calling_code(&number);
-            return Err(format!("is a foreign number; put \"country\": \"{code}\" into the payload"));
+            return Err(format!(
+                "is a foreign number; put \"country\": \"{code}\" into the payload"
+            ));
         }
         let number = digits(&number)?;
         return match number.len() {
@@ -142,7 +167,9 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
     }
     let national = match plain.strip_prefix('+').or_else(|| plain.strip_prefix("00")) {
         None => plain.as_str(),
-        Some(rest) => rest.strip_prefix(country).ok_or("is not in the payload's \"country\"")?,
+        Some(rest) => rest
+            .strip_prefix(country)
+            .ok_or("is not in the payload's \"country\"")?,
     };
     digits(national)
 }
@@ -151,15 +178,17 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
 pub fn check(text: &str) -> Result<(), String> {
     let number = canonical(text);
     // A canonical number without a leading 0 starts with a foreign calling code.
-    let is_foreign =
-        number.len() >= 9 && number.len() <= DIGITS_MAX && number.bytes().all(|byte| byte.is_ascii_digit());
+    let is_foreign = number.len() >= 9
+        && number.len() <= DIGITS_MAX
+        && number.bytes().all(|byte| byte.is_ascii_digit());
     if is_foreign && !number.starts_with('0') {
         return Ok(());
     }
     parse_recipient(&number, None).map(drop)
 }
 
-/// A recipient as `enqueue` stores it, in one form per number: domestic, or with `+` and the calling code.
+/// A recipient as `enqueue` stores it, in one form per number: domestic, or with `+` and the
+/// calling code.
 pub fn stored(text: &str, country: Option<&str>) -> Result<String, String> {
     let number = recipient(text, country)?;
     Ok(match abroad(country) {
@@ -175,21 +204,31 @@ pub fn country(payload: &str) -> Option<String> {
         return None;
     }
     let payload: Value = serde_json::from_str(payload).ok()?;
-    payload.get("country").and_then(Value::as_str).map(str::to_owned)
+    payload
+        .get("country")
+        .and_then(Value::as_str)
+        .map(str::to_owned)
 }
 
 /// The calling code without `+`, unless it is Korea's own.
 pub fn abroad(country: Option<&str>) -> Option<&str> {
-    country.map(|country| country.trim_start_matches('+')).filter(|country| *country != "82")
+    country
+        .map(|country| country.trim_start_matches('+'))
+        .filter(|country| *country != "82")
 }
 
 fn without_marks(text: &str) -> String {
-    text.chars().filter(|character| !matches!(character, '-' | ' ' | '(' | ')' | '.')).collect()
+    text.chars()
+        .filter(|character| !matches!(character, '-' | ' ' | '(' | ')' | '.'))
+        .collect()
 }
 
 /// `+82 10…` and `0082 (0)10…` become `010…`.
 fn domestic(plain: &str) -> String {
-    match plain.strip_prefix("+82").or_else(|| plain.strip_prefix("0082")) {
+    match plain
+        .strip_prefix("+82")
+        .or_else(|| plain.strip_prefix("0082"))
+    {
         Some(rest) => format!("0{}", rest.trim_start_matches('0')),
         None => plain.to_owned(),
     }
@@ -201,7 +240,9 @@ fn digits(number: &str) -> Result<String, String> {
         return Err("is not a phone number: it has more than digits in it".into());
     }
     if !(DIGITS_MIN..=DIGITS_MAX).contains(&length) {
-        return Err(format!("has {length} digits, {DIGITS_MIN} to {DIGITS_MAX} are allowed"));
+        return Err(format!(
+            "has {length} digits, {DIGITS_MIN} to {DIGITS_MAX} are allowed"
+        ));
     }
     Ok(number.to_owned())
 }
@@ -222,7 +263,15 @@ mod tests {
         ] {
             assert_eq!(check(text), Ok(()), "{text}");
         }
-        for text in ["abc", "phone", "010-12", "010-9999-000", "010-9999-00000", "5678", ""] {
+        for text in [
+            "abc",
+            "phone",
+            "010-12",
+            "010-9999-000",
+            "010-9999-00000",
+            "5678",
+            "",
+        ] {
             assert!(check(text).is_err(), "{text}");
         }
     }
@@ -237,9 +286,21 @@ mod tests {
             "+82(0)10.0000.0001",
             "00821000000001",
         ] {
-            assert_eq!(recipient(text, None).as_deref(), Ok("01000000001"), "{text}");
-            assert_eq!(recipient(text, Some("82")).as_deref(), Ok("01000000001"), "{text}");
-            assert_eq!(stored(text, Some("+82")).as_deref(), Ok("01000000001"), "{text}");
+            assert_eq!(
+                recipient(text, None).as_deref(),
+                Ok("01000000001"),
+                "{text}"
+            );
+            assert_eq!(
+                recipient(text, Some("82")).as_deref(),
+                Ok("01000000001"),
+                "{text}"
+            );
+            assert_eq!(
+                stored(text, Some("+82")).as_deref(),
+                Ok("01000000001"),
+                "{text}"
+            );
             assert_eq!(canonical(text), "01000000001", "{text}");
         }
         assert_eq!(sender("1588-0000").as_deref(), Ok("15880000"));
@@ -255,10 +316,18 @@ mod tests {
             ("0012125550100", "1", "2125550100", "+12125550100"),
             ("0081-90-0000-0000", "81", "9000000000", "+819000000000"),
         ] {
-            assert_eq!(recipient(text, Some(country)).as_deref(), Ok(sent), "{text}");
+            assert_eq!(
+                recipient(text, Some(country)).as_deref(),
+                Ok(sent),
+                "{text}"
+            );
             assert_eq!(stored(text, Some(country)).as_deref(), Ok(kept), "{text}");
             // The stored form is sent to the same number.
-            assert_eq!(recipient(kept, Some(country)).as_deref(), Ok(sent), "{text}");
+            assert_eq!(
+                recipient(kept, Some(country)).as_deref(),
+                Ok(sent),
+                "{text}"
+            );
         }
         assert!(recipient("+44 20 0000 0000", Some("1")).is_err());
         for text in ["+44 20 0000 0000", "0044 20 0000 0000"] {
@@ -295,7 +364,10 @@ mod tests {
             ("store-1", None, "store-1"),
         ] {
             let forms = forms(recipient, country);
-            assert!(forms.contains(&canonical(listed)), "{recipient} {listed}: {forms:?}");
+            assert!(
+                forms.contains(&canonical(listed)),
+                "{recipient} {listed}: {forms:?}"
+            );
         }
         for (recipient, country, listed) in [
             ("02-000-0001", None, "20000001"), // it could be anybody's in a list of other numbers
@@ -309,7 +381,10 @@ mod tests {
             ("1000001", None, "10000001"), // customers' ids
             ("+39 331 000 0000", None, "+39 0331 000 0000"),
         ] {
-            assert!(!forms(recipient, country).contains(&canonical(listed)), "{recipient} {listed}");
+            assert!(
+                !forms(recipient, country).contains(&canonical(listed)),
+                "{recipient} {listed}"
+            );
         }
     }
 

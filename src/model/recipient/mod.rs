@@ -1,7 +1,8 @@
 //! Recipients: phone numbers, email addresses and other ids, in any spelling.
 //!
-//! `Recipient::parse` validates input. `keys` never fails and decides equality: two spellings name the same recipient if they
-//! share a key. An ambiguous spelling has one key per reading, so that an opt-out covers all of them. No error repeats its input.
+//! `Recipient::parse` validates input. `keys` never fails and decides equality: two spellings name
+//! the same recipient if they share a key. An ambiguous spelling has one key per reading, so that
+//! an opt-out covers all of them. No error repeats its input.
 
 mod forms;
 pub mod frozen;
@@ -18,7 +19,9 @@ mod tests;
 pub(crate) use self::forms::{
     calling_code, for_korean_vendor, for_sending, region_that_reads, replicated_forms, stored_form,
 };
-pub(crate) use self::payload::{keys_with_payload, number_in_other_region, with_origin, without_origin};
+pub(crate) use self::payload::{
+    keys_with_payload, number_in_other_region, with_origin, without_origin,
+};
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
 pub use self::region::Region;
@@ -62,7 +65,8 @@ pub(crate) enum RecipientError {
 }
 
 impl Recipient {
-    /// Parses a recipient. Numbers without a country code belong to `region`. A number may have a name or label beside it.
+    /// Parses a recipient. Numbers without a country code belong to `region`. A number may have a
+    /// name or label beside it.
     pub(crate) fn parse(text: &str, region: Region) -> Result<Self, RecipientError> {
         if text.trim().chars().count() > CHARS_MAX {
             return Err(RecipientError::TooLong);
@@ -76,8 +80,13 @@ impl Recipient {
         }
         let origin = Origin::Region(region);
         let digits = spelling::digits(&clean)?;
-        let whole = digits.as_ref().and_then(|digits| phone::best(digits, origin));
-        if let Some(phone) = whole.as_ref().filter(|phone| phone.confidence > Confidence::Possible) {
+        let whole = digits
+            .as_ref()
+            .and_then(|digits| phone::best(digits, origin));
+        if let Some(phone) = whole
+            .as_ref()
+            .filter(|phone| phone.confidence > Confidence::Possible)
+        {
             return Ok(Self::Phone(phone.clone()));
         }
         let mut embedded = phone::find_all(&clean, origin);
@@ -100,7 +109,8 @@ pub(crate) fn find_phones(text: &str, region: Region) -> Vec<Phone> {
     phone::find_all(&spelling::clean(text), Origin::Region(region))
 }
 
-/// The keys of a recipient, the most likely reading first. Never empty. The key of a phone number is its E.164 form.
+/// The keys of a recipient, the most likely reading first. Never empty. The key of a phone number
+/// is its E.164 form.
 pub(crate) fn keys(text: &str, region: Region) -> Vec<String> {
     keys_in_country(text, region, None)
 }
@@ -110,13 +120,21 @@ pub(crate) fn keys_in_country(text: &str, region: Region, country: Option<&str>)
     let clean = spelling::clean(text);
     let mut keys = Vec::from_iter(spelling::email(&clean));
     if keys.is_empty() {
-        let origin = country.and_then(Origin::from_calling_code).unwrap_or(Origin::Region(region));
-        let named = country.and_then(|country| country.parse().ok()).map(Origin::Region);
+        let origin = country
+            .and_then(Origin::from_calling_code)
+            .unwrap_or(Origin::Region(region));
+        let named = country
+            .and_then(|country| country.parse().ok())
+            .map(Origin::Region);
         for origin in [origin].into_iter().chain(named) {
             keys.extend(phone::all_readings(&clean, origin));
         }
         // Whatever release 0.1.0 matched still matches, in every region.
-        keys.extend(frozen::forms(text, country).iter().map(|form| frozen_key(form)));
+        keys.extend(
+            frozen::forms(text, country)
+                .iter()
+                .map(|form| frozen_key(form)),
+        );
         if clean.contains('@') {
             keys.extend(
                 clean
@@ -132,7 +150,8 @@ pub(crate) fn keys_in_country(text: &str, region: Region, country: Option<&str>)
 
 /// Converts a canonical form of release 0.1.0, in which a leading 0 means Korea, to a key.
 fn frozen_key(form: &str) -> String {
-    let is_number = form.len() >= phone::DIGITS_MIN && form.bytes().all(|byte| byte.is_ascii_digit());
+    let is_number =
+        form.len() >= phone::DIGITS_MIN && form.bytes().all(|byte| byte.is_ascii_digit());
     match form.strip_prefix('0') {
         _ if !is_number => spelling::id(form),
         Some(national) => format!("+82{national}"),

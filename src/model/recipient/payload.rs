@@ -1,4 +1,5 @@
-//! A payload can say where its recipient's number is from: `region` in a neutral one, and `country` in a vendor's own.
+//! A payload can say where its recipient's number is from: `region` in a neutral one, and `country`
+//! in a vendor's own.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -9,10 +10,13 @@ use super::{Region, for_sending, frozen, keys, keys_in_country};
 
 type Fields<'a> = BTreeMap<String, &'a RawValue>;
 
-/// Like [`keys`], for the recipient of a message. The number that the message is sent to comes first.
+/// Like [`keys`], for the recipient of a message. The number that the message is sent to comes
+/// first.
 pub(crate) fn keys_with_payload(text: &str, payload: &str, region: Region) -> Vec<String> {
     let usual = keys_in_country(text, region, frozen::country(payload).as_deref());
-    let Some(other) = named_region(payload).filter(|other| *other != region) else { return usual };
+    let Some(other) = named_region(payload).filter(|other| *other != region) else {
+        return usual;
+    };
     let mut all = Vec::from_iter(for_sending(text, other));
     for key in usual.into_iter().chain(keys(text, other)) {
         if !all.contains(&key) {
@@ -25,12 +29,17 @@ pub(crate) fn keys_with_payload(text: &str, payload: &str, region: Region) -> Ve
 /// The recipient in a spelling that means the same without the payload.
 pub(crate) fn with_origin(text: &str, payload: &str, region: Region) -> String {
     let number = keys_with_payload(text, payload, region).into_iter().next();
-    number.filter(|key| key.starts_with('+')).unwrap_or_else(|| text.to_owned())
+    number
+        .filter(|key| key.starts_with('+'))
+        .unwrap_or_else(|| text.to_owned())
 }
 
 /// The E.164 form of the recipient, if the payload overrides `region`.
 pub(crate) fn number_in_other_region(text: &str, payload: &str, region: Region) -> Option<String> {
-    for_sending(text, named_region(payload).filter(|other| *other != region)?)
+    for_sending(
+        text,
+        named_region(payload).filter(|other| *other != region)?,
+    )
 }
 
 /// The payload without the field that only completes the recipient.
@@ -54,11 +63,15 @@ fn named_region(payload: &str) -> Option<Region> {
     let fields: Fields<'_> = serde_json::from_str(payload).ok()?;
     let has_any = |names: [&str; 2]| names.iter().any(|name| fields.contains_key(*name));
     let has_brand = fields.get("brand").is_some_and(|brand| {
-        serde_json::from_str::<Fields<'_>>(brand.get()).is_ok_and(|brand| brand.contains_key("text"))
+        serde_json::from_str::<Fields<'_>>(brand.get())
+            .is_ok_and(|brand| brand.contains_key("text"))
     });
     // In any other payload, `region` is the application's own field.
-    let region = fields
-        .get("region")
-        .filter(|_| (has_any(["text", "alimtalk"]) || has_brand) && !has_any(["type", "content"]))?;
-    serde_json::from_str::<String>(region.get()).ok()?.parse().ok()
+    let region = fields.get("region").filter(|_| {
+        (has_any(["text", "alimtalk"]) || has_brand) && !has_any(["type", "content"])
+    })?;
+    serde_json::from_str::<String>(region.get())
+        .ok()?
+        .parse()
+        .ok()
 }

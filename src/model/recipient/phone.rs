@@ -40,7 +40,11 @@ struct Reading {
 
 /// The most likely reading, if it is a plausible phone number.
 pub(super) fn best(digits: &Digits, origin: Origin) -> Option<Phone> {
-    let Reading { e164, validity, is_guess } = readings(digits, origin).into_iter().next()?;
+    let Reading {
+        e164,
+        validity,
+        is_guess,
+    } = readings(digits, origin).into_iter().next()?;
     let has_prefix = digits.has_plus || digits.text.starts_with('0');
     let is_international = digits.has_plus || digits.text.starts_with("00");
     let is_long_enough = (9..=DIGITS_MAX).contains(&digits.text.len());
@@ -58,12 +62,17 @@ pub(super) fn best(digits: &Digits, origin: Origin) -> Option<Phone> {
 
 /// Every number that a text may mean or contain, the most likely one first.
 pub(super) fn all_readings(clean: &str, origin: Origin) -> Vec<String> {
-    let whole =
-        spelling::digits(clean).ok().flatten().map_or_else(Vec::new, |digits| readings(&digits, origin));
-    let is_one_number = whole.first().is_some_and(|reading| reading.validity == Validity::Assigned);
+    let whole = spelling::digits(clean)
+        .ok()
+        .flatten()
+        .map_or_else(Vec::new, |digits| readings(&digits, origin));
+    let is_one_number = whole
+        .first()
+        .is_some_and(|reading| reading.validity == Validity::Assigned);
     let embedded = match clean.split_once([',', ';', '~', '/']) {
         _ if !is_one_number => find_all(clean, origin),
-        // An extension, or the last digit of a second number, can look like part of a longer number.
+        // An extension, or the last digit of a second number, can look like part of a longer
+        // number.
         Some((first, _)) => find_all(first, origin),
         None => Vec::new(),
     };
@@ -78,13 +87,16 @@ pub(super) fn all_readings(clean: &str, origin: Origin) -> Vec<String> {
         .collect()
 }
 
-/// The numbers among other words. Digits that are part of an id, as in `store-01000000001`, are ignored.
+/// The numbers among other words. Digits that are part of an id, as in `store-01000000001`, are
+/// ignored.
 pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
     let groups = digit_groups(clean);
     let joins = |character: char| character.is_ascii_alphanumeric() || "_@".contains(character);
     let phone_at = |span: Range<usize>| {
         let (before, after) = (&clean[..span.start], &clean[span.end..]);
-        let has_extension = ["x", "X", "ext"].iter().any(|label| after.starts_with(label))
+        let has_extension = ["x", "X", "ext"]
+            .iter()
+            .any(|label| after.starts_with(label))
             || after
                 .trim_start_matches('-')
                 .trim_end_matches(|c: char| !c.is_ascii_alphanumeric())
@@ -106,7 +118,11 @@ pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
         }
         // Bare digits count only as a word of their own: `user:1000000001` is an id.
         let is_word = !before.ends_with([':', '#', '/', '.', '=']) && digits.text.len() > 8;
-        let required = if is_word { Confidence::Likely } else { Confidence::Certain };
+        let required = if is_word {
+            Confidence::Likely
+        } else {
+            Confidence::Certain
+        };
         (digits.text.len() >= DIGITS_MIN)
             .then(|| best(&digits, origin))?
             .filter(|phone| phone.confidence >= required)
@@ -114,8 +130,8 @@ pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
     let (mut phones, mut first) = (Vec::new(), 0);
     while first < groups.len() {
         let mut longest_first = (first..groups.len().min(first + GROUPS_MAX)).rev();
-        if let Some((last, phone)) =
-            longest_first.find_map(|last| Some((last, phone_at(groups[first].start..groups[last].end)?)))
+        if let Some((last, phone)) = longest_first
+            .find_map(|last| Some((last, phone_at(groups[first].start..groups[last].end)?)))
         {
             phones.push(phone);
             first = last;
@@ -148,14 +164,23 @@ fn readings(digits: &Digits, origin: Origin) -> Vec<Reading> {
     if text.len() < DIGITS_MIN && origin.is_korea() {
         return Vec::new();
     }
-    let Some(plan) = origin.plan() else { return Vec::new() };
+    let Some(plan) = origin.plan() else {
+        return Vec::new();
+    };
     let dialled = [plan.strip_exit_code(text), text.strip_prefix("00")];
-    let mut readings: Vec<Reading> = dialled.into_iter().flatten().flat_map(international).collect();
+    let mut readings: Vec<Reading> = dialled
+        .into_iter()
+        .flatten()
+        .flat_map(international)
+        .collect();
     readings.extend(national(&plan, text));
     if !text.starts_with('0') {
         // A spreadsheet removes a leading + as well as leading zeros.
         let is_guess = !text.starts_with(&plan.calling_code().to_string());
-        readings.extend(international(text).into_iter().map(|reading| Reading { is_guess, ..reading }));
+        readings.extend(international(text).into_iter().map(|reading| Reading {
+            is_guess,
+            ..reading
+        }));
         let with_zero = national(&plan, &format!("0{text}")).into_iter();
         readings.extend(with_zero.filter(|reading| reading.validity == Validity::Assigned));
     }
@@ -169,7 +194,8 @@ fn readings(digits: &Digits, origin: Origin) -> Vec<Reading> {
     readings
 }
 
-/// The common spellings of Korean numbers, which need no metadata. Any number that release 0.1.0 sent to counts as assigned.
+/// The common spellings of Korean numbers, which need no metadata. Any number that release 0.1.0
+/// sent to counts as assigned.
 fn ordinary_korean(digits: &Digits, origin: Origin) -> Option<Reading> {
     let text = digits.text.as_str();
     let national = match text.as_bytes() {
@@ -181,21 +207,34 @@ fn ordinary_korean(digits: &Digits, origin: Origin) -> Option<Reading> {
         [b'8', b'2', b'1', b'0', ..] => &text[2..],
         _ => return None,
     };
-    let lengths = if national.starts_with("10") { 10..=10 } else { 8..=11 };
+    let lengths = if national.starts_with("10") {
+        10..=10
+    } else {
+        8..=11
+    };
     let is_overlong = digits.has_suffix && !national.starts_with("10") && national.len() > 8;
     let validity = if lengths.contains(&national.len()) && !is_overlong {
         Validity::Assigned
     } else {
         Validity::Unknown
     };
-    Some(Reading { e164: format!("+82{national}"), validity, is_guess: false })
+    Some(Reading {
+        e164: format!("+82{national}"),
+        validity,
+        is_guess: false,
+    })
 }
 
 /// Reads digits that begin with a calling code.
 fn international(digits: &str) -> Vec<Reading> {
     let with_code_of = |length| {
-        let (code, rest) = digits.split_at_checked(length).filter(|_| !digits.starts_with('0'))?;
-        Some(national(&*Origin::CallingCode(code.parse().ok()?).plan()?, rest))
+        let (code, rest) = digits
+            .split_at_checked(length)
+            .filter(|_| !digits.starts_with('0'))?;
+        Some(national(
+            &*Origin::CallingCode(code.parse().ok()?).plan()?,
+            rest,
+        ))
     };
     (1..=3).find_map(with_code_of).unwrap_or_default()
 }

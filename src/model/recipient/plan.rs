@@ -1,7 +1,8 @@
 //! Numbering plans, from the `phonenumber` crate's copy of libphonenumber's metadata.
 //!
-//! `phonenumber::parse` is not used: it returns only one reading, and it strips the default region's trunk prefix from foreign
-//! numbers, which changes Italian numbers for example. The metadata is loaded on first use; ordinary Korean numbers never need it.
+//! `phonenumber::parse` is not used: it returns only one reading, and it strips the default
+//! region's trunk prefix from foreign numbers, which changes Italian numbers for example. The
+//! metadata is loaded on first use; ordinary Korean numbers never need it.
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
@@ -36,7 +37,12 @@ impl Origin {
             Self::CallingCode(code) => *DATABASE.by_code(&code)?.first()?,
         };
         let mut plans = PLANS.lock().unwrap_or_else(PoisonError::into_inner);
-        Some(plans.entry(self).or_insert_with(|| Arc::new(Plan::new(metadata))).clone())
+        Some(
+            plans
+                .entry(self)
+                .or_insert_with(|| Arc::new(Plan::new(metadata)))
+                .clone(),
+        )
     }
 }
 
@@ -61,12 +67,18 @@ pub(super) struct Plan {
 impl Plan {
     fn new(metadata: &'static Metadata) -> Self {
         // Regions that share a calling code dial each other's numbers as national ones.
-        let regions = DATABASE.by_code(&metadata.country_code()).unwrap_or_default();
+        let regions = DATABASE
+            .by_code(&metadata.country_code())
+            .unwrap_or_default();
         let prefix = |pattern: &str| Regex::new(&format!("(?x)^(?:{pattern})")).ok();
         Self {
             metadata,
-            exit_code: metadata.international_prefix().and_then(|pattern| prefix(pattern.as_str())),
-            trunk_prefix: metadata.national_prefix_for_parsing().and_then(|pattern| prefix(pattern.as_str())),
+            exit_code: metadata
+                .international_prefix()
+                .and_then(|pattern| prefix(pattern.as_str())),
+            trunk_prefix: metadata
+                .national_prefix_for_parsing()
+                .and_then(|pattern| prefix(pattern.as_str())),
             well_formed: any_of(regions.iter().map(|region| region.descriptors().general())),
             assigned: any_of(regions.iter().flat_map(|region| number_types(region))),
         }
@@ -81,14 +93,22 @@ impl Plan {
         Some(&digits[self.exit_code.as_ref()?.find(digits)?.end()..])
     }
 
-    /// The national numbers that these digits may stand for: with and without trunk prefix and carrier code.
+    /// The national numbers that these digits may stand for: with and without trunk prefix and
+    /// carrier code.
     pub(super) fn national_numbers(&self, digits: &str) -> Vec<String> {
-        let stripped = self.metadata.national_prefix().and_then(|prefix| digits.strip_prefix(prefix));
+        let stripped = self
+            .metadata
+            .national_prefix()
+            .and_then(|prefix| digits.strip_prefix(prefix));
         let mut numbers = vec![digits.to_owned()];
         if let Some(stripped) = stripped {
             numbers.insert(usize::from(!digits.starts_with('0')), stripped.to_owned());
         }
-        if let Some(groups) = self.trunk_prefix.as_ref().and_then(|prefix| prefix.captures(digits)) {
+        if let Some(groups) = self
+            .trunk_prefix
+            .as_ref()
+            .and_then(|prefix| prefix.captures(digits))
+        {
             let mut number = String::new();
             if let Some(rule) = self.metadata.national_prefix_transform_rule()
                 && groups.get(groups.len() - 1).is_some()
@@ -100,15 +120,19 @@ impl Plan {
         // Mexican mobile numbers had a 1 after the country code, and address books still have it.
         let obsolete_prefix = if self.calling_code() == 52 { '1' } else { '0' };
         // A leading 0 can also be part of the number, as in Italy.
-        let without_prefix =
-            digits.strip_prefix(obsolete_prefix).filter(|_| self.validity(digits) != Validity::Assigned);
+        let without_prefix = digits
+            .strip_prefix(obsolete_prefix)
+            .filter(|_| self.validity(digits) != Validity::Assigned);
         numbers.extend(without_prefix.map(str::to_owned));
         numbers
     }
 
     pub(super) fn validity(&self, national: &str) -> Validity {
-        let matches =
-            |pattern: &Option<Regex>| pattern.as_ref().is_some_and(|pattern| pattern.is_match(national));
+        let matches = |pattern: &Option<Regex>| {
+            pattern
+                .as_ref()
+                .is_some_and(|pattern| pattern.is_match(national))
+        };
         match matches(&self.well_formed) {
             true if matches(&self.assigned) => Validity::Assigned,
             true => Validity::WellFormed,
@@ -119,14 +143,27 @@ impl Plan {
 
 pub(super) fn number_types(region: &Metadata) -> impl Iterator<Item = &Descriptor> {
     let all = region.descriptors();
-    let personal = [all.mobile(), all.fixed_line(), all.voip(), all.personal_number(), all.pager()];
-    let services = [all.toll_free(), all.premium_rate(), all.shared_cost(), all.uan(), all.voicemail()];
+    let personal = [
+        all.mobile(),
+        all.fixed_line(),
+        all.voip(),
+        all.personal_number(),
+        all.pager(),
+    ];
+    let services = [
+        all.toll_free(),
+        all.premium_rate(),
+        all.shared_cost(),
+        all.uan(),
+        all.voicemail(),
+    ];
     personal.into_iter().chain(services).flatten()
 }
 
 fn any_of<'a>(descriptors: impl Iterator<Item = &'a Descriptor>) -> Option<Regex> {
-    let mut patterns: Vec<&str> =
-        descriptors.map(|descriptor| descriptor.national_number().as_str()).collect();
+    let mut patterns: Vec<&str> = descriptors
+        .map(|descriptor| descriptor.national_number().as_str())
+        .collect();
     patterns.sort_unstable();
     patterns.dedup();
     Regex::new(&format!("(?x)^(?:{})$", patterns.join("|"))).ok()

@@ -30,7 +30,9 @@ impl FromStr for Region {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let id = text.trim().to_ascii_uppercase().parse();
-        id.map(Self).map_err(|_| "is not a two-letter ISO 3166 region code, such as \"KR\", \"US\" or \"GB\"")
+        id.map(Self).map_err(
+            |_| "is not a two-letter ISO 3166 region code, such as \"KR\", \"US\" or \"GB\"",
+        )
     }
 }
 

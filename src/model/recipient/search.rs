@@ -1,7 +1,9 @@
-//! Finds a recipient among stored spellings. Databases narrow the rows by their last four characters, and `matches` decides.
+//! Finds a recipient among stored spellings. Databases narrow the rows by their last four
+//! characters, and `matches` decides.
 
 use super::{
-    Confidence, Recipient, RecipientError, Region, frozen, keys, keys_with_payload, spelling, strict,
+    Confidence, Recipient, RecipientError, Region, frozen, keys, keys_with_payload, spelling,
+    strict,
 };
 
 /// With fewer digits, a search may mean the end of a longer number.
@@ -27,15 +29,21 @@ impl RecipientSearch {
         let plain = unpunctuated(text);
         let (normal, suffix) = match Recipient::parse(text, region) {
             Ok(Recipient::Phone(phone))
-                if phone.confidence > Confidence::Possible && plain.len() >= WHOLE_NUMBER_DIGITS =>
+                if phone.confidence > Confidence::Possible
+                    && plain.len() >= WHOLE_NUMBER_DIGITS =>
             {
                 (phone.e164, None)
             }
             Ok(Recipient::Email(address)) => (address, None),
             _ => {
                 let plain = frozen::canonical(&plain);
-                let without_trunk = plain.strip_prefix('0').filter(|rest| rest.len() >= NEEDLE_CHARS);
-                (plain.clone(), Some(without_trunk.unwrap_or(&plain).to_owned()))
+                let without_trunk = plain
+                    .strip_prefix('0')
+                    .filter(|rest| rest.len() >= NEEDLE_CHARS);
+                (
+                    plain.clone(),
+                    Some(without_trunk.unwrap_or(&plain).to_owned()),
+                )
             }
         };
         Self {
@@ -49,7 +57,10 @@ impl RecipientSearch {
 
     /// For exactly one recipient.
     pub(crate) fn whole(text: &str, region: Region) -> Result<Self, RecipientError> {
-        let mut search = Self { suffix: None, ..Self::new(text, region) };
+        let mut search = Self {
+            suffix: None,
+            ..Self::new(text, region)
+        };
         if let Recipient::Phone(phone) = strict::parse(text, region)? {
             search.needle = last(&phone.e164, NEEDLE_CHARS);
         }
@@ -69,10 +80,13 @@ impl RecipientSearch {
         self.suffix
             .as_ref()
             .is_some_and(|suffix| !suffix.is_empty() && unpunctuated(recipient).ends_with(suffix))
-            || keys_with_payload(recipient, payload, self.region).iter().any(|key| self.keys.contains(key))
+            || keys_with_payload(recipient, payload, self.region)
+                .iter()
+                .any(|key| self.keys.contains(key))
     }
 
-    /// Whether a name that an application chose, such as `customer-01012345678`, contains the recipient.
+    /// Whether a name that an application chose, such as `customer-01012345678`, contains the
+    /// recipient.
     pub(crate) fn occurs_in(&self, name: &str) -> bool {
         let name = folded(name);
         self.keys.iter().any(|key| {
@@ -93,12 +107,15 @@ impl RecipientSearch {
         &self.needle
     }
 
-    /// Half-open ranges for the last four characters of a match: the tail, or some of its digits followed by other characters,
-    /// as in `56 78` and `5678 (Kim)`. They exclude the plain spellings of all other numbers.
+    /// Half-open ranges for the last four characters of a match: the tail, or some of its digits
+    /// followed by other characters, as in `56 78` and `5678 (Kim)`. They exclude the plain
+    /// spellings of all other numbers.
     pub(crate) fn tail_ranges(&self) -> Vec<[String; 2]> {
         let tail = &self.tail;
         let mut starts = vec![""];
-        starts.extend((1..4).flat_map(|from| (from + 1..=4).filter_map(move |to| tail.get(from..to))));
+        starts.extend(
+            (1..4).flat_map(|from| (from + 1..=4).filter_map(move |to| tail.get(from..to))),
+        );
         let mut ranges = vec![[tail.clone(), format!("{tail} ")]];
         for start in starts {
             ranges.push([start.to_owned(), format!("{start}0")]);
@@ -121,5 +138,7 @@ fn folded(text: &str) -> String {
 }
 
 fn last(text: &str, count: usize) -> String {
-    text.chars().skip(text.chars().count().saturating_sub(count)).collect()
+    text.chars()
+        .skip(text.chars().count().saturating_sub(count))
+        .collect()
 }

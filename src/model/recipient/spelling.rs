@@ -5,10 +5,11 @@ use unicode_normalization::UnicodeNormalization;
 use super::RecipientError;
 use super::phone::DIGITS_MIN;
 
-/// The zero of each script whose digits NFKC leaves alone: Arabic, Persian, the Indic scripts, Thai, Lao, Tibetan, Burmese, Khmer.
+/// The zero of each script whose digits NFKC leaves alone: Arabic, Persian, the Indic scripts,
+/// Thai, Lao, Tibetan, Burmese, Khmer.
 const ZEROS: [u32; 16] = [
-    0x660, 0x6f0, 0x966, 0x9e6, 0xa66, 0xae6, 0xb66, 0xbe6, 0xc66, 0xce6, 0xd66, 0xe50, 0xed0, 0xf20, 0x1040,
-    0x17e0,
+    0x660, 0x6f0, 0x966, 0x9e6, 0xa66, 0xae6, 0xb66, 0xbe6, 0xc66, 0xce6, 0xd66, 0xe50, 0xed0,
+    0xf20, 0x1040, 0x17e0,
 ];
 
 #[derive(Debug)]
@@ -25,7 +26,8 @@ pub(super) struct Digits {
 impl Digits {
     /// Whether these digits are a mistyped phone number rather than a numeric id.
     pub(super) fn is_meant_as_phone(&self) -> bool {
-        self.has_plus || (self.text.starts_with('0') && (self.is_grouped || self.text.len() >= DIGITS_MIN))
+        self.has_plus
+            || (self.text.starts_with('0') && (self.is_grouped || self.text.len() >= DIGITS_MIN))
     }
 }
 
@@ -34,7 +36,8 @@ fn is_invisible(character: char) -> bool {
         | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{3164}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}')
 }
 
-/// Replaces look-alikes of digits and dashes, and removes invisible characters and a spreadsheet's quoting.
+/// Replaces look-alikes of digits and dashes, and removes invisible characters and a spreadsheet's
+/// quoting.
 pub(super) fn clean(text: &str) -> String {
     let plain = |character: char| match character {
         // Unicode classifies the last three as letters, but people type them as separators.
@@ -43,29 +46,47 @@ pub(super) fn clean(text: &str) -> String {
             .find_map(|zero| char::from_digit(u32::from(character).checked_sub(*zero)?, 10))
             .unwrap_or(character),
     };
-    let trim =
-        |text: &str| text.trim_matches(|c: char| c.is_whitespace() || "='\"`‘’“”".contains(c)).to_owned();
+    let trim = |text: &str| {
+        text.trim_matches(|c: char| c.is_whitespace() || "='\"`‘’“”".contains(c))
+            .to_owned()
+    };
     if text.is_ascii() {
         return trim(text);
     }
-    trim(&text.nfkc().filter(|character| !is_invisible(*character)).map(plain).collect::<String>())
+    trim(
+        &text
+            .nfkc()
+            .filter(|character| !is_invisible(*character))
+            .map(plain)
+            .collect::<String>(),
+    )
 }
 
 pub(super) fn id(text: &str) -> String {
-    text.trim_matches(|character: char| character.is_whitespace() || is_invisible(character)).nfc().collect()
+    text.trim_matches(|character: char| character.is_whitespace() || is_invisible(character))
+        .nfc()
+        .collect()
 }
 
-/// The address in `kim@example.com`, `mailto:kim@example.com` or `Kim <kim@example.com>`, in lower case.
+/// The address in `kim@example.com`, `mailto:kim@example.com` or `Kim <kim@example.com>`, in lower
+/// case.
 pub(super) fn email(clean: &str) -> Option<String> {
     if clean.matches('@').count() != 1 {
         return None;
     }
-    let bracketed = clean.strip_suffix('>').and_then(|text| text.rsplit_once('<'));
+    let bracketed = clean
+        .strip_suffix('>')
+        .and_then(|text| text.rsplit_once('<'));
     if bracketed.is_some_and(|(name, _)| name.matches(char::is_numeric).count() >= DIGITS_MIN) {
         return None; // the display name may be a phone number
     }
-    let address = bracketed.map_or(clean, |(_, address)| address).trim().to_lowercase();
-    let address = address.trim_start_matches("mailto:").trim_end_matches(['.', ',', ';']);
+    let address = bracketed
+        .map_or(clean, |(_, address)| address)
+        .trim()
+        .to_lowercase();
+    let address = address
+        .trim_start_matches("mailto:")
+        .trim_end_matches(['.', ',', ';']);
     let (local, domain) = address.split_once('@')?;
     let has_separator = address.contains(|c: char| c.is_whitespace() || ",;:/|()<>[]?".contains(c));
     (!local.is_empty() && domain.contains('.') && !has_separator).then(|| address.to_owned())
@@ -84,16 +105,23 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
         }));
     }
     let is_mask = |character: char| "*xX●○•?".contains(character);
-    let Some(first) = text.find(|character: char| character.is_ascii_digit()) else { return Ok(None) };
-    if text.matches(is_mask).count() > 2 && !text.contains(|c: char| c.is_alphabetic() && !is_mask(c)) {
+    let Some(first) = text.find(|character: char| character.is_ascii_digit()) else {
+        return Ok(None);
+    };
+    if text.matches(is_mask).count() > 2
+        && !text.contains(|c: char| c.is_alphabetic() && !is_mask(c))
+    {
         return Err(RecipientError::Masked);
     }
     if text.contains(|character: char| character.is_alphabetic() || "@#:".contains(character)) {
         return Ok(None);
     }
     let digits: String = text.chars().filter(char::is_ascii_digit).collect();
-    let groups: Vec<usize> =
-        text.split(|c: char| !c.is_ascii_digit()).map(str::len).filter(|length| *length > 0).collect();
+    let groups: Vec<usize> = text
+        .split(|c: char| !c.is_ascii_digit())
+        .map(str::len)
+        .filter(|length| *length > 0)
+        .collect();
     Ok(Some(Digits {
         has_suffix: matches!(groups[..], [.., 1..=4, 3 | 4, 4, 1 | 2] | [9..=11, 1 | 2]),
         has_plus: text[..first].contains('+'),
@@ -105,7 +133,9 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
 /// The number in a link such as `tel:%2B82-10-0000-0001;ext=2` (RFC 3966).
 fn from_uri(text: &str) -> Option<String> {
     let (scheme, rest) = text.split_once(':')?;
-    ["tel", "sms", "callto"].iter().find(|known| scheme.eq_ignore_ascii_case(known))?;
+    ["tel", "sms", "callto"]
+        .iter()
+        .find(|known| scheme.eq_ignore_ascii_case(known))?;
     let rest = percent_encoding::percent_decode_str(rest).decode_utf8_lossy();
     let mut parts = rest.split([';', '?']);
     let number = parts.next()?;
@@ -121,12 +151,19 @@ fn from_numeric_cell(text: &str) -> Result<Option<String>, RecipientError> {
         let (whole, fraction) = mantissa.split_once(['.', ',']).unwrap_or((mantissa, ""));
         // Without a sign or a fraction, 1e10 is more likely a hexadecimal id.
         let is_notation = whole.len() == 1 && (power.starts_with('+') || !fraction.is_empty());
-        let power = power.parse().ok().filter(|_| is_notation && is_digits(whole) && is_digits(fraction));
+        let power = power
+            .parse()
+            .ok()
+            .filter(|_| is_notation && is_digits(whole) && is_digits(fraction));
         let Some(power) = power else { return Ok(None) };
-        let (kept, _) = fraction.split_at_checked(power).ok_or(RecipientError::DigitsLost)?;
+        let (kept, _) = fraction
+            .split_at_checked(power)
+            .ok_or(RecipientError::DigitsLost)?;
         return Ok(Some(format!("{whole}{kept}")));
     }
-    let Some((whole, fraction)) = text.rsplit_once(['.', ',']) else { return Ok(None) };
+    let Some((whole, fraction)) = text.rsplit_once(['.', ',']) else {
+        return Ok(None);
+    };
     let whole = whole.replace(',', "");
     // Three or four zeros may be the last group of a number.
     let is_zero = !matches!(fraction.len(), 3 | 4) && fraction.bytes().all(|byte| byte == b'0');

@@ -1,4 +1,5 @@
-//! The stricter reading for opt-outs, where a text that is only partly understood leaves a customer unprotected.
+//! The stricter reading for opt-outs, where a text that is only partly understood leaves a customer
+//! unprotected.
 
 use super::{Confidence, Phone, Recipient, RecipientError, Region, find_phones, spelling};
 use crate::base::text::pattern::captures;
@@ -8,19 +9,24 @@ const LEFTOVER_DIGITS: usize = 7;
 /// As in `+33 6 12 34 56 78`.
 const GROUPS_MAX: usize = 6;
 
-/// Like [`Recipient::parse`], but refuses abbreviated numbers, and ids that look like a damaged number.
+/// Like [`Recipient::parse`], but refuses abbreviated numbers, and ids that look like a damaged
+/// number.
 pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientError> {
     let parsed = Recipient::parse(text, region);
     // Fast path for nearly every row of a large list.
     if text.starts_with("010")
         && text.len() <= 13
-        && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
+        && text
+            .bytes()
+            .all(|byte| byte.is_ascii_digit() || byte == b'-')
     {
         return parsed;
     }
     let clean = spelling::clean(text);
     match parsed {
-        Ok(_) if region == Region::KOREA && is_mangled_mobile(&clean) => Err(RecipientError::NotAPhoneNumber),
+        Ok(_) if region == Region::KOREA && is_mangled_mobile(&clean) => {
+            Err(RecipientError::NotAPhoneNumber)
+        }
         Ok(Recipient::Id(_))
             if !clean.contains('@') && (resembles_phone(&clean) || has_damaged_phone(&clean)) =>
         {
@@ -39,10 +45,13 @@ pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientEr
 }
 
 pub(crate) fn is_numeric(text: &str) -> bool {
-    spelling::clean(text).chars().all(|character| character.is_ascii_digit() || "+-()., ".contains(character))
+    spelling::clean(text)
+        .chars()
+        .all(|character| character.is_ascii_digit() || "+-()., ".contains(character))
 }
 
-/// Removes each run of numeric words in which some are a phone number only together, and returns those runs.
+/// Removes each run of numeric words in which some are a phone number only together, and returns
+/// those runs.
 pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec<String> {
     let confidence = |text: &str| match parse(text, region) {
         Ok(Recipient::Phone(phone)) => Some(phone.confidence),
@@ -52,7 +61,8 @@ pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec
     let is_part = |word: &String| is_numeric(word) && confidence(word) != Some(Confidence::Certain);
     let is_number = |parts: &[String]| {
         // Words of equal length are more likely a series of ids, such as 1588 1589.
-        let is_series = !parts[0].starts_with('+') && parts.iter().all(|part| part.len() == parts[0].len());
+        let is_series =
+            !parts[0].starts_with('+') && parts.iter().all(|part| part.len() == parts[0].len());
         let is_list = !parts[0].starts_with(['0', '+']) && parts.iter().any(is_phone);
         !is_series && !is_list && is_phone(&parts.join(" "))
     };
@@ -70,12 +80,20 @@ pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec
 
 /// A Korean mobile number without its 010, or with a doubled or wrong prefix.
 fn is_mangled_mobile(clean: &str) -> bool {
-    captures!(r"^[2-9]\d{3}[-. ]\d{4}$|^(\+?82\W*82\W*0?|00|\+)10\W?\d{4}\W?\d{4}$", clean).is_some()
+    captures!(
+        r"^[2-9]\d{3}[-. ]\d{4}$|^(\+?82\W*82\W*0?|00|\+)10\W?\d{4}\W?\d{4}$",
+        clean
+    )
+    .is_some()
 }
 
 /// A shortened or encoded number beside a name or label.
 fn has_damaged_phone(clean: &str) -> bool {
-    captures!(r"(^|[^-\w])01\d-\d+-\d|\d[.,]\d+E\+\d|%2[Bb]\d{7}|[가-힣]: ?\d{9}", clean).is_some()
+    captures!(
+        r"(^|[^-\w])01\d-\d+-\d|\d[.,]\d+E\+\d|%2[Bb]\d{7}|[가-힣]: ?\d{9}",
+        clean
+    )
+    .is_some()
 }
 
 pub(crate) fn is_date(text: &str) -> bool {
@@ -84,7 +102,8 @@ pub(crate) fn is_date(text: &str) -> bool {
             .is_some()
 }
 
-/// A mistyped or partial number, one that is attached to a word, or half of `1,01E+09` after a split at the comma.
+/// A mistyped or partial number, one that is attached to a word, or half of `1,01E+09` after a
+/// split at the comma.
 pub(crate) fn resembles_phone(text: &str) -> bool {
     captures!(
         r"(^|[^-\da-f])([0Oo][\dOol]{1,3}[-. ][\dOol*]{3,4}[-. ][\dOol*]{3}|[0Oo]1[0Oo]\d{7})|^\d+E\+\d\d$|^\d{3,4}[- ]\d{4}$|^(?i:tel|hp|phone)\W?\d{7}",
@@ -94,10 +113,22 @@ pub(crate) fn resembles_phone(text: &str) -> bool {
 }
 
 pub(crate) fn has_leftover(text: &str, found: &[Phone]) -> bool {
-    let words = text.split([' ', '(', ')', ',']).filter(|word| !is_date(word));
-    let digits: usize = words.map(|word| word.matches(char::is_numeric).count()).sum();
+    let words = text
+        .split([' ', '(', ')', ','])
+        .filter(|word| !is_date(word));
+    let digits: usize = words
+        .map(|word| word.matches(char::is_numeric).count())
+        .sum();
     let explained: usize = found.iter().map(|phone| phone.e164.len() - 1).sum();
     digits >= explained + LEFTOVER_DIGITS
-        || captures!(r"(-\d{4}|\d{9}) ?[/~,] ?(\d{3,4}-)?\d{1,4}($|[/,)]| \D)", text).is_some()
-        || captures!(r"\d{4} ?(~ ?\d|\(\d{4}\)|(또는|및|or|and|&) ?\d{4}($|[^-\d]))", text).is_some()
+        || captures!(
+            r"(-\d{4}|\d{9}) ?[/~,] ?(\d{3,4}-)?\d{1,4}($|[/,)]| \D)",
+            text
+        )
+        .is_some()
+        || captures!(
+            r"\d{4} ?(~ ?\d|\(\d{4}\)|(또는|및|or|and|&) ?\d{4}($|[^-\d]))",
+            text
+        )
+        .is_some()
 }

@@ -13,31 +13,67 @@ fn overlap(a: &[String], b: &[String]) -> bool {
 
 /// The keys of a number in many spellings, read at home and abroad.
 fn spellings(metadata: &Metadata, national: &str) -> Vec<(String, Vec<String>)> {
-    let (code, trunk) = (metadata.country_code(), metadata.national_prefix().unwrap_or_default());
+    let (code, trunk) = (
+        metadata.country_code(),
+        metadata.national_prefix().unwrap_or_default(),
+    );
     let e164 = format!("+{code}{national}");
-    let full_width = e164.chars().filter_map(|c| char::from_u32(u32::from(c) + 0xfee0)).collect();
-    let mut international = vec![e164.clone(), full_width, format!("+{code} ({trunk}) {national}")];
-    let mut domestic =
-        vec![format!("{trunk}{national}"), national.to_owned(), national.trim_start_matches('0').to_owned()];
+    let full_width = e164
+        .chars()
+        .filter_map(|c| char::from_u32(u32::from(c) + 0xfee0))
+        .collect();
+    let mut international = vec![
+        e164.clone(),
+        full_width,
+        format!("+{code} ({trunk}) {national}"),
+    ];
+    let mut domestic = vec![
+        format!("{trunk}{national}"),
+        national.to_owned(),
+        national.trim_start_matches('0').to_owned(),
+    ];
     // Formatting is slow, and the library's parser changes some numbers.
-    if metadata.descriptors().mobile().and_then(|mobile| mobile.example()) == Some(national)
-        && let Some(number) = phonenumber::parse(None, &e164).ok().filter(|number| number.to_string() == e164)
+    if metadata
+        .descriptors()
+        .mobile()
+        .and_then(|mobile| mobile.example())
+        == Some(national)
+        && let Some(number) = phonenumber::parse(None, &e164)
+            .ok()
+            .filter(|number| number.to_string() == e164)
     {
-        international
-            .extend([Mode::International, Mode::Rfc3966].map(|mode| number.format().mode(mode).to_string()));
+        international.extend(
+            [Mode::International, Mode::Rfc3966].map(|mode| number.format().mode(mode).to_string()),
+        );
         domestic.push(number.format().mode(Mode::National).to_string());
     }
     let mut all = Vec::new();
     let mut read = |text: &str, region, country: Option<&str>| {
-        all.push((format!("{text} in {region} {country:?}"), keys_in_country(text, region, country)));
+        all.push((
+            format!("{text} in {region} {country:?}"),
+            keys_in_country(text, region, country),
+        ));
         if country.is_none() {
-            all.push((format!("{text} stored in {region}"), keys(&stored_form(text, region), region)));
+            all.push((
+                format!("{text} stored in {region}"),
+                keys(&stored_form(text, region), region),
+            ));
         }
     };
     international.iter().for_each(|text| read(text, KR, None));
-    for (exit_code, region) in [("", "KR"), ("00", "KR"), ("001 ", "KR"), ("00700-", "KR"), ("011 ", "US")] {
+    for (exit_code, region) in [
+        ("", "KR"),
+        ("00", "KR"),
+        ("001 ", "KR"),
+        ("00700-", "KR"),
+        ("011 ", "US"),
+    ] {
         if e164.len() > phone::DIGITS_MIN {
-            read(&format!("{exit_code}{code}{national}"), region.parse().expect("a region"), None);
+            read(
+                &format!("{exit_code}{code}{national}"),
+                region.parse().expect("a region"),
+                None,
+            );
         }
     }
     if let Ok(home) = metadata.id().parse() {
@@ -53,18 +89,32 @@ fn spellings(metadata: &Metadata, national: &str) -> Vec<(String, Vec<String>)> 
 #[test]
 fn example_numbers_of_all_regions_match_in_every_pair_of_spellings() {
     let (mut leaks, mut owners, mut pairs) = (Vec::new(), HashMap::new(), 0);
-    for metadata in (1..1000u16).filter_map(|code| DATABASE.by_code(&code)).flatten() {
+    for metadata in (1..1000u16)
+        .filter_map(|code| DATABASE.by_code(&code))
+        .flatten()
+    {
         for national in plan::number_types(metadata).filter_map(|descriptor| descriptor.example()) {
             let e164 = format!("+{}{national}", metadata.country_code());
             let all = spellings(metadata, national);
             for (at, (a, a_keys)) in all.iter().enumerate() {
                 pairs += at;
-                let missed = all[..at].iter().find(|(_, b_keys)| !overlap(a_keys, b_keys));
-                leaks.extend(missed.map(|(b, b_keys)| format!("{a} {a_keys:?} misses {b} {b_keys:?}")));
+                let missed = all[..at]
+                    .iter()
+                    .find(|(_, b_keys)| !overlap(a_keys, b_keys));
+                leaks.extend(
+                    missed.map(|(b, b_keys)| format!("{a} {a_keys:?} misses {b} {b_keys:?}")),
+                );
             }
-            assert!(matches!(Recipient::parse(&e164, KR), Ok(Recipient::Phone(_))), "{e164} is refused");
+            assert!(
+                matches!(Recipient::parse(&e164, KR), Ok(Recipient::Phone(_))),
+                "{e164} is refused"
+            );
             for key in keys(&e164, KR) {
-                assert_eq!(*owners.entry(key).or_insert(e164.clone()), e164, "two numbers share a key");
+                assert_eq!(
+                    *owners.entry(key).or_insert(e164.clone()),
+                    e164,
+                    "two numbers share a key"
+                );
             }
         }
     }
@@ -104,7 +154,11 @@ fn typed_pasted_and_mangled_spellings_are_one_number() {
             "{text}: {parsed:?}"
         );
         assert_eq!(keys(text, KR)[0], "+821000002001", "{text}");
-        assert_eq!(keys(&stored_form(text, KR), KR)[0], "+821000002001", "{text}");
+        assert_eq!(
+            keys(&stored_form(text, KR), KR)[0],
+            "+821000002001",
+            "{text}"
+        );
     }
 }
 
@@ -118,7 +172,11 @@ fn each_kind_is_compared_by_its_own_rules() {
         ("010-0000-2001 / 010-0000-2002", "01000002002", true),
         ("02-300-2001,3", "02-300-2001", true),
         ("Kim <Kim@Example.COM>", "mailto:kim@example.com", true),
-        ("Kim@example.com (Kim), lee@example.com", "kim@example.com", true),
+        (
+            "Kim@example.com (Kim), lee@example.com",
+            "kim@example.com",
+            true,
+        ),
         ("Kim_010-0000-2001", "01000002001", true),
         (" store-1\n", "store-1", true),
         ("\u{1100}\u{1161}", "가", true),
@@ -153,19 +211,37 @@ fn whatever_the_first_release_matched_or_sent_to_still_works() {
     let mut random = fastrand::Rng::with_seed(1);
     for _ in 0..3_000 {
         let prefix = random
-            .choice(["", "0", "00", "+", "82", "+82 0", "010-", "tel:", "1.", "가 "])
+            .choice([
+                "", "0", "00", "+", "82", "+82 0", "010-", "tel:", "1.", "가 ",
+            ])
             .expect("not empty");
         let mut text = prefix.to_owned();
         for _ in 0..random.usize(..14) {
-            text.extend(random.choice("01234567890123456789012345678900-.E+ ".bytes()).map(char::from));
+            text.extend(
+                random
+                    .choice("01234567890123456789012345678900-.E+ ".bytes())
+                    .map(char::from),
+            );
         }
         let country = random.choice([None, None, Some("1"), Some("39")]).flatten();
-        for form in frozen::forms(&text, country).iter().filter(|form| frozen::canonical(form) == **form) {
-            assert!(overlap(&keys_in_country(&text, KR, country), &keys(form, KR)), "{text}");
+        for form in frozen::forms(&text, country)
+            .iter()
+            .filter(|form| frozen::canonical(form) == **form)
+        {
+            assert!(
+                overlap(&keys_in_country(&text, KR, country), &keys(form, KR)),
+                "{text}"
+            );
         }
-        assert!(overlap(&keys(&text, KR), &keys(&stored_form(&text, KR), KR)), "{text}");
+        assert!(
+            overlap(&keys(&text, KR), &keys(&stored_form(&text, KR), KR)),
+            "{text}"
+        );
         if frozen::recipient(&text, None).is_ok() && !text.contains('.') {
-            assert!(matches!(Recipient::parse(&text, KR), Ok(Recipient::Phone(_))), "{text}");
+            assert!(
+                matches!(Recipient::parse(&text, KR), Ok(Recipient::Phone(_))),
+                "{text}"
+            );
         }
     }
 }
@@ -185,7 +261,10 @@ fn labels_and_decoration_do_not_change_the_recipient() {
         ("01000002001 <kim@example.com>", "01000002001"),
     ] {
         for form in [text, &stored_form(text, KR)] {
-            assert!(overlap(&keys(form, KR), &keys(meant, KR)), "{text} as {form}");
+            assert!(
+                overlap(&keys(form, KR), &keys(meant, KR)),
+                "{text} as {form}"
+            );
         }
     }
     assert_eq!(

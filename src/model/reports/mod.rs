@@ -1,6 +1,7 @@
 //! Delivery reports: a vendor's later notices of whether a message reached the customer.
 //!
-//! Reports can be early, repeated, out of order or contradictory. The result does not depend on their order: "delivered" always wins.
+//! Reports can be early, repeated, out of order or contradictory. The result does not depend on
+//! their order: "delivered" always wins.
 
 mod vendor;
 
@@ -58,7 +59,8 @@ impl Delivery {
     }
 }
 
-/// The new status of a message that has a report, if it gets one. The vendor had the message, so it must not be sent again.
+/// The new status of a message that has a report, if it gets one. The vendor had the message, so it
+/// must not be sent again.
 pub(crate) fn status_after_report(status: Status, delivery: Option<Delivery>) -> Option<Status> {
     use Status::*;
     match (status, delivery) {

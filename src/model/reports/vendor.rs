@@ -5,19 +5,22 @@ use serde::{Deserialize, Serialize};
 use super::{Delivery, Report};
 use crate::model::message::{Class, Message, MessageId};
 
-/// A report from a poll, a webhook or a lookup. Whatever it says, it proves that the vendor had the message.
+/// A report from a poll, a webhook or a lookup. Whatever it says, it proves that the vendor had the
+/// message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct VendorReport {
     /// The deduplication key: the vendor's id and everything in the result that can change.
     pub item: String,
     pub message_id: Option<MessageId>,
-    /// The id that the vendor returned on acceptance. Identifies the message if `message_id` is missing.
+    /// The id that the vendor returned on acceptance. Identifies the message if `message_id` is
+    /// missing.
     pub vendor_ref: Option<String>,
     pub progress: Progress,
     pub code: Option<String>,
     /// The meaning of the code, as a reason. Never the vendor's free text.
     pub text: String,
-    /// The cause is the account, such as an empty balance. Stops the destination with `text` as the reason.
+    /// The cause is the account, such as an empty balance. Stops the destination with `text` as the
+    /// reason.
     pub account_trouble: bool,
     /// The cause is an opt-out of the message's recipient.
     pub opt_out: Option<OptOutScope>,
@@ -32,8 +35,9 @@ pub(crate) enum Progress {
     #[default]
     Uncertain,
     Delivered,
-    /// One channel has failed for good (`sms`, `kakao`, `rcs`, `ntalk`, or empty if unknown), and there may be another. The
-    /// failure is final once every channel of the message has such a report.
+    /// One channel has failed for good (`sms`, `kakao`, `rcs`, `ntalk`, or empty if unknown), and
+    /// there may be another. The failure is final once every channel of the message has such a
+    /// report.
     FailedOn(&'static str),
     /// Every channel has failed for good. This permits `resend`.
     Failed,
@@ -51,25 +55,56 @@ impl Progress {
 }
 
 impl From<Report> for VendorReport {
-    fn from(Report { item, message_id, delivery, code, text }: Report) -> Self {
+    fn from(
+        Report {
+            item,
+            message_id,
+            delivery,
+            code,
+            text,
+        }: Report,
+    ) -> Self {
         let progress = match delivery {
             Some(Delivery::Delivered) => Progress::Delivered,
             Some(Delivery::Undelivered) => Progress::FailedOn(""),
             None => Progress::Uncertain,
         };
         let message_id = Some(message_id).filter(|id| !id.as_str().is_empty());
-        Self { item, message_id, progress, code, text, ..Self::default() }
+        Self {
+            item,
+            message_id,
+            progress,
+            code,
+            text,
+            ..Self::default()
+        }
     }
 }
 
 impl From<VendorReport> for Report {
-    fn from(VendorReport { item, message_id, progress, code, text, .. }: VendorReport) -> Self {
+    fn from(
+        VendorReport {
+            item,
+            message_id,
+            progress,
+            code,
+            text,
+            ..
+        }: VendorReport,
+    ) -> Self {
         let delivery = progress.delivery();
-        Self { item, message_id: message_id.unwrap_or_else(|| MessageId::new("")), delivery, code, text }
+        Self {
+            item,
+            message_id: message_id.unwrap_or_else(|| MessageId::new("")),
+            delivery,
+            code,
+            text,
+        }
     }
 }
 
-/// What a vendor's opt-out covers. It applies to all destinations, because the customer refuses the sender, not the vendor.
+/// What a vendor's opt-out covers. It applies to all destinations, because the customer refuses the
+/// sender, not the vendor.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct OptOutScope {
     /// As in `suppress`. Empty covers all channels.
@@ -80,9 +115,15 @@ pub(crate) struct OptOutScope {
 
 impl OptOutScope {
     /// A call to the 080 number in a Korean advertisement.
-    pub const ADVERTISING: Self = Self { channel: "", class: Some(Class::Advertising) };
+    pub const ADVERTISING: Self = Self {
+        channel: "",
+        class: Some(Class::Advertising),
+    };
     /// A STOP reply.
-    pub const TEXTS: Self = Self { channel: "sms", class: None };
+    pub const TEXTS: Self = Self {
+        channel: "sms",
+        class: None,
+    };
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -90,7 +131,8 @@ pub(crate) struct VendorOptOut {
     /// With `+` and the country code, so that it does not depend on `[agent] region`.
     pub recipient: String,
     pub scope: OptOutScope,
-    /// The vendor's id or time for this entry; may be empty. An opt-out that a person removed returns only if this changes.
+    /// The vendor's id or time for this entry; may be empty. An opt-out that a person removed
+    /// returns only if this changes.
     pub entry: String,
 }
 
@@ -106,14 +148,17 @@ pub(crate) struct AwaitedReport {
 pub(crate) struct LookupQuery {
     /// Its recipient and payload are redacted after `[retention] bodies`.
     pub message: Message,
-    /// The ids of its originals and of the copies that a restore may have lost. They have the same recipient.
+    /// The ids of its originals and of the copies that a restore may have lost. They have the same
+    /// recipient.
     pub related_ids: Vec<MessageId>,
-    /// The request was made between these times, by our clock. After a restore they can be days apart.
+    /// The request was made between these times, by our clock. After a restore they can be days
+    /// apart.
     pub earliest_ms: i64,
     pub latest_ms: i64,
 }
 
-/// A message at the vendor that has the same recipient at about the same time, but does not carry our id.
+/// A message at the vendor that has the same recipient at about the same time, but does not carry
+/// our id.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct Resemblance {

@@ -9,13 +9,34 @@ const BEGIN: &str = "BEGIN CERTIFICATE-";
 
 /// What a file has instead of a certificate, by a part of its text. The first match applies.
 const MISTAKES: [(&str, &str); 7] = [
-    (BEGIN, "its certificate is damaged, indented or incomplete; copy it again"),
-    ("TRUSTED CERTIFICATE-", "it is in OpenSSL's own format; convert it with `openssl x509 -in FILE`"),
-    ("PKCS7-", "it is in PKCS #7 format; convert it with `openssl pkcs7 -print_certs -in FILE`"),
-    ("CERTIFICATE REQUEST-", "it is a signing request; set `ca_file` to the CA's certificate"),
-    ("PRIVATE KEY-", "it is a private key; set `ca_file` to the CA's certificate"),
-    ("PUBLIC KEY-", "it is a public key; set `ca_file` to the CA's certificate"),
-    ("X509 CRL-", "it is a revocation list; set `ca_file` to the CA's certificate"),
+    (
+        BEGIN,
+        "its certificate is damaged, indented or incomplete; copy it again",
+    ),
+    (
+        "TRUSTED CERTIFICATE-",
+        "it is in OpenSSL's own format; convert it with `openssl x509 -in FILE`",
+    ),
+    (
+        "PKCS7-",
+        "it is in PKCS #7 format; convert it with `openssl pkcs7 -print_certs -in FILE`",
+    ),
+    (
+        "CERTIFICATE REQUEST-",
+        "it is a signing request; set `ca_file` to the CA's certificate",
+    ),
+    (
+        "PRIVATE KEY-",
+        "it is a private key; set `ca_file` to the CA's certificate",
+    ),
+    (
+        "PUBLIC KEY-",
+        "it is a public key; set `ca_file` to the CA's certificate",
+    ),
+    (
+        "X509 CRL-",
+        "it is a revocation list; set `ca_file` to the CA's certificate",
+    ),
 ];
 
 /// Returns at least one certificate.
@@ -24,18 +45,30 @@ pub(super) fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> 
     let bytes = std::fs::read(path)
         .map_err(|error| format!("CA file {name} cannot be read: {error}; check `ca_file`"))?;
 
-    // PEM is ASCII, so this undoes UTF-16, and removes the byte order marks of files that were joined.
-    let text: String =
-        bytes.iter().filter(|byte| matches!(byte, 1..=127)).map(|byte| char::from(*byte)).collect();
-    let usable: Vec<_> =
-        CertificateDer::pem_slice_iter(text.as_bytes()).flatten().filter(is_usable).collect();
+    // PEM is ASCII, so this undoes UTF-16, and removes the byte order marks of files that were
+    // joined.
+    let text: String = bytes
+        .iter()
+        .filter(|byte| matches!(byte, 1..=127))
+        .map(|byte| char::from(*byte))
+        .collect();
+    let usable: Vec<_> = CertificateDer::pem_slice_iter(text.as_bytes())
+        .flatten()
+        .filter(is_usable)
+        .collect();
     if usable.is_empty() {
-        return Err(format!("CA file {name} contains no usable certificate: {}", cause(&bytes, &text)));
+        return Err(format!(
+            "CA file {name} contains no usable certificate: {}",
+            cause(&bytes, &text)
+        ));
     }
 
     let all = text.matches(BEGIN).count();
     if usable.len() < all {
-        log::warn!("CA file {name}: only {} of its {all} certificates can be read", usable.len());
+        log::warn!(
+            "CA file {name}: only {} of its {all} certificates can be read",
+            usable.len()
+        );
     }
     Ok(usable)
 }

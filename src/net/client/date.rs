@@ -1,5 +1,5 @@
-//! A response's `Date` header as evidence that our clock is right. A `Date` that disagrees proves nothing, since the vendor's clock may
-//! be the wrong one.
+//! A response's `Date` header as evidence that our clock is right. A `Date` that disagrees proves
+//! nothing, since the vendor's clock may be the wrong one.
 
 use std::net::{IpAddr, UdpSocket};
 use std::time::Instant;
@@ -36,11 +36,24 @@ impl Client {
         if self.proxy.is_some() {
             // Only the proxy resolves the name.
             return Some(
-                host != "localhost" && !host.trim_matches(['[', ']']).parse().is_ok_and(is_own_address),
+                host != "localhost"
+                    && !host
+                        .trim_matches(['[', ']'])
+                        .parse()
+                        .is_ok_and(is_own_address),
             );
         }
-        let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
-        let addresses = self.resolver.addresses(&format!("{host}:{port}"), Instant::now())?.ok()?;
+        let port = uri
+            .port_u16()
+            .unwrap_or(if uri.scheme_str() == Some("https") {
+                443
+            } else {
+                80
+            });
+        let addresses = self
+            .resolver
+            .addresses(&format!("{host}:{port}"), Instant::now())?
+            .ok()?;
         Some(!addresses.iter().any(|address| is_own_address(address.ip())))
     }
 }

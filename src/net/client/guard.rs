@@ -1,7 +1,9 @@
-//! Counts request bytes before they are written to a connection. Only a count of zero proves that nothing was sent.
+//! Counts request bytes before they are written to a connection. Only a count of zero proves that
+//! nothing was sent.
 //!
-//! ureq runs a call entirely on the calling thread, so the record is thread-local. [`Guard`] wraps ureq's proxy, TCP and TLS connectors, so
-//! it sees only the request. It also refuses a second request or connection within one call, whatever ureq does.
+//! ureq runs a call entirely on the calling thread, so the record is thread-local. [`Guard`] wraps
+//! ureq's proxy, TCP and TLS connectors, so it sees only the request. It also refuses a second
+//! request or connection within one call, whatever ureq does.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -58,7 +60,8 @@ fn wire<T>(change: impl FnOnce(&mut Wire) -> T) -> T {
     })
 }
 
-/// One call on this thread. Dropping it, even in a panic, deactivates the record, which blocks all writes.
+/// One call on this thread. Dropping it, even in a panic, deactivates the record, which blocks all
+/// writes.
 pub(super) struct Call {
     pub(super) begun: Instant,
 }
@@ -67,7 +70,12 @@ impl Call {
     pub(super) fn begin(connect_timeout: Duration, probe: bool) -> Self {
         let begun = Instant::now();
         let connect_by = Some(begun + connect_timeout.min(CONNECT_TIMEOUT_MAX));
-        WIRE.set(Wire { active: true, probe, connect_by, ..Wire::default() });
+        WIRE.set(Wire {
+            active: true,
+            probe,
+            connect_by,
+            ..Wire::default()
+        });
         Self { begun }
     }
 
@@ -82,9 +90,16 @@ impl Call {
     pub(super) fn timing(&self) -> Timing {
         let (record, now) = (self.record(), Instant::now());
         match record.first_byte {
-            None => Timing { connecting: now - self.begun, answering: Duration::ZERO },
+            None => Timing {
+                connecting: now - self.begun,
+                answering: Duration::ZERO,
+            },
             Some(first) => Timing {
-                connecting: if record.connects == 0 { Duration::ZERO } else { first - self.begun },
+                connecting: if record.connects == 0 {
+                    Duration::ZERO
+                } else {
+                    first - self.begun
+                },
                 answering: now - first,
             },
         }
@@ -117,7 +132,11 @@ pub(super) struct Guard(ChainedConnector<(), Plain, Tls>);
 
 impl Guard {
     pub(super) fn new(tls: Tls) -> Self {
-        Self(().chain(ConnectProxyConnector::default()).chain(TcpConnector::default()).chain(tls))
+        Self(
+            ().chain(ConnectProxyConnector::default())
+                .chain(TcpConnector::default())
+                .chain(tls),
+        )
     }
 }
 
@@ -126,7 +145,11 @@ static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
 impl Connector<()> for Guard {
     type Out = Guarded;
 
-    fn connect(&self, details: &ConnectionDetails, chained: Option<()>) -> Result<Option<Guarded>, Error> {
+    fn connect(
+        &self,
+        details: &ConnectionDetails,
+        chained: Option<()>,
+    ) -> Result<Option<Guarded>, Error> {
         struct Depth;
         impl Drop for Depth {
             fn drop(&mut self) {
@@ -140,7 +163,10 @@ impl Connector<()> for Guard {
         });
         let _depth = Depth;
         // This thread has no active call, or its request was already written.
-        let Some(connect_by) = before.connect_by.filter(|_| before.active && before.attempted == 0) else {
+        let Some(connect_by) = before
+            .connect_by
+            .filter(|_| before.active && before.attempted == 0)
+        else {
             wire(|w| w.refused += 1);
             return Err(refused());
         };
@@ -149,7 +175,11 @@ impl Connector<()> for Guard {
         if left.is_zero() {
             return Err(Error::Timeout(ureq::Timeout::Connect));
         }
-        let timeout = NextTimeout { after: left.into(), reason: ureq::Timeout::Connect, ..details.timeout };
+        let timeout = NextTimeout {
+            after: left.into(),
+            reason: ureq::Timeout::Connect,
+            ..details.timeout
+        };
         let details = ConnectionDetails {
             uri: details.uri,
             addrs: details.addrs.clone(),
@@ -163,7 +193,8 @@ impl Connector<()> for Guard {
             register_shutdown: details.register_shutdown.clone(),
         };
         let transport = self.0.connect(&details, chained)?;
-        // ureq lets each step overrun its timeout slightly. Our deadline is strict, and nothing is sent yet.
+        // ureq lets each step overrun its timeout slightly. Our deadline is strict, and nothing is
+        // sent yet.
         if Instant::now() >= connect_by {
             return Err(Error::Timeout(ureq::Timeout::Connect));
         }
@@ -171,8 +202,15 @@ impl Connector<()> for Guard {
         if outer {
             wire(|w| w.connects += 1);
         }
-        let id = if outer { NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed) } else { 0 };
-        Ok(transport.map(|inner| Guarded { inner: inner.boxed(), id }))
+        let id = if outer {
+            NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed)
+        } else {
+            0
+        };
+        Ok(transport.map(|inner| Guarded {
+            inner: inner.boxed(),
+            id,
+        }))
     }
 }
 
@@ -246,13 +284,17 @@ mod tests {
     /// An agent with ureq's defaults: it follows ten redirects and reuses connections.
     fn careless_agent() -> Agent {
         Agent::with_parts(
-            Agent::config_builder().proxy(None).timeout_global(Some(Duration::from_secs(10))).build(),
+            Agent::config_builder()
+                .proxy(None)
+                .timeout_global(Some(Duration::from_secs(10)))
+                .build(),
             Guard::new(Tls::new(None).expect("nothing is read yet")),
             DefaultResolver::default(),
         )
     }
 
-    /// Responds to every request with this redirect, keeps the connection open, and counts requests.
+    /// Responds to every request with this redirect, keeps the connection open, and counts
+    /// requests.
     fn redirecting_server(status: u16, location: Option<&str>) -> (SocketAddr, Arc<AtomicUsize>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -261,14 +303,17 @@ mod tests {
         let count = seen.clone();
         std::thread::spawn(move || {
             for stream in listener.incoming() {
-                let (mut stream, count, location) = (stream.unwrap(), count.clone(), location.clone());
+                let (mut stream, count, location) =
+                    (stream.unwrap(), count.clone(), location.clone());
                 std::thread::spawn(move || {
                     let mut buffer = [0; 4096];
                     let mut text = Vec::new();
                     while let Ok(bytes @ 1..) = stream.read(&mut buffer) {
                         text.extend_from_slice(&buffer[..bytes]);
                         // Every request body here ends in '!'. A GET has none.
-                        if text.ends_with(b"!") || (text.starts_with(b"GET") && text.ends_with(b"\r\n\r\n")) {
+                        if text.ends_with(b"!")
+                            || (text.starts_with(b"GET") && text.ends_with(b"\r\n\r\n"))
+                        {
                             count.fetch_add(1, Ordering::SeqCst);
                             text.clear();
                             let answer = format!(
@@ -289,7 +334,10 @@ mod tests {
 
     #[test]
     fn redirects_switched_on_by_mistake_send_no_second_request() {
-        let dead = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let dead = TcpListener::bind("127.0.0.1:0")
+            .unwrap()
+            .local_addr()
+            .unwrap();
         let to_dead_port = format!("http://{dead}/other");
         for (status, location) in [
             (301, None),
@@ -302,7 +350,10 @@ mod tests {
             let (address, seen) = redirecting_server(status, location);
             let agent = careless_agent();
             let call = begin();
-            let error = agent.post(format!("http://{address}/pay")).send("hello!").unwrap_err();
+            let error = agent
+                .post(format!("http://{address}/pay"))
+                .send("hello!")
+                .unwrap_err();
             let record = call.record();
             assert!(record.attempted > 0, "{status}: {error}");
             assert_eq!(seen.load(Ordering::SeqCst), 1, "{status}");

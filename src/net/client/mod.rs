@@ -1,7 +1,8 @@
 //! The HTTP client. It makes one request per call, and reports whether any of it was sent.
 //!
-//! It never follows redirects, retries, or uses proxy environment variables. "Not sent" means that no request byte was handed to a
-//! connection, as counted in `guard.rs`. An error alone is no proof: the same reset or timeout can occur before or after the request.
+//! It never follows redirects, retries, or uses proxy environment variables. "Not sent" means that
+//! no request byte was handed to a connection, as counted in `guard.rs`. An error alone is no
+//! proof: the same reset or timeout can occur before or after the request.
 
 mod ca_file;
 pub(crate) mod date;
@@ -37,7 +38,8 @@ const BUFFER_BYTES: usize = 32 * 1024;
 
 const USER_AGENT: &str = concat!("onceward/", env!("CARGO_PKG_VERSION"));
 pub(crate) const NO_REQUEST: &str = "; no request was made";
-/// Callers may not set these. A wrong length hangs the call after the headers are sent, and a two-step request can fail at either step.
+/// Callers may not set these. A wrong length hangs the call after the headers are sent, and a
+/// two-step request can fail at either step.
 const OWN_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "expect"];
 
 /// The settings of a destination's client.
@@ -60,7 +62,9 @@ pub struct ClientSettings {
 /// Omits the proxy, whose URL may contain a password.
 impl std::fmt::Debug for ClientSettings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ClientSettings").field("timeout", &self.timeout).finish_non_exhaustive()
+        f.debug_struct("ClientSettings")
+            .field("timeout", &self.timeout)
+            .finish_non_exhaustive()
     }
 }
 
@@ -101,7 +105,8 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// The body as JSON. Without framing, only an object or array counts, because a number could be truncated.
+    /// The body as JSON. Without framing, only an object or array counts, because a number could be
+    /// truncated.
     pub fn json(&self) -> Option<Value> {
         json::strict(&self.utf8()).filter(|json| self.framed || json.is_object() || json.is_array())
     }
@@ -110,27 +115,35 @@ impl Answer {
         charset::to_utf8(&self.body, self.header("content-type"))
     }
 
-    /// Whether the body is an HTML document, such as a captive portal's page. The content type alone proves nothing, because PHP calls
-    /// every response `text/html`.
+    /// Whether the body is an HTML document, such as a captive portal's page. The content type
+    /// alone proves nothing, because PHP calls every response `text/html`.
     pub(crate) fn is_html(&self) -> bool {
-        let start = String::from_utf8_lossy(&self.body[..self.body.len().min(4_096)]).to_ascii_lowercase();
+        let start =
+            String::from_utf8_lossy(&self.body[..self.body.len().min(4_096)]).to_ascii_lowercase();
         let has_any = |tags: &[&str]| tags.iter().any(|tag| start.contains(tag));
         let is_declared = self
             .header("content-type")
             .is_some_and(|kind| kind.to_ascii_lowercase().starts_with("text/html"));
-        start.trim_start_matches('\u{feff}').trim_start().starts_with('<')
+        start
+            .trim_start_matches('\u{feff}')
+            .trim_start()
+            .starts_with('<')
             && (has_any(&["<!doctype html", "<html"])
                 || is_declared && has_any(&["<head>", "<meta", "<script", "<title"]))
     }
 
-    /// Whether a captive portal may have answered instead of the server. RFC 6585 reserves status 511 for portals.
+    /// Whether a captive portal may have answered instead of the server. RFC 6585 reserves status
+    /// 511 for portals.
     pub(crate) fn may_be_a_portal(&self) -> bool {
         matches!(self.status, 301..=303 | 511) || self.status < 300 && self.is_html()
     }
 
     /// The first header of that name.
     pub fn header(&self, name: &str) -> Option<&str> {
-        self.headers.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
+        self.headers
+            .iter()
+            .find(|(key, _)| key.eq_ignore_ascii_case(name))
+            .map(|(_, value)| value.trim())
     }
 }
 
@@ -152,7 +165,8 @@ struct Peer {
 }
 
 impl Client {
-    /// Opens no connection. Fails on an unreadable or empty CA file, or an invalid proxy. The system's CA store is read only for `https`.
+    /// Opens no connection. Fails on an unreadable or empty CA file, or an invalid proxy. The
+    /// system's CA store is read only for `https`.
     pub fn new(settings: &ClientSettings) -> Result<Self, String> {
         Ok(Self {
             proxy: settings.proxy.as_deref().map(read_proxy).transpose()?,
@@ -173,11 +187,17 @@ impl Client {
     /// Makes one POST, without redirects or retries.
     ///
     /// If `headers` has `Content-Length`, `Transfer-Encoding` or `Expect`, nothing is sent.
-    pub fn post_once(&self, url: &str, headers: &[(&str, &str)], body: &[u8]) -> (Exchange, Timing) {
+    pub fn post_once(
+        &self,
+        url: &str,
+        headers: &[(&str, &str)],
+        body: &[u8],
+    ) -> (Exchange, Timing) {
         self.post_before(None, url, headers, body)
     }
 
-    /// Like [`Client::post_once`], but sends nothing unless the first byte can leave before `begin_before`. Connecting may take seconds.
+    /// Like [`Client::post_once`], but sends nothing unless the first byte can leave before
+    /// `begin_before`. Connecting may take seconds.
     pub fn post_before(
         &self,
         begin_before: Option<Instant>,
@@ -193,7 +213,8 @@ impl Client {
         self.exchange(None, Method::GET, url, headers, ())
     }
 
-    /// Opens a new connection, including any proxy and TLS handshake, and closes it without a request. Returns a text for the operator.
+    /// Opens a new connection, including any proxy and TLS handshake, and closes it without a
+    /// request. Returns a text for the operator.
     pub fn connect_only(&self, url: &str) -> Result<String, String> {
         let peer = self.peer(url)?;
         // A new agent, because reusing an idle connection would prove nothing.
@@ -204,15 +225,22 @@ impl Client {
         drop(call);
         match result {
             _ if wire.refused > 0 => {
-                let how = if peer.secure { "connected with TLS" } else { "connected (no TLS)" };
-                Ok(format!("{how}: {} in {}{NO_REQUEST}", peer.name, reasons::format_duration(took)))
+                let how = if peer.secure {
+                    "connected with TLS"
+                } else {
+                    "connected (no TLS)"
+                };
+                Ok(format!(
+                    "{how}: {} in {}{NO_REQUEST}",
+                    peer.name,
+                    reasons::format_duration(took)
+                ))
             }
             Ok(Err(error)) => Err(self.unsent_reason(&error, &peer)),
             Ok(Ok(_)) => Err(ReasonCode::Internal
                 .with("the HTTP client ended the probe without a connection; please report this")),
-            Err(_) => {
-                Err(ReasonCode::Internal.with("the HTTP client failed; this is a bug, please report it"))
-            }
+            Err(_) => Err(ReasonCode::Internal
+                .with("the HTTP client failed; this is a bug, please report it")),
         }
     }
 
@@ -225,7 +253,10 @@ impl Client {
         body: impl AsSendBody,
     ) -> (Exchange, Timing) {
         let ready = self.peer(url).and_then(|peer| {
-            match headers.iter().find(|(name, _)| OWN_HEADERS.contains(&name.to_ascii_lowercase().as_str())) {
+            match headers
+                .iter()
+                .find(|(name, _)| OWN_HEADERS.contains(&name.to_ascii_lowercase().as_str()))
+            {
                 Some((name, _)) => Err(ReasonCode::Misconfigured.with(format_args!(
                     "the header {name} is set automatically; remove it from the settings"
                 ))),
@@ -243,8 +274,9 @@ impl Client {
         // Also covers reading the body, where a panic is an unknown outcome.
         let result = catch_unwind(AssertUnwindSafe(|| {
             let request = Request::builder().method(method).uri(url);
-            let request =
-                headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+            let request = headers.iter().fold(request, |request, (name, value)| {
+                request.header(*name, *value)
+            });
             let mut response = agent.run(request.body(body)?)?;
             status = Some(response.status().as_u16());
             read_answer(&mut response, self.answer_bytes_max)
@@ -263,21 +295,31 @@ impl Client {
                 too_late: true,
             },
             Ok(Err(error)) if wire.attempted == 0 => not_sent(self.unsent_reason(&error, &peer)),
-            Ok(Err(error)) => {
-                Exchange::Unknown { status, reason: reasons::unknown(&error, status, self.settings.timeout) }
-            }
+            Ok(Err(error)) => Exchange::Unknown {
+                status,
+                reason: reasons::unknown(&error, status, self.settings.timeout),
+            },
             Err(_) => {
                 *self.agent.lock().unwrap_or_else(PoisonError::into_inner) = None;
-                let reason =
-                    ReasonCode::Internal.with("the HTTP client failed; this is a bug, please report it");
-                if wire.attempted == 0 { not_sent(reason) } else { Exchange::Unknown { status, reason } }
+                let reason = ReasonCode::Internal
+                    .with("the HTTP client failed; this is a bug, please report it");
+                if wire.attempted == 0 {
+                    not_sent(reason)
+                } else {
+                    Exchange::Unknown { status, reason }
+                }
             }
         };
         (exchange, timing)
     }
 
     fn unsent_reason(&self, error: &Error, peer: &Peer) -> String {
-        reasons::unsent(error, &peer.name, self.proxy.is_some(), self.connect_timeout())
+        reasons::unsent(
+            error,
+            &peer.name,
+            self.proxy.is_some(),
+            self.connect_timeout(),
+        )
     }
 
     fn connect_timeout(&self) -> Duration {
@@ -285,24 +327,32 @@ impl Client {
     }
 
     fn peer(&self, url: &str) -> Result<Peer, String> {
-        let uri = url
-            .parse::<Uri>()
-            .map_err(|_| ReasonCode::Misconfigured.with("invalid URL; check `url` in the settings"))?;
+        let uri = url.parse::<Uri>().map_err(|_| {
+            ReasonCode::Misconfigured.with("invalid URL; check `url` in the settings")
+        })?;
         let secure = match uri.scheme_str() {
             Some("https") => true,
             Some("http") => false,
             _ => {
-                return Err(ReasonCode::Misconfigured
-                    .with("the URL must start with http:// or https://; check `url` in the settings"));
+                return Err(ReasonCode::Misconfigured.with(
+                    "the URL must start with http:// or https://; check `url` in the settings",
+                ));
             }
         };
         let host = uri.host().filter(|host| !host.is_empty());
         let host = host.ok_or_else(|| {
             ReasonCode::Misconfigured.with("the URL has no host; check `url` in the settings")
         })?;
-        let mut name = format!("{host}:{}", uri.port_u16().unwrap_or(if secure { 443 } else { 80 }));
+        let mut name = format!(
+            "{host}:{}",
+            uri.port_u16().unwrap_or(if secure { 443 } else { 80 })
+        );
         if let Some(proxy) = &self.proxy {
-            name.push_str(&format!(" through the proxy {}:{}", proxy.host(), proxy.port()));
+            name.push_str(&format!(
+                " through the proxy {}:{}",
+                proxy.host(),
+                proxy.port()
+            ));
         }
         Ok(Peer { secure, name })
     }
@@ -315,7 +365,11 @@ impl Client {
 
     fn build_agent(&self) -> Agent {
         let settings = &self.settings;
-        let idle_max = if settings.keep_alive.is_zero() { 0 } else { settings.idle_max };
+        let idle_max = if settings.keep_alive.is_zero() {
+            0
+        } else {
+            settings.idle_max
+        };
         let config = Agent::config_builder()
             // Explicit even when `None`: the default would be the environment's.
             .proxy(self.proxy.clone())
@@ -337,9 +391,14 @@ impl Client {
     }
 }
 
-/// Creates the proof. Callers must have checked that `attempted` is zero, or not have called ureq yet.
+/// Creates the proof. Callers must have checked that `attempted` is zero, or not have called ureq
+/// yet.
 fn not_sent(reason: String) -> Exchange {
-    Exchange::NotSent { reason, proof: NotSentProof::vendor_only(), too_late: false }
+    Exchange::NotSent {
+        reason,
+        proof: NotSentProof::vendor_only(),
+        too_late: false,
+    }
 }
 
 fn read_answer(response: &mut Response<Body>, bytes_max: u64) -> Result<Answer, Error> {
@@ -348,24 +407,41 @@ fn read_answer(response: &mut Response<Body>, bytes_max: u64) -> Result<Answer, 
         .headers()
         .iter()
         .map(|(name, value)| {
-            (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned())
+            (
+                name.as_str().to_owned(),
+                String::from_utf8_lossy(value.as_bytes()).into_owned(),
+            )
         })
         .collect();
     // For a body without a length, ureq takes any disconnect, even a reset, as its end.
     let chunked = response.version() == Version::HTTP_11
         && headers.iter().any(|(name, value)| {
             name == "transfer-encoding"
-                && value.split(',').any(|word| word.trim().eq_ignore_ascii_case("chunked"))
+                && value
+                    .split(',')
+                    .any(|word| word.trim().eq_ignore_ascii_case("chunked"))
         });
-    let framed =
-        chunked || matches!(status, 204 | 304) || headers.iter().any(|(name, _)| name == "content-length");
-    let body = response.body_mut().with_config().limit(bytes_max).read_to_vec()?;
-    Ok(Answer { status, body, framed, headers })
+    let framed = chunked
+        || matches!(status, 204 | 304)
+        || headers.iter().any(|(name, _)| name == "content-length");
+    let body = response
+        .body_mut()
+        .with_config()
+        .limit(bytes_max)
+        .read_to_vec()?;
+    Ok(Answer {
+        status,
+        body,
+        framed,
+        headers,
+    })
 }
 
 fn read_proxy(text: &str) -> Result<Proxy, String> {
     // Does not quote the text, which may contain a password.
-    let bad = || "the proxy must be given as http://HOST:PORT or https://HOST:PORT; check `proxy`".to_owned();
+    let bad = || {
+        "the proxy must be given as http://HOST:PORT or https://HOST:PORT; check `proxy`".to_owned()
+    };
     let proxy = Proxy::new(text).map_err(|_| bad())?;
     // ureq would silently bypass a SOCKS proxy, because that feature is not compiled in.
     match proxy.protocol() {

@@ -12,43 +12,54 @@ use super::resolver::LookupFailed;
 use super::tls::NoCertificates;
 use crate::model::reason::ReasonCode;
 
-pub(super) fn unsent(error: &Error, name: &str, proxied: bool, connect_timeout: Duration) -> String {
+pub(super) fn unsent(
+    error: &Error,
+    name: &str,
+    proxied: bool,
+    connect_timeout: Duration,
+) -> String {
     let connect_timeout = format_duration(connect_timeout);
     match error {
-        Error::Timeout(ureq::Timeout::Resolve) => ReasonCode::Unreachable
-            .with(format_args!("DNS lookup of {name} timed out after {connect_timeout}")),
-        Error::Timeout(_) => {
-            ReasonCode::Unreachable.with(format_args!("no connection to {name} within {connect_timeout}"))
-        }
-        Error::HostNotFound => {
-            ReasonCode::Unreachable.with(format_args!("DNS lookup of {name} failed: no usable address"))
-        }
+        Error::Timeout(ureq::Timeout::Resolve) => ReasonCode::Unreachable.with(format_args!(
+            "DNS lookup of {name} timed out after {connect_timeout}"
+        )),
+        Error::Timeout(_) => ReasonCode::Unreachable.with(format_args!(
+            "no connection to {name} within {connect_timeout}"
+        )),
+        Error::HostNotFound => ReasonCode::Unreachable.with(format_args!(
+            "DNS lookup of {name} failed: no usable address"
+        )),
         Error::Other(why) if why.is::<LookupFailed>() => {
             ReasonCode::Unreachable.with(format_args!("DNS lookup of {name} failed: {why}"))
         }
         Error::Other(why) if why.is::<NoCertificates>() => ReasonCode::TlsFailed.with(why),
-        Error::ConnectProxyFailed(why) if why.contains(" 407") => ReasonCode::Unreachable.with(format_args!(
-            "no connection to {name}: {why}; check the user in `proxy`, and `proxy_password`"
-        )),
+        Error::ConnectProxyFailed(why) if why.contains(" 407") => {
+            ReasonCode::Unreachable.with(format_args!(
+                "no connection to {name}: {why}; check the user in `proxy`, and `proxy_password`"
+            ))
+        }
         Error::ConnectProxyFailed(why) => {
             ReasonCode::Unreachable.with(format_args!("no connection to {name}: {why}"))
         }
-        Error::Protocol(_) if proxied => ReasonCode::Unreachable
-            .with(format_args!("no connection to {name}: the proxy does not speak HTTP")),
-        Error::Tls(_) => {
-            ReasonCode::TlsFailed.with(format_args!("the host of {name} is not a valid TLS server name"))
-        }
-        Error::Http(_) => {
-            ReasonCode::Misconfigured.with("invalid request header; check the settings and the message")
-        }
+        Error::Protocol(_) if proxied => ReasonCode::Unreachable.with(format_args!(
+            "no connection to {name}: the proxy does not speak HTTP"
+        )),
+        Error::Tls(_) => ReasonCode::TlsFailed.with(format_args!(
+            "the host of {name} is not a valid TLS server name"
+        )),
+        Error::Http(_) => ReasonCode::Misconfigured
+            .with("invalid request header; check the settings and the message"),
         Error::Io(error) => match (tls_reason(error), error.kind()) {
             (Some(why), _) => ReasonCode::TlsFailed.with(format_args!("TLS with {name}: {why}")),
             (None, ErrorKind::ConnectionRefused) => {
                 ReasonCode::Unreachable.with(format_args!("connection refused by {name}"))
             }
-            (None, kind) if is_closed(kind) => ReasonCode::Unreachable
-                .with(format_args!("connection closed by {name} before the request could begin")),
-            (None, _) => ReasonCode::Unreachable.with(format_args!("no connection to {name}: {error}")),
+            (None, kind) if is_closed(kind) => ReasonCode::Unreachable.with(format_args!(
+                "connection closed by {name} before the request could begin"
+            )),
+            (None, _) => {
+                ReasonCode::Unreachable.with(format_args!("no connection to {name}: {error}"))
+            }
         },
         _ => ReasonCode::Unreachable.with(format_args!("no connection to {name}")),
     }
@@ -58,27 +69,36 @@ pub(super) fn unsent(error: &Error, name: &str, proxied: bool, connect_timeout: 
 pub(super) fn unknown(error: &Error, status: Option<u16>, timeout: Duration) -> String {
     let timeout = format_duration(timeout);
     match (error, status) {
-        (Error::Timeout(_), None) => ReasonCode::Timeout.with(format_args!("no response within {timeout}")),
-        (Error::Timeout(_), Some(_)) => ReasonCode::ConnectionLost
-            .with(format_args!("response truncated: the body was not complete within {timeout}")),
-        (Error::BodyExceedsLimit(limit), _) => ReasonCode::UnclearResponse
-            .with(format_args!("response too large: the body exceeds {} KiB", limit / 1024)),
+        (Error::Timeout(_), None) => {
+            ReasonCode::Timeout.with(format_args!("no response within {timeout}"))
+        }
+        (Error::Timeout(_), Some(_)) => ReasonCode::ConnectionLost.with(format_args!(
+            "response truncated: the body was not complete within {timeout}"
+        )),
+        (Error::BodyExceedsLimit(limit), _) => ReasonCode::UnclearResponse.with(format_args!(
+            "response too large: the body exceeds {} KiB",
+            limit / 1024
+        )),
         (Error::LargeResponseHeader(..), _) => ReasonCode::UnclearResponse.with(format_args!(
             "response too large: the headers exceed {} KiB",
             ANSWER_HEAD_BYTES_MAX / 1024
         )),
-        (Error::Protocol(_), None) => ReasonCode::UnclearResponse.with("invalid response: malformed HTTP"),
+        (Error::Protocol(_), None) => {
+            ReasonCode::UnclearResponse.with("invalid response: malformed HTTP")
+        }
         (Error::Protocol(_), Some(_)) => {
             ReasonCode::ConnectionLost.with("response truncated: malformed HTTP body")
         }
         (Error::Other(why), _) if why.is::<Refused>() => ReasonCode::UnclearResponse.with(why),
         (Error::Io(io), None) => match tls_reason(io) {
-            Some(why) => ReasonCode::ConnectionLost
-                .with(format_args!("connection lost after the request was sent: TLS: {why}")),
+            Some(why) => ReasonCode::ConnectionLost.with(format_args!(
+                "connection lost after the request was sent: TLS: {why}"
+            )),
             None if is_closed(io.kind()) => {
                 ReasonCode::ConnectionLost.with("connection closed before a response")
             }
-            None => ReasonCode::ConnectionLost.with(format_args!("connection lost before a response: {io}")),
+            None => ReasonCode::ConnectionLost
+                .with(format_args!("connection lost before a response: {io}")),
         },
         (_, Some(_)) => ReasonCode::ConnectionLost
             .with("response truncated: the connection closed before the end of the body"),
@@ -90,7 +110,11 @@ fn is_closed(kind: ErrorKind) -> bool {
     use ErrorKind as K;
     matches!(
         kind,
-        K::ConnectionReset | K::ConnectionAborted | K::BrokenPipe | K::UnexpectedEof | K::NotConnected
+        K::ConnectionReset
+            | K::ConnectionAborted
+            | K::BrokenPipe
+            | K::UnexpectedEof
+            | K::NotConnected
     )
 }
 
@@ -102,7 +126,10 @@ pub fn tls_reason(error: &std::io::Error) -> Option<String> {
             "the server requires a client certificate".into()
         }
         rustls::Error::AlertReceived(alert) => {
-            format!("the server refused with the alert {}", split_camel_case(&format!("{alert:?}")))
+            format!(
+                "the server refused with the alert {}",
+                split_camel_case(&format!("{alert:?}"))
+            )
         }
         rustls::Error::InvalidMessage(_) => "the server does not speak TLS on this port".into(),
         other => other.to_string(),
@@ -146,7 +173,10 @@ fn certificate_reason(error: &CertificateError) -> String {
                 "the server's certificate is marked as a CA; issue it again with CA:FALSE, or add it to `ca_file`"
             }
             Some(cause) => {
-                return format!("the certificate is not accepted: {}", split_camel_case(&cause.to_string()));
+                return format!(
+                    "the certificate is not accepted: {}",
+                    split_camel_case(&cause.to_string())
+                );
             }
             None => return other.0.to_string(),
         },
@@ -186,7 +216,10 @@ mod tests {
         for (alert, words) in [
             (AlertDescription::HandshakeFailure, "handshake failure"),
             (AlertDescription::UnknownCA, "unknown ca"),
-            (AlertDescription::NoApplicationProtocol, "no application protocol"),
+            (
+                AlertDescription::NoApplicationProtocol,
+                "no application protocol",
+            ),
         ] {
             assert_eq!(split_camel_case(&format!("{alert:?}")), words);
         }

@@ -1,5 +1,5 @@
-//! A caching DNS resolver with a timeout and at most one thread per name. ureq's own resolver starts a thread per call, and leaks it for as
-//! long as the system's resolver blocks.
+//! A caching DNS resolver with a timeout and at most one thread per name. ureq's own resolver
+//! starts a thread per call, and leaks it for as long as the system's resolver blocks.
 
 use std::collections::HashMap;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -14,8 +14,9 @@ use ureq::unversioned::transport::NextTimeout;
 
 /// Cached addresses are used without a new lookup for this long.
 const FRESH: Duration = Duration::from_secs(60);
-/// Stale addresses are used for this long if a new lookup fails or is slow. A wrong address only costs a failed connect, which is certainly
-/// not sent, while a dead name server would stop every message.
+/// Stale addresses are used for this long if a new lookup fails or is slow. A wrong address only
+/// costs a failed connect, which is certainly not sent, while a dead name server would stop every
+/// message.
 const USABLE: Duration = Duration::from_secs(3600);
 /// How long a call with stale addresses waits for a new lookup.
 const STALE_WAIT: Duration = Duration::from_millis(250);
@@ -56,13 +57,18 @@ struct CacheEntry {
 
 impl CacheEntry {
     fn younger_than(&self, age: Duration) -> Option<&[SocketAddr]> {
-        self.resolved_at.filter(|at| at.elapsed() < age).map(|_| self.addresses.as_slice())
+        self.resolved_at
+            .filter(|at| at.elapsed() < age)
+            .map(|_| self.addresses.as_slice())
     }
 }
 
 impl CachedResolver {
     fn with_lookup(lookup: Lookup) -> Self {
-        Self { shared: Arc::default(), lookup }
+        Self {
+            shared: Arc::default(),
+            lookup,
+        }
     }
 
     fn names(&self) -> MutexGuard<'_, HashMap<String, CacheEntry>> {
@@ -71,7 +77,11 @@ impl CachedResolver {
     }
 
     /// Resolves `host:port`. `None` if the deadline `end` passes first.
-    pub(super) fn addresses(&self, name: &str, end: Instant) -> Option<Result<Vec<SocketAddr>, String>> {
+    pub(super) fn addresses(
+        &self,
+        name: &str,
+        end: Instant,
+    ) -> Option<Result<Vec<SocketAddr>, String>> {
         if let Ok(address) = name.parse() {
             return Some(Ok(vec![address]));
         }
@@ -88,7 +98,9 @@ impl CachedResolver {
         if !entry.resolving {
             match self.start_lookup(name) {
                 Ok(()) => entry.resolving = true,
-                Err(error) => return Some(Err(format!("cannot start a resolver thread ({error})"))),
+                Err(error) => {
+                    return Some(Err(format!("cannot start a resolver thread ({error})")));
+                }
             }
         }
         loop {
@@ -99,11 +111,19 @@ impl CachedResolver {
                     return Some(Ok(addresses.to_vec()));
                 }
                 if entry.lookups_done != done_before {
-                    return Some(Err(entry.last_error.clone().unwrap_or_else(|| "no address".to_owned())));
+                    return Some(Err(entry
+                        .last_error
+                        .clone()
+                        .unwrap_or_else(|| "no address".to_owned())));
                 }
                 return None;
             }
-            names = self.shared.1.wait_timeout(names, left).unwrap_or_else(PoisonError::into_inner).0;
+            names = self
+                .shared
+                .1
+                .wait_timeout(names, left)
+                .unwrap_or_else(PoisonError::into_inner)
+                .0;
         }
     }
 
@@ -135,7 +155,9 @@ impl CachedResolver {
 
 /// Our own error text already says that the lookup failed.
 fn without_prefix(text: &str) -> String {
-    text.strip_prefix("failed to lookup address information: ").unwrap_or(text).to_owned()
+    text.strip_prefix("failed to lookup address information: ")
+        .unwrap_or(text)
+        .to_owned()
 }
 
 impl Resolver for CachedResolver {
@@ -150,17 +172,29 @@ impl Resolver for CachedResolver {
             .zip(uri.authority())
             .and_then(|(scheme, authority)| DefaultResolver::host_and_port(scheme, authority))
             .ok_or_else(|| Error::BadUri(String::new()))?;
-        let wait = if timeout.after.is_not_happening() { WAIT_MAX } else { (*timeout.after).min(WAIT_MAX) };
+        let wait = if timeout.after.is_not_happening() {
+            WAIT_MAX
+        } else {
+            (*timeout.after).min(WAIT_MAX)
+        };
         let found = match self.addresses(&name, Instant::now() + wait) {
             Some(Ok(found)) => found,
             Some(Err(why)) => return Err(Error::Other(Box::new(LookupFailed(why)))),
             None => return Err(Error::Timeout(ureq::Timeout::Resolve)),
         };
         let mut answer = self.empty();
-        for address in config.ip_family().keep_wanted(found.into_iter()).take(ADDRESSES_MAX) {
+        for address in config
+            .ip_family()
+            .keep_wanted(found.into_iter())
+            .take(ADDRESSES_MAX)
+        {
             answer.push(address);
         }
-        if answer.is_empty() { Err(Error::HostNotFound) } else { Ok(answer) }
+        if answer.is_empty() {
+            Err(Error::HostNotFound)
+        } else {
+            Ok(answer)
+        }
     }
 }
 
@@ -181,7 +215,10 @@ mod tests {
             resolver.addresses("127.0.0.1:80", in_ms(0)),
             Some(Ok(vec!["127.0.0.1:80".parse().unwrap()]))
         );
-        assert_eq!(resolver.addresses("[::1]:80", in_ms(0)), Some(Ok(vec!["[::1]:80".parse().unwrap()])));
+        assert_eq!(
+            resolver.addresses("[::1]:80", in_ms(0)),
+            Some(Ok(vec!["[::1]:80".parse().unwrap()]))
+        );
     }
 
     #[test]
@@ -200,7 +237,10 @@ mod tests {
         }
         assert!(begun.elapsed() < Duration::from_secs(2));
         drop(shut);
-        assert!(matches!(resolver.addresses("slow.test:9", in_ms(5_000)), Some(Ok(_))));
+        assert!(matches!(
+            resolver.addresses("slow.test:9", in_ms(5_000)),
+            Some(Ok(_))
+        ));
         assert!(
             matches!(resolver.addresses("slow.test:9", in_ms(0)), Some(Ok(_))),
             "second one is from the cache"
@@ -210,7 +250,8 @@ mod tests {
 
     #[test]
     fn an_old_address_stands_in_for_a_failed_lookup_and_a_very_old_one_does_not() {
-        let resolver = CachedResolver::with_lookup(|_| Err(std::io::Error::other("name server is ill")));
+        let resolver =
+            CachedResolver::with_lookup(|_| Err(std::io::Error::other("name server is ill")));
         let failed = Some(Err("name server is ill".to_owned()));
         assert_eq!(resolver.addresses("old.test:9", in_ms(5_000)), failed);
         let address: SocketAddr = "127.0.0.1:9".parse().unwrap();

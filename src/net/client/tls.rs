@@ -1,5 +1,5 @@
-//! The TLS connector. ureq's own cannot trust a self-signed certificate from `openssl req -x509`, which is marked as a CA and is therefore
-//! refused as a server certificate.
+//! The TLS connector. ureq's own cannot trust a self-signed certificate from `openssl req -x509`,
+//! which is marked as a CA and is therefore refused as a server certificate.
 
 use std::fmt;
 use std::io::{Read, Write};
@@ -12,11 +12,13 @@ use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{
-    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore, StreamOwned,
+    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore,
+    StreamOwned,
 };
 use ureq::Error;
 use ureq::unversioned::transport::{
-    Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport, TransportAdapter,
+    Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport,
+    TransportAdapter,
 };
 
 use super::{ca_file, guard};
@@ -38,7 +40,10 @@ pub(super) struct NoCertificates(String);
 impl Tls {
     /// Trusts `ca_file`, or else the system's CA store. Fails if `ca_file` is unusable.
     pub(super) fn new(ca_file: Option<&Path>) -> Result<Self, String> {
-        let tls = Self { ca_file: ca_file.map(Path::to_owned), config: Arc::default() };
+        let tls = Self {
+            ca_file: ca_file.map(Path::to_owned),
+            config: Arc::default(),
+        };
         if ca_file.is_some() {
             tls.config()?;
         }
@@ -57,10 +62,14 @@ impl Tls {
 
 /// A configuration that trusts `ca_file`, or else the system's CA store.
 pub fn config(ca_file: Option<&Path>) -> Result<ClientConfig, String> {
-    let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| error.to_string())?;
-    Ok(config.dangerous().with_custom_certificate_verifier(verifier(ca_file)?).with_no_client_auth())
+    let config =
+        ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .map_err(|error| error.to_string())?;
+    Ok(config
+        .dangerous()
+        .with_custom_certificate_verifier(verifier(ca_file)?)
+        .with_no_client_auth())
 }
 
 /// Reports a wrong host name only for a certificate that is otherwise valid.
@@ -69,22 +78,28 @@ pub(crate) fn verifier(ca_file: Option<&Path>) -> Result<Arc<dyn ServerCertVerif
     let mut roots = RootCertStore::empty();
     let (usable, _) = roots.add_parsable_certificates(trusted.iter().cloned());
     if usable == 0 {
-        return Err(format!("the system's CA store contains no usable certificate; {SYSTEM_STORE_HINT}"));
+        return Err(format!(
+            "the system's CA store contains no usable certificate; {SYSTEM_STORE_HINT}"
+        ));
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let authorities = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
         .build()
         .map_err(|error| format!("the CA certificates cannot be used: {error}"))?;
-    Ok(Arc::new(Verifier { authorities, trusted }))
+    Ok(Arc::new(Verifier {
+        authorities,
+        trusted,
+    }))
 }
 
-/// The store's folders may hold files that only root can read, so an error counts only if nothing was loaded.
+/// The store's folders may hold files that only root can read, so an error counts only if nothing
+/// was loaded.
 fn system_certificates() -> Result<Vec<CertificateDer<'static>>, String> {
     let store = rustls_native_certs::load_native_certs();
     match store.errors.first() {
-        Some(error) if store.certs.is_empty() => {
-            Err(format!("the system's CA store cannot be read: {error}; {SYSTEM_STORE_HINT}"))
-        }
+        Some(error) if store.certs.is_empty() => Err(format!(
+            "the system's CA store cannot be read: {error}; {SYSTEM_STORE_HINT}"
+        )),
         _ => Ok(store.certs),
     }
 }
@@ -105,9 +120,12 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        let verified = self.authorities.verify_server_cert(certificate, others, name, ocsp, now);
+        let verified = self
+            .authorities
+            .verify_server_cert(certificate, others, name, ocsp, now);
         let is_marked_as_ca = match &verified {
-            // webpki returns this error after it has checked the dates, but before it checks the name.
+            // webpki returns this error after it has checked the dates, but before it checks the
+            // name.
             Err(rustls::Error::InvalidCertificate(CertificateError::Other(why))) => {
                 why.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity)
             }
@@ -119,7 +137,11 @@ impl ServerCertVerifier for Verifier {
         if !self.trusted.contains(certificate) {
             let parsed = webpki::EndEntityCert::try_from(certificate);
             let is_self_signed = parsed.is_ok_and(|parsed| parsed.issuer() == parsed.subject());
-            return if is_self_signed { Err(CertificateError::UnknownIssuer.into()) } else { verified };
+            return if is_self_signed {
+                Err(CertificateError::UnknownIssuer.into())
+            } else {
+                verified
+            };
         }
         verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
         Ok(ServerCertVerified::assertion())
@@ -131,7 +153,9 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.authorities.verify_tls12_signature(message, certificate, signature).map_err(blame_the_key)
+        self.authorities
+            .verify_tls12_signature(message, certificate, signature)
+            .map_err(blame_the_key)
     }
 
     fn verify_tls13_signature(
@@ -140,7 +164,9 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.authorities.verify_tls13_signature(message, certificate, signature).map_err(blame_the_key)
+        self.authorities
+            .verify_tls13_signature(message, certificate, signature)
+            .map_err(blame_the_key)
     }
 
     fn supported_verify_schemes(&self) -> Vec<rustls::SignatureScheme> {
@@ -165,27 +191,48 @@ struct UnusableKey;
 impl<In: Transport> Connector<In> for Tls {
     type Out = Either<In, Encrypted>;
 
-    fn connect(&self, details: &ConnectionDetails, chained: Option<In>) -> Result<Option<Self::Out>, Error> {
-        let Some(transport) = chained else { return Ok(None) };
+    fn connect(
+        &self,
+        details: &ConnectionDetails,
+        chained: Option<In>,
+    ) -> Result<Option<Self::Out>, Error> {
+        let Some(transport) = chained else {
+            return Ok(None);
+        };
         if !details.needs_tls() || transport.is_tls() {
             return Ok(Some(Either::A(transport)));
         }
-        let config = self.config().map_err(|why| Error::Other(Box::new(NoCertificates(why))))?;
-        let host = details.uri.host().unwrap_or_default().trim_matches(['[', ']']);
-        let name =
-            ServerName::try_from(host.to_owned()).map_err(|_| Error::Tls("invalid TLS server name"))?;
+        let config = self
+            .config()
+            .map_err(|why| Error::Other(Box::new(NoCertificates(why))))?;
+        let host = details
+            .uri
+            .host()
+            .unwrap_or_default()
+            .trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned())
+            .map_err(|_| Error::Tls("invalid TLS server name"))?;
         let connection = ClientConnection::new(config, name);
         let mut connection = connection.map_err(|error| Error::Io(std::io::Error::other(error)))?;
         let mut socket = TransportAdapter::new(transport.boxed(), details.current_time.clone());
         // DNS, connect and handshake share one deadline.
         let left = guard::connect_by().map(|end| end.saturating_duration_since(Instant::now()));
-        socket.set_timeout(
-            left.map_or(details.timeout, |left| NextTimeout { after: left.into(), ..details.timeout }),
-        );
+        socket.set_timeout(left.map_or(details.timeout, |left| NextTimeout {
+            after: left.into(),
+            ..details.timeout
+        }));
         connection.complete_io(&mut socket)?;
-        let buffers =
-            LazyBuffers::new(details.config.input_buffer_size(), details.config.output_buffer_size());
-        Ok(Some(Either::B(Encrypted { buffers, stream: StreamOwned { conn: connection, sock: socket } })))
+        let buffers = LazyBuffers::new(
+            details.config.input_buffer_size(),
+            details.config.output_buffer_size(),
+        );
+        Ok(Some(Either::B(Encrypted {
+            buffers,
+            stream: StreamOwned {
+                conn: connection,
+                sock: socket,
+            },
+        })))
     }
 }
 

@@ -32,7 +32,9 @@ impl Request for ListLogins {
     type Answer = Logins;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Logins, Refusal> {
-        Ok(Logins { logins: logins::list(&*operator.read()?, clock::wall_ms())? })
+        Ok(Logins {
+            logins: logins::list(&*operator.read()?, clock::wall_ms())?,
+        })
     }
 }
 
@@ -43,10 +45,17 @@ impl Request for RevokeLogins {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Logins, Refusal> {
         if self.all != self.ids.is_empty() {
-            return Err(Refusal::new(Kind::Usage, "specify either login IDs or --all"));
+            return Err(Refusal::new(
+                Kind::Usage,
+                "specify either login IDs or --all",
+            ));
         }
         let Logins { mut logins } = ListLogins {}.answer(operator, who)?;
-        if let Some(unknown) = self.ids.iter().find(|id| logins.iter().all(|login| login.id != **id)) {
+        if let Some(unknown) = self
+            .ids
+            .iter()
+            .find(|id| logins.iter().all(|login| login.id != **id))
+        {
             let text = format!(
                 "no login has the ID {unknown:?}, so nothing was revoked. See `onceward logins list`"
             );

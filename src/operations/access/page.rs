@@ -14,12 +14,14 @@ use crate::store::inbox::{self, Login, StoredLogin};
 const LINK_LIFETIME_MS: i64 = 10 * 60_000;
 /// The default lifetime of a browser session.
 pub const BROWSER_MS: i64 = 30 * 86_400_000;
-/// Browsers keep no cookie for longer than 400 days. The minimum refuses `6m`, which means minutes but is typed for months.
+/// Browsers keep no cookie for longer than 400 days. The minimum refuses `6m`, which means minutes
+/// but is typed for months.
 const LIFETIMES_MS: std::ops::RangeInclusive<i64> = 3_600_000..=400 * 86_400_000;
 
 /// The path of a link to the loopback address, which logs in as soon as it is opened.
 pub(crate) const LOCAL_LINK: &str = "/login/";
-/// The path of a link to the public address. Chat previews and QR scanners fetch these, so logging in takes a button.
+/// The path of a link to the public address. Chat previews and QR scanners fetch these, so logging
+/// in takes a button.
 pub(crate) const PUBLIC_LINK: &str = "/sign-in/";
 const NAME_LENGTH_MAX: usize = 60;
 
@@ -32,7 +34,8 @@ pub struct OpenPage {
     pub read_only: bool,
 }
 
-/// [`OpenPage`] with all options. Defaults are not serialized, because an older agent refuses unknown fields.
+/// [`OpenPage`] with all options. Defaults are not serialized, because an older agent refuses
+/// unknown fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
@@ -59,22 +62,35 @@ pub struct CreateLogin {
 }
 
 impl CreateLogin {
-    /// The secret of a new link, followed by the login's lifetime. The stored digest covers both, so an edited link does not work.
+    /// The secret of a new link, followed by the login's lifetime. The stored digest covers both,
+    /// so an edited link does not work.
     fn new_code(&self) -> Result<String, Refusal> {
-        let Some(text) = &self.lifetime else { return Ok(random::<16>()) };
+        let Some(text) = &self.lifetime else {
+            return Ok(random::<16>());
+        };
         let today = clock::local(clock::wall_ms(), &TimeZone::UTC).date();
-        let lifetime = text.parse::<Span>().and_then(|span| span.to_duration(today)).ok();
+        let lifetime = text
+            .parse::<Span>()
+            .and_then(|span| span.to_duration(today))
+            .ok();
         let ms = lifetime.and_then(|lifetime| i64::try_from(lifetime.as_millis()).ok());
         let ms = ms.filter(|ms| LIFETIMES_MS.contains(ms)).ok_or_else(|| {
-            Refusal::new(Kind::Usage, "--for must be a duration from 1h to 400d, like 8h, 90d, 6mo or 1y")
+            Refusal::new(
+                Kind::Usage,
+                "--for must be a duration from 1h to 400d, like 8h, 90d, 6mo or 1y",
+            )
         })?;
         Ok(format!("{}-{ms}", random::<16>()))
     }
 
-    /// Includes the creator, so that a chosen name cannot impersonate another user in the audit log.
+    /// Includes the creator, so that a chosen name cannot impersonate another user in the audit
+    /// log.
     fn audit_name(&self, creator: &str) -> Result<String, Refusal> {
-        let Some(name) = self.name.as_deref().map(str::trim) else { return Ok(creator.to_owned()) };
-        if !(1..=NAME_LENGTH_MAX).contains(&name.chars().count()) || name.contains(char::is_control) {
+        let Some(name) = self.name.as_deref().map(str::trim) else {
+            return Ok(creator.to_owned());
+        };
+        if !(1..=NAME_LENGTH_MAX).contains(&name.chars().count()) || name.contains(char::is_control)
+        {
             let text = format!("--name must be one line of 1 to {NAME_LENGTH_MAX} characters");
             return Err(Refusal::new(Kind::Usage, text));
         }
@@ -94,7 +110,11 @@ impl Request for OpenPage {
     type Answer = Link;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
-        CreateLogin { read_only: self.read_only, ..CreateLogin::default() }.answer(operator, who)
+        CreateLogin {
+            read_only: self.read_only,
+            ..CreateLogin::default()
+        }
+        .answer(operator, who)
     }
 }
 
@@ -104,7 +124,8 @@ impl Request for CreateLogin {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
         if self.read_only && self.send_lists {
-            let text = "a read-only login cannot send to a list. Use either --read-only or --send-lists";
+            let text =
+                "a read-only login cannot send to a list. Use either --read-only or --send-lists";
             return Err(Refusal::new(Kind::Usage, text));
         }
         let address = operator.settings.listen.http.ok_or_else(|| {
@@ -113,7 +134,10 @@ impl Request for CreateLogin {
         })?;
         let code = self.new_code()?;
         let link = digest_of(&code);
-        let login = Login { who: self.audit_name(who)?, may_act: !self.read_only };
+        let login = Login {
+            who: self.audit_name(who)?,
+            may_act: !self.read_only,
+        };
         let send_lists = self.send_lists;
         operator.write(move |turn| {
             turn.add_login_link(&link, &login, turn.now_ms + LINK_LIFETIME_MS)?;
@@ -136,8 +160,8 @@ impl Operator {
         let cookie = random::<16>();
         let (link, browser) = (digest_of(code), digest_of(&cookie));
         let lifetime_ms = lifetime_ms(code);
-        let opened =
-            self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + lifetime_ms))?;
+        let opened = self
+            .write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + lifetime_ms))?;
         Ok(opened.then_some(cookie))
     }
 
@@ -154,14 +178,20 @@ impl Operator {
 
     /// The login that this session cookie belongs to.
     pub fn login(&self, cookie: &str) -> Result<Option<Login>, Refusal> {
-        Ok(inbox::login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?)
+        Ok(inbox::login(
+            &*self.read()?,
+            &digest_of(cookie),
+            clock::wall_ms(),
+        )?)
     }
 }
 
 /// How long the login lasts that the link with this code creates.
 pub(crate) fn lifetime_ms(code: &str) -> i64 {
     let given = code.split_once('-').and_then(|(_, ms)| ms.parse().ok());
-    given.filter(|ms| LIFETIMES_MS.contains(ms)).unwrap_or(BROWSER_MS)
+    given
+        .filter(|ms| LIFETIMES_MS.contains(ms))
+        .unwrap_or(BROWSER_MS)
 }
 
 /// SHA-256 in hexadecimal digits.

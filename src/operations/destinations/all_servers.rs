@@ -1,4 +1,5 @@
-//! `pause --all-servers` and `resume --all-servers`: an order in each shared outbox, which every agent applies and confirms.
+//! `pause --all-servers` and `resume --all-servers`: an order in each shared outbox, which every
+//! agent applies and confirms.
 
 use std::time::{Duration, Instant};
 
@@ -50,12 +51,20 @@ impl Request for SwitchAllServers {
     type Answer = AllServersState;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<AllServersState, Refusal> {
-        let Self { pause, destination, note } = self.clone();
+        let Self {
+            pause,
+            destination,
+            note,
+        } = self.clone();
         let scope = scope(operator, self.destination.as_deref())?;
         let name = scope.as_str();
         // This server comes first, because it needs no database.
         if pause {
-            Pause { destination, note: note.clone() }.answer(operator, who)?;
+            Pause {
+                destination,
+                note: note.clone(),
+            }
+            .answer(operator, who)?;
         } else {
             Resume { destination }.answer(operator, who)?;
         }
@@ -72,7 +81,12 @@ impl Request for SwitchAllServers {
             (true, true) => obstacles.pause(name).unwrap_or_default(),
             (true, false) => "Paused on this server, but others may still be sending.".to_owned(),
             (false, _) if obstacles.pause(Scope::All.as_str()).is_some() => {
-                obstacles.tell(&format!("{name} stays paused, because all destinations are."), &[]).text
+                obstacles
+                    .tell(
+                        &format!("{name} stays paused, because all destinations are."),
+                        &[],
+                    )
+                    .text
             }
             (false, _) => obstacles.tell("Resumed.", &names(operator, scope)).text,
         };
@@ -83,8 +97,9 @@ impl Request for SwitchAllServers {
 
 fn broadcast(operator: &Operator, order: &PauseOrder) -> AllServersState {
     let sources = operator.settings.sources.iter().map(|source| &source.name);
-    let published: Vec<_> =
-        sources.map(|source| (source, publish(operator, source, order.clone()))).collect();
+    let published: Vec<_> = sources
+        .map(|source| (source, publish(operator, source, order.clone())))
+        .collect();
     let (mut state, deadline) = (AllServersState::default(), clock::mono() + TIMEOUT);
     for (source, published) in published {
         match published.and_then(|published| published.unconfirmed_at(deadline)) {
@@ -114,12 +129,18 @@ fn publish(operator: &Operator, source: &str, order: PauseOrder) -> Result<Publi
     let (store, this) = operator.connect(source)?;
     let mut store = store.with_patience(TIMEOUT);
     let Some(revision) = store.order_pause(&order)? else {
-        return Err(Refusal::unavailable(format!("its outbox needs `onceward migrate {source}`")));
+        return Err(Refusal::unavailable(format!(
+            "its outbox needs `onceward migrate {source}`"
+        )));
     };
     let (source, orders) = (source.to_owned(), [PauseOrder { revision, ..order }]);
     let clock_offset_ms = clock::wall_ms() - revision;
     operator.write(move |turn| turn.apply_pause_orders(&source, &orders, clock_offset_ms))?;
-    Ok(Published { store, this, revision })
+    Ok(Published {
+        store,
+        this,
+        revision,
+    })
 }
 
 impl Published {
@@ -138,6 +159,7 @@ impl Published {
 impl Operator {
     /// Whether a pause of all servers is in force for exactly this scope. Only for display.
     pub(crate) fn is_paused_everywhere(&self, scope: Scope<'_>) -> bool {
-        self.read().is_ok_and(|inbox| problems::is_paused_everywhere(&self.settings, &inbox, scope))
+        self.read()
+            .is_ok_and(|inbox| problems::is_paused_everywhere(&self.settings, &inbox, scope))
     }
 }

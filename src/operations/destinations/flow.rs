@@ -63,7 +63,10 @@ impl Request for Pause {
         let paused = scope.as_str().to_owned();
         operator.write(move |turn| turn.pause(&paused, &by))?;
         let obstacles = Obstacles::now(operator)?;
-        Ok(Flow { text: obstacles.pause(scope.as_str()).unwrap_or_default(), sends: false })
+        Ok(Flow {
+            text: obstacles.pause(scope.as_str()).unwrap_or_default(),
+            sends: false,
+        })
     }
 }
 
@@ -99,7 +102,9 @@ impl Request for Probe {
         if let Some(why) = Obstacles::now(operator)?.stopped() {
             return Err(Refusal::unavailable(why));
         }
-        operator.running()?.send(Event::TryNow((scope != Scope::All).then(|| scope.as_str().to_owned())));
+        operator.running()?.send(Event::TryNow(
+            (scope != Scope::All).then(|| scope.as_str().to_owned()),
+        ));
         operator.write(|_| Ok(()))?; // after this, the probe has started or awaits a message
         let asked_ms = clock::wall_ms();
         let end = clock::mono() + PROBE_TIMEOUT;
@@ -108,7 +113,9 @@ impl Request for Probe {
             let is_tried = |name: &String| {
                 let state = obstacles.of(name);
                 state.condition() != Some(DestinationCondition::Closed)
-                    || state.until_ms.is_some_and(|next_ms| next_ms > asked_ms + 500)
+                    || state
+                        .until_ms
+                        .is_some_and(|next_ms| next_ms > asked_ms + 500)
             };
             if names.iter().all(is_tried) {
                 return Ok(obstacles.tell("Tried.", &names));
@@ -131,7 +138,10 @@ impl Obstacles<'_> {
         let states: Vec<_> = names.iter().map(|name| self.of(name)).collect();
         let stopped = self.stopped();
         let sends = stopped.is_none() && states.iter().any(|state| state.sends());
-        for why in stopped.into_iter().chain(states.into_iter().filter_map(|state| state.text)) {
+        for why in stopped
+            .into_iter()
+            .chain(states.into_iter().filter_map(|state| state.text))
+        {
             text.push_str(&format!(" {why}"));
         }
         if sends && names.len() == 1 {
@@ -152,6 +162,10 @@ pub(super) fn scope<'a>(operator: &Operator, given: Option<&'a str>) -> Result<S
 }
 
 pub(super) fn names(operator: &Operator, scope: Scope<'_>) -> Vec<String> {
-    let all = operator.settings.destinations.iter().map(|one| one.name.clone());
+    let all = operator
+        .settings
+        .destinations
+        .iter()
+        .map(|one| one.name.clone());
     all.filter(|name| scope.covers(name)).collect()
 }

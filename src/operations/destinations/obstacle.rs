@@ -24,16 +24,26 @@ impl<'a> Obstacles<'a> {
     pub fn now(operator: &'a Operator) -> Result<Self, Refusal> {
         let reader = operator.read()?;
         let problems = operator.survey(&reader).blocking()?;
-        Ok(Self { operator, all: inbox::destinations(&reader)?, problems, now_ms: clock::wall_ms() })
+        Ok(Self {
+            operator,
+            all: inbox::destinations(&reader)?,
+            problems,
+            now_ms: clock::wall_ms(),
+        })
     }
 
     /// The first fault that stops all sending.
     pub(crate) fn suspension(&self) -> Option<ProblemKind> {
-        self.problems.iter().map(|problem| problem.kind).find(|kind| kind.suspends())
+        self.problems
+            .iter()
+            .map(|problem| problem.kind)
+            .find(|kind| kind.suspends())
     }
 
     fn find(&self, kinds: &[ProblemKind], subject: &str) -> Option<&Problem> {
-        self.problems.iter().find(|problem| kinds.contains(&problem.kind) && problem.subject == subject)
+        self.problems
+            .iter()
+            .find(|problem| kinds.contains(&problem.kind) && problem.subject == subject)
     }
 
     /// The first reason why all sending is stopped.
@@ -41,7 +51,8 @@ impl<'a> Obstacles<'a> {
         self.stops().into_iter().next()
     }
 
-    /// The faults that can stop all sending, each with its name and, if it is active, an explanation. Excludes pauses.
+    /// The faults that can stop all sending, each with its name and, if it is active, an
+    /// explanation. Excludes pauses.
     pub fn causes(&self) -> [(&'static str, Option<String>); 4] {
         use ProblemKind::*;
         let why = |kinds: &[ProblemKind]| self.find(kinds, "").map(Problem::explanation);
@@ -61,7 +72,11 @@ impl<'a> Obstacles<'a> {
             .then(|| "The agent is stopping, and is waiting for requests in flight.".to_owned());
         let causes = self.causes().into_iter().filter_map(|(_, why)| why);
         let told = causes.map(|why| format!("Sending is suspended: {why}."));
-        stopping.into_iter().chain(told).chain(self.pause(Scope::All.as_str())).collect()
+        stopping
+            .into_iter()
+            .chain(told)
+            .chain(self.pause(Scope::All.as_str()))
+            .collect()
     }
 
     /// The status of a destination, without its message counts.
@@ -76,13 +91,18 @@ impl<'a> Obstacles<'a> {
                 state: DestinationCondition::Removed.as_str().into(),
                 reason: Some("no longer in the settings".into()),
                 reason_code: Some(ReasonCode::NoDestination),
-                text: Some(format!("The destination {name:?} is no longer in the settings.")),
+                text: Some(format!(
+                    "The destination {name:?} is no longer in the settings."
+                )),
                 ..open
             };
         }
         let find = |name: &str| self.all.iter().find(|known| known.name == name);
         // A global pause is reported once, not for each destination.
-        for (paused, text) in [(find(name), self.pause(name)), (find(Scope::All.as_str()), None)] {
+        for (paused, text) in [
+            (find(name), self.pause(name)),
+            (find(Scope::All.as_str()), None),
+        ] {
             if let Some(paused) = paused.filter(|known| known.paused_at_ms.is_some()) {
                 return DestinationStatus {
                     state: DestinationCondition::Paused.as_str().into(),
@@ -97,10 +117,15 @@ impl<'a> Obstacles<'a> {
         let Some(known) = find(name) else {
             return open;
         };
-        let reason = known.reason.as_deref().map(|why| words::reason(why).to_owned());
+        let reason = known
+            .reason
+            .as_deref()
+            .map(|why| words::reason(why).to_owned());
         // A stopped agent does not retry.
         let is_running = self.operator.dispatcher.is_some();
-        let until_ms = known.until_ms.filter(|ms| is_running && *ms > clock::wall_ms());
+        let until_ms = known
+            .until_ms
+            .filter(|ms| is_running && *ms > clock::wall_ms());
         let next = |begin: &str, now: &str| match until_ms.map(|ms| self.when(ms)) {
             _ if !is_running => String::new(),
             Some(next) => format!(" {begin} {next}."),
@@ -114,9 +139,10 @@ impl<'a> Obstacles<'a> {
         ];
         let text = self.find(&blocking, name).map(|problem| {
             let next = match problem.kind {
-                ProblemKind::KindsWait => {
-                    reason.as_ref().map(|kinds| format!(" There were {kinds}.")).unwrap_or_default()
-                }
+                ProblemKind::KindsWait => reason
+                    .as_ref()
+                    .map(|kinds| format!(" There were {kinds}."))
+                    .unwrap_or_default(),
                 ProblemKind::Throttled => next("Sending resumes", "Sending resumes soon"),
                 _ => next("Next retry", "The next message will probe it"),
             };
@@ -135,7 +161,10 @@ impl<'a> Obstacles<'a> {
 
     /// The start time and note of a global pause.
     pub fn all_paused(&self) -> Option<(i64, Option<String>)> {
-        let all = self.all.iter().find(|known| known.name == Scope::All.as_str())?;
+        let all = self
+            .all
+            .iter()
+            .find(|known| known.name == Scope::All.as_str())?;
         Some((all.paused_at_ms?, all.paused_note.clone()))
     }
 
@@ -146,7 +175,10 @@ impl<'a> Obstacles<'a> {
 
     /// Whether a destination is the sandbox vendor.
     pub fn is_practice(&self, name: &str) -> bool {
-        self.operator.settings.destination(name).is_some_and(DestinationSettings::is_practice)
+        self.operator
+            .settings
+            .destination(name)
+            .is_some_and(DestinationSettings::is_practice)
     }
 
     /// `in 20 s`, `at 15:04`.

@@ -19,11 +19,18 @@ impl Operator {
         };
         let destination = names.current(destination);
         // Secrets that were not loaded are empty, and anybody could sign with them.
-        let known = self.settings.destination(destination).filter(|_| self.settings.with_secrets);
+        let known = self
+            .settings
+            .destination(destination)
+            .filter(|_| self.settings.with_secrets);
         let posted = match known.map(|known| known.adapter().read_webhook(request)) {
             Some(Ok(posted)) => posted,
-            Some(Err(WebhookError::Malformed(why))) => return Err(Refusal::new(Kind::BadData, why)),
-            Some(Err(WebhookError::Unverified)) | None => return Err(Refusal::not_found("unknown webhook")),
+            Some(Err(WebhookError::Malformed(why))) => {
+                return Err(Refusal::new(Kind::BadData, why));
+            }
+            Some(Err(WebhookError::Unverified)) | None => {
+                return Err(Refusal::not_found("unknown webhook"));
+            }
         };
         let region = self.settings.agent.region;
         let destination = DestinationName::new(destination);
@@ -38,7 +45,10 @@ impl Operator {
             // Not every vendor repeats a failed request.
             let settings = self.settings.clone();
             self.write(move |turn| {
-                settings.sources.iter().try_for_each(|source| turn.republish_reports(&source.name))
+                settings
+                    .sources
+                    .iter()
+                    .try_for_each(|source| turn.republish_reports(&source.name))
             })?;
         }
         taken.map_err(Refusal::try_again)?.log(&destination);

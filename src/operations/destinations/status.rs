@@ -12,8 +12,8 @@ use crate::store::inbox::{AccountBalance, Load};
 pub struct DestinationStatus {
     /// The destination's name.
     pub name: String,
-    /// OPEN, WAITING (the vendor asked to slow down), CLOSED (unreachable, or account trouble), PAUSED (by an operator), or REMOVED (no
-    /// longer in the settings).
+    /// OPEN, WAITING (the vendor asked to slow down), CLOSED (unreachable, or account trouble),
+    /// PAUSED (by an operator), or REMOVED (no longer in the settings).
     pub state: String,
     /// The reason for the state.
     pub reason: Option<String>,
@@ -32,7 +32,8 @@ pub struct DestinationStatus {
     pub load: Load,
     /// Messages that finished today, by status.
     pub today: Vec<(lifecycle::Status, u32)>,
-    /// With `by_age`: the number of queued messages in each bucket of [`AGES_S`], then the number of older ones.
+    /// With `by_age`: the number of queued messages in each bucket of [`AGES_S`], then the number
+    /// of older ones.
     pub by_age: Vec<u32>,
 }
 
@@ -52,7 +53,9 @@ impl DestinationStatus {
     /// Whether it is closed because the vendor refuses the account, or its credit is used up.
     pub(crate) fn has_account_trouble(&self) -> bool {
         self.condition() == Some(DestinationCondition::Closed)
-            && self.reason_code.is_some_and(ReasonCode::is_about_the_account)
+            && self
+                .reason_code
+                .is_some_and(ReasonCode::is_about_the_account)
     }
 
     /// Whether the destination has its own pause, as opposed to a global one.

@@ -30,7 +30,8 @@ pub(crate) struct Review {
     due: u32,
     /// Some seem not to be due, but the clock is not trusted.
     awaits_clock: bool,
-    /// How many of both groups may have been sent, and for how many of those a vendor cannot be asked.
+    /// How many of both groups may have been sent, and for how many of those a vendor cannot be
+    /// asked.
     in_doubt: u32,
     unverifiable: u32,
     other_holds: u32,
@@ -38,7 +39,10 @@ pub(crate) struct Review {
 }
 
 /// The lines that `status` repeats for as long as a restore needs a person.
-pub(crate) fn unfinished_steps(operator: &Operator, reader: &Connection) -> Result<Vec<String>, Refusal> {
+pub(crate) fn unfinished_steps(
+    operator: &Operator,
+    reader: &Connection,
+) -> Result<Vec<String>, Refusal> {
     if inbox::needs_adopt(reader)?.is_some()
         || !inbox::has_restore_holds(reader)?
             && MissingPeriod::read(reader)?.is_none()
@@ -60,9 +64,13 @@ impl Review {
     }
 
     fn read(operator: &Operator, reader: &Connection, limit: usize) -> Result<Self, Refusal> {
-        let period =
-            MissingPeriod::read(reader)?.map(|period| period.in_words(&operator.settings.agent.timezone));
-        let mut review = Self { period, unadopted: unadopted::all(reader)?, ..Self::default() };
+        let period = MissingPeriod::read(reader)?
+            .map(|period| period.in_words(&operator.settings.agent.timezone));
+        let mut review = Self {
+            period,
+            unadopted: unadopted::all(reader)?,
+            ..Self::default()
+        };
         let (now, mut after, mut shared, mut count) = (clock::now(), 0, 0, 0);
         while let Some(records) = inbox::held_for(reader, ReasonCode::Adopted, &mut after)? {
             review.is_cut = count >= limit;
@@ -70,8 +78,9 @@ impl Review {
                 break;
             }
             count += records.len();
-            for record in
-                records.iter().filter(|record| record.holds().without(ReasonCode::Adopted).is_empty())
+            for record in records
+                .iter()
+                .filter(|record| record.holds().without(ReasonCode::Adopted).is_empty())
             {
                 if operator.is_shared(&record.source) {
                     shared += 1; // they stay with the former agent
@@ -83,12 +92,17 @@ impl Review {
                 review.awaits_clock |= seems_scheduled && !now.trusted;
                 if record.doubt.is_some() {
                     review.in_doubt += 1;
-                    review.unverifiable += u32::from(!can_be_verified(&operator.settings, reader, record));
+                    review.unverifiable +=
+                        u32::from(!can_be_verified(&operator.settings, reader, record));
                 }
             }
         }
-        review.other_holds = inbox::on_hold(reader)?.saturating_sub(review.scheduled + review.due + shared);
-        review.unknown = inbox::count(reader, Status::Error)?.iter().map(|(_, count)| count).sum();
+        review.other_holds =
+            inbox::on_hold(reader)?.saturating_sub(review.scheduled + review.due + shared);
+        review.unknown = inbox::count(reader, Status::Error)?
+            .iter()
+            .map(|(_, count)| count)
+            .sum();
         Ok(review)
     }
 
@@ -96,9 +110,19 @@ impl Review {
     fn steps(&self) -> Vec<String> {
         let messages = |count: u32| {
             let count = words::count(count, "message that is", "messages that are");
-            if self.is_cut { format!("at least {count}") } else { count }
+            if self.is_cut {
+                format!("at least {count}")
+            } else {
+                count
+            }
         };
-        let many = |count: u32| if self.is_cut { format!("at least {count}") } else { count.to_string() };
+        let many = |count: u32| {
+            if self.is_cut {
+                format!("at least {count}")
+            } else {
+                count.to_string()
+            }
+        };
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
             format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
         }));
@@ -112,7 +136,11 @@ impl Review {
                 many(self.unverifiable)
             ));
         }
-        let due = if self.awaits_clock || self.is_cut { "due or scheduled" } else { "due" };
+        let due = if self.awaits_clock || self.is_cut {
+            "due or scheduled"
+        } else {
+            "due"
+        };
         for (count, text) in [
             (
                 self.scheduled,
@@ -123,7 +151,10 @@ impl Review {
             ),
             (
                 self.due + u32::from(self.is_cut),
-                format!("Release {} {due}: `onceward release --restored`", messages(self.due)),
+                format!(
+                    "Release {} {due}: `onceward release --restored`",
+                    messages(self.due)
+                ),
             ),
             (
                 self.other_holds * u32::from(!self.is_cut),
@@ -134,7 +165,10 @@ impl Review {
             ),
             (
                 self.unknown,
-                format!("Settle {} with an unknown outcome: `onceward queue --state ERROR`", self.unknown),
+                format!(
+                    "Settle {} with an unknown outcome: `onceward queue --state ERROR`",
+                    self.unknown
+                ),
             ),
         ] {
             steps.extend((count > 0).then_some(text));
@@ -145,7 +179,12 @@ impl Review {
         let heading = (!steps.is_empty()).then(|| "Next steps:".to_owned());
         heading
             .into_iter()
-            .chain(steps.iter().zip(1..).map(|(step, number)| format!("  {number}. {step}")))
+            .chain(
+                steps
+                    .iter()
+                    .zip(1..)
+                    .map(|(step, number)| format!("  {number}. {step}")),
+            )
             .collect()
     }
 }
@@ -166,11 +205,15 @@ impl fmt::Display for Review {
             }
         }
         if self.in_doubt > self.unverifiable {
-            f.write_str(" The running agent now asks the vendor, and settles those that it finds.")?;
+            f.write_str(
+                " The running agent now asks the vendor, and settles those that it finds.",
+            )?;
         }
         if self.awaits_clock {
             f.write_str(" Some seem to be scheduled, but the clock is not synchronised. Run `onceward adopt` again when it is, to list them separately.")?;
         }
-        self.steps().iter().try_for_each(|line| write!(f, "\n{line}"))
+        self.steps()
+            .iter()
+            .try_for_each(|line| write!(f, "\n{line}"))
     }
 }

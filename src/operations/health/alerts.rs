@@ -18,7 +18,9 @@ impl Request for TryAlerts {
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Verdicts, Refusal> {
         let mut verdicts = Verdicts::default();
         alert::try_hooks(&operator.settings, |hook, done| match done {
-            Ok(()) if hook == "heartbeat" => verdicts.add(Grade::Ok, hook, "the monitor accepted a call"),
+            Ok(()) if hook == "heartbeat" => {
+                verdicts.add(Grade::Ok, hook, "the monitor accepted a call")
+            }
             Ok(()) if hook == "log" => verdicts.add(Grade::Ok, hook, "test alert logged"),
             Ok(()) => verdicts.add(Grade::Ok, hook, "test alert sent"),
             Err(why) => verdicts.add(Grade::Bad, hook, why),

@@ -23,7 +23,8 @@ use crate::store::db::{DbError, Use};
 use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::sqlite;
 
-/// Tests everything with the current settings file. A running agent reads the file itself, because only it may read some secrets.
+/// Tests everything with the current settings file. A running agent reads the file itself, because
+/// only it may read some secrets.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Check {
@@ -39,7 +40,8 @@ impl Request for Check {
     type Answer = Verdicts;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Verdicts, Refusal> {
-        // Otherwise the login below could succeed with a corrected password that the agent does not use yet.
+        // Otherwise the login below could succeed with a corrected password that the agent does not
+        // use yet.
         if let Some(reloader) = &operator.reloader {
             reloader.reread_secrets(&*operator.read()?);
         }
@@ -52,9 +54,20 @@ impl Request for Check {
         if let Some(name) = &self.destination {
             let known = settings.destination(name);
             let known = known.ok_or_else(|| operator.no_destination(name))?;
-            let is_reachable = destination(self, &mut verdicts, operator, &obstacles, known, read.is_some());
-            let problems = Survey::new(settings, &*operator.read()?, operator.dispatcher.as_ref()).all(&[])?;
-            for mut problem in problems.into_iter().filter(|problem| problem.destination() == Some(name)) {
+            let is_reachable = destination(
+                self,
+                &mut verdicts,
+                operator,
+                &obstacles,
+                known,
+                read.is_some(),
+            );
+            let problems =
+                Survey::new(settings, &*operator.read()?, operator.dispatcher.as_ref()).all(&[])?;
+            for mut problem in problems
+                .into_iter()
+                .filter(|problem| problem.destination() == Some(name))
+            {
                 if is_reachable {
                     super::check_account::advise_after_probe(operator, &mut problem);
                 }
@@ -67,8 +80,12 @@ impl Request for Check {
         let outbox = sqlite::own_path(state_dir);
         verdicts.tell("outbox.db", commit(&outbox, || prove_outbox(&outbox)));
         let inbox = inbox::path(state_dir);
-        verdicts
-            .tell("inbox.db", commit(&inbox, || operator.write(|turn| turn.prove()).map_err(|why| why.text)));
+        verdicts.tell(
+            "inbox.db",
+            commit(&inbox, || {
+                operator.write(|turn| turn.prove()).map_err(|why| why.text)
+            }),
+        );
         let reader = operator.read()?;
         // Shared outboxes are checked below, with the settings that were just read.
         for mut source in operator.served_sources(&reader, None, Timeout::Full)? {
@@ -76,11 +93,15 @@ impl Request for Check {
                 source.check(&mut verdicts);
             }
         }
-        if let Some(Err(error)) = operator.dispatcher.as_ref().map(ToDispatcher::sync_opt_outs) {
+        if let Some(Err(error)) = operator
+            .dispatcher
+            .as_ref()
+            .map(ToDispatcher::sync_opt_outs)
+        {
             verdicts.add(Grade::Bad, "opt-outs", error.to_string());
         }
-        let problems =
-            Survey::new(settings, &reader, operator.dispatcher.as_ref()).all(&inbox::sources(&reader)?)?;
+        let problems = Survey::new(settings, &reader, operator.dispatcher.as_ref())
+            .all(&inbox::sources(&reader)?)?;
         jobs::check(&mut verdicts, &reader)?;
         drop(reader);
         super::event_webhook::check(&mut verdicts, settings, &problems);
@@ -91,7 +112,9 @@ impl Request for Check {
         for warning in super::volumes::warnings(&operator.settings) {
             verdicts.add(Grade::Warning, "volume", warning);
         }
-        if problems.iter().all(|problem| problem.kind != ProblemKind::BackupMissing)
+        if problems
+            .iter()
+            .all(|problem| problem.kind != ProblemKind::BackupMissing)
             && let Some(age_ms) = last_backup::age_ms(state_dir)
         {
             verdicts.add(
@@ -110,9 +133,18 @@ impl Request for Check {
             )
         };
         verdicts.add(grade, "clock", text);
-        problems.iter().for_each(|problem| verdicts.add_problem(problem));
+        problems
+            .iter()
+            .for_each(|problem| verdicts.add_problem(problem));
         for one in &settings.destinations {
-            destination(self, &mut verdicts, operator, &obstacles, one, read.is_some());
+            destination(
+                self,
+                &mut verdicts,
+                operator,
+                &obstacles,
+                one,
+                read.is_some(),
+            );
         }
         super::doubtful_settings::check_destinations(&mut verdicts, settings);
         super::doubtful_settings::check_values(&mut verdicts, settings);
@@ -125,8 +157,13 @@ impl Request for Check {
 }
 
 impl Check {
-    /// Loads the settings and secrets as a starting agent would. `None` if they are invalid, or only the service can read them.
-    pub(super) fn read_again(&self, operator: &Operator, verdicts: &mut Verdicts) -> Option<Settings> {
+    /// Loads the settings and secrets as a starting agent would. `None` if they are invalid, or
+    /// only the service can read them.
+    pub(super) fn read_again(
+        &self,
+        operator: &Operator,
+        verdicts: &mut Verdicts,
+    ) -> Option<Settings> {
         let old = &operator.settings;
         let is_running = old.with_secrets;
         if let Some(file) = self.file.as_ref().filter(|file| **file != old.file) {
@@ -149,10 +186,16 @@ impl Check {
                 return Some(new);
             }
             Err(error) if !is_running && Settings::is_valid_outside_service(&old.file_as_named) => {
-                error.to_string().lines().for_each(|line| verdicts.add(Grade::Warning, "secrets", line));
+                error
+                    .to_string()
+                    .lines()
+                    .for_each(|line| verdicts.add(Grade::Warning, "secrets", line));
             }
             Err(error) => {
-                error.to_string().lines().for_each(|line| verdicts.add(Grade::Bad, "settings", line));
+                error
+                    .to_string()
+                    .lines()
+                    .for_each(|line| verdicts.add(Grade::Bad, "settings", line));
                 let text = if is_running {
                     "the agent is running, but could not restart"
                 } else {
@@ -170,7 +213,10 @@ fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<Str
     let begun = clock::mono();
     write()?;
     let ms = clock::mono().saturating_duration_since(begun).as_secs_f64() * 1_000.0;
-    Ok(format!("{}: a synced commit took {ms:.1} ms", path.display()))
+    Ok(format!(
+        "{}: a synced commit took {ms:.1} ms",
+        path.display()
+    ))
 }
 
 fn prove_outbox(path: &Path) -> Result<(), String> {
@@ -183,7 +229,10 @@ fn prove_outbox(path: &Path) -> Result<(), String> {
 
 fn free(state_dir: &Path) -> Result<String, String> {
     let Some(free) = disk::free_bytes(state_dir) else {
-        return Err(format!("{}: cannot determine the free disk space", state_dir.display()));
+        return Err(format!(
+            "{}: cannot determine the free disk space",
+            state_dir.display()
+        ));
     };
     let text = format!("{} MiB free in {}", free >> 20, state_dir.display());
     if free < disk::FREE_MIN {
@@ -207,19 +256,30 @@ fn destination(
     let what = format!("destination {}", destination.name);
     if !with_secrets {
         // A login without its password could lock the account.
-        verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
+        verdicts.add(
+            Grade::Warning,
+            &what,
+            "not tested, because its credentials could not be read",
+        );
         return false;
     }
     let vendor = adapters::build(destination);
     let found = vendor.clone().and_then(|vendor| vendor.probe());
     match found.as_deref() {
-        Ok(adapters::TEST_CREDENTIALS) => verdicts.add(Grade::Warning, &what, adapters::TEST_CREDENTIALS),
-        _ => verdicts.tell(&what, found.clone().map_err(|why| reason::detail(&why).to_owned())),
+        Ok(adapters::TEST_CREDENTIALS) => {
+            verdicts.add(Grade::Warning, &what, adapters::TEST_CREDENTIALS)
+        }
+        _ => verdicts.tell(
+            &what,
+            found.clone().map_err(|why| reason::detail(&why).to_owned()),
+        ),
     }
     if let Some(text) = super::check_account::unlisted_codes(operator, destination) {
         verdicts.add(Grade::Warning, &what, text);
     }
-    let (Ok(vendor), Ok(_)) = (vendor, found) else { return false };
+    let (Ok(vendor), Ok(_)) = (vendor, found) else {
+        return false;
+    };
     let status = obstacles.of(&destination.name);
     super::check_account::try_now(operator, &status, request.destination.is_some());
     if let Some((grade, text)) = super::check_account::balance(destination, vendor.as_ref()) {

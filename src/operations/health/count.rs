@@ -1,5 +1,5 @@
-//! Counts the backlog. Counting a million messages takes half a second, and every open page polls every few seconds, so a large count is
-//! cached for ten times as long as it took.
+//! Counts the backlog. Counting a million messages takes half a second, and every open page polls
+//! every few seconds, so a large count is cached for ten times as long as it took.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
@@ -35,8 +35,16 @@ pub(crate) struct LastDay(Mutex<Option<(Instant, DayCounts)>>);
 
 impl Operator {
     /// Today's row of `v_day`.
-    pub(crate) fn count_today(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<DayCounts> {
-        let mut last = self.last_day.0.lock().unwrap_or_else(PoisonError::into_inner);
+    pub(crate) fn count_today(
+        &self,
+        reader: &Connection,
+        now_ms: i64,
+    ) -> rusqlite::Result<DayCounts> {
+        let mut last = self
+            .last_day
+            .0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let begun = clock::mono();
         if let Some((_, counts)) = last.filter(|(until, _)| begun < *until) {
             return Ok(counts);
@@ -50,36 +58,65 @@ impl Operator {
 
     /// Counts the backlog. Concurrent callers share a cached count.
     pub fn count(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Count> {
-        let mut last = self.last_count.0.lock().unwrap_or_else(PoisonError::into_inner);
-        // One snapshot: a message that goes from SENDING back to PENDING must be in one of the counts.
-        let _snapshot = reader.is_autocommit().then(|| reader.unchecked_transaction()).transpose()?;
+        let mut last = self
+            .last_count
+            .0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        // One snapshot: a message that goes from SENDING back to PENDING must be in one of the
+        // counts.
+        let _snapshot = reader
+            .is_autocommit()
+            .then(|| reader.unchecked_transaction())
+            .transpose()?;
         let begun = clock::mono();
         if let Some((_, count)) = last.as_ref().filter(|(until, _)| begun < *until)
             && !is_falsely_idle(count, reader, self, now_ms)?
         {
             return Ok(count.clone());
         }
-        let count =
-            Count { loads: inbox::loads(reader, now_ms)?, for_clock: inbox::wait_for_clock(reader, now_ms)? };
-        let is_large =
-            count.loads.iter().map(|(_, load)| load.waiting + load.later).sum::<u32>() > CACHE_THRESHOLD;
+        let count = Count {
+            loads: inbox::loads(reader, now_ms)?,
+            for_clock: inbox::wait_for_clock(reader, now_ms)?,
+        };
+        let is_large = count
+            .loads
+            .iter()
+            .map(|(_, load)| load.waiting + load.later)
+            .sum::<u32>()
+            > CACHE_THRESHOLD;
         let end = clock::mono();
-        *last = is_large.then(|| (end + 10 * end.saturating_duration_since(begun), count.clone()));
+        *last = is_large.then(|| {
+            (
+                end + 10 * end.saturating_duration_since(begun),
+                count.clone(),
+            )
+        });
         Ok(count)
     }
 }
 
-/// Whether a cached count says that nothing is due although something is. `drain` relies on that answer.
+/// Whether a cached count says that nothing is due although something is. `drain` relies on that
+/// answer.
 fn is_falsely_idle(
     cached: &Count,
     reader: &Connection,
     operator: &Operator,
     now_ms: i64,
 ) -> rusqlite::Result<bool> {
-    if cached.loads.iter().any(|(_, load)| load.waiting + load.sending > 0) {
+    if cached
+        .loads
+        .iter()
+        .any(|(_, load)| load.waiting + load.sending > 0)
+    {
         return Ok(false);
     }
-    let cached_next_ms = cached.loads.iter().filter_map(|(_, load)| load.next_ms).min().unwrap_or(i64::MAX);
+    let cached_next_ms = cached
+        .loads
+        .iter()
+        .filter_map(|(_, load)| load.next_ms)
+        .min()
+        .unwrap_or(i64::MAX);
     for destination in &operator.settings.destinations {
         let next_ms = inbox::next_due_ms(reader, &DestinationName::new(&destination.name))?;
         if next_ms.is_some_and(|next_ms| next_ms <= now_ms || next_ms < cached_next_ms) {

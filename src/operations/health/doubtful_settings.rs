@@ -15,7 +15,11 @@ const DEPENDENT_KEYS: [(&str, &[&str], &[&str]); 5] = [
     ("alert", &["proxy", "ca_file"], &["webhook", "heartbeat"]),
     ("alert", &["heartbeat_interval"], &["heartbeat"]),
     ("alert", &["command_timeout"], &["command"]),
-    ("events", &["secret", "timeout", "proxy", "ca_file"], &["webhook"]),
+    (
+        "events",
+        &["secret", "timeout", "proxy", "ca_file"],
+        &["webhook"],
+    ),
 ];
 
 pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
@@ -27,7 +31,9 @@ pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
     warnings.extend(sample_senders(&file));
     warnings.extend(settings.references().iter().filter_map(pasted_secret));
 
-    warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, "settings", text));
+    warnings
+        .into_iter()
+        .for_each(|text| verdicts.add(Grade::Warning, "settings", text));
 }
 
 fn ignored_keys(file: &Table, settings: &Settings) -> Vec<String> {
@@ -48,9 +54,12 @@ fn ignored_keys(file: &Table, settings: &Settings) -> Vec<String> {
         };
         if !needed.iter().any(is_set) {
             let ignored = keys.iter().copied().filter(is_set);
-            warnings.extend(
-                ignored.map(|key| format!("[{section}].{key} is ignored without {}", needed.join(" or "))),
-            );
+            warnings.extend(ignored.map(|key| {
+                format!(
+                    "[{section}].{key} is ignored without {}",
+                    needed.join(" or ")
+                )
+            }));
         }
     }
     warnings
@@ -65,17 +74,22 @@ fn pasted_values(place: &str, key: &str, value: &Value, warnings: &mut Vec<Strin
         }
         Value::Array(values) => {
             for value in values {
-                let name = value.get("name").and_then(Value::as_str).filter(|_| place.ends_with(']'));
+                let name = value
+                    .get("name")
+                    .and_then(Value::as_str)
+                    .filter(|_| place.ends_with(']'));
                 let place = name.map_or(place.to_owned(), |name| format!("{place} {name}"));
                 pasted_values(&place, key, value, warnings);
             }
         }
-        Value::String(text) if is_placeholder(text) => warnings.push(format!("{place} {PLACEHOLDER}")),
+        Value::String(text) if is_placeholder(text) => {
+            warnings.push(format!("{place} {PLACEHOLDER}"))
+        }
         Value::String(text) if !FREE_TEXT.contains(&key) => {
-            warnings.extend(
-                invisible::in_value(text)
-                    .map(|stray| format!("{place} has {stray}, which counts as part of the value")),
-            );
+            warnings
+                .extend(invisible::in_value(text).map(|stray| {
+                    format!("{place} has {stray}, which counts as part of the value")
+                }));
         }
         _ => {}
     }
@@ -93,12 +107,23 @@ fn is_placeholder(text: &str) -> bool {
 /// The manual's numbers are right for a mock vendor.
 fn sample_senders(file: &Table) -> Vec<String> {
     let warning = |destination: &Value| {
-        let text = |key: &str| destination.get(key).and_then(Value::as_str).unwrap_or_default();
+        let text = |key: &str| {
+            destination
+                .get(key)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+        };
         let is_mock = is_match!(r"://(127\.|localhost|\[::1\])", text("url"));
         let is_sample = ["0212345678", "+12025550100"].contains(&text("from"));
-        (is_sample && !is_mock).then(|| format!("[destination] {}.from {PLACEHOLDER}", text("name")))
+        (is_sample && !is_mock)
+            .then(|| format!("[destination] {}.from {PLACEHOLDER}", text("name")))
     };
-    file.get("destination").and_then(Value::as_array).into_iter().flatten().filter_map(warning).collect()
+    file.get("destination")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten()
+        .filter_map(warning)
+        .collect()
 }
 
 /// A secret that cannot be read has a verdict of its own.
@@ -133,7 +158,11 @@ pub(super) fn check_routes(verdicts: &mut Verdicts, settings: &Settings) {
 pub(super) fn check_templates(verdicts: &mut Verdicts, settings: &Settings) {
     for template in &settings.templates {
         if let Some(warning) = kakao::partial_audience(&template.content) {
-            verdicts.add(Grade::Warning, &format!("template {}", template.name), warning.text);
+            verdicts.add(
+                Grade::Warning,
+                &format!("template {}", template.name),
+                warning.text,
+            );
         }
     }
 }

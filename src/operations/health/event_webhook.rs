@@ -5,16 +5,28 @@ use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::service::event_webhook::Endpoint;
 
-/// Connects to the receiver, unless it is known to fail. A failure is only a warning, because sending does not depend on it.
+/// Connects to the receiver, unless it is known to fail. A failure is only a warning, because
+/// sending does not depend on it.
 pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings, problems: &[Problem]) {
-    let Some(webhook) = &settings.events.webhook else { return };
+    let Some(webhook) = &settings.events.webhook else {
+        return;
+    };
     let (grade, text) = match settings.with_secrets.then(|| Endpoint::new(webhook)) {
         Some(Err(unusable)) => (Grade::Bad, unusable),
-        _ if problems.iter().any(|problem| problem.kind == ProblemKind::EventWebhookFailing) => return,
-        None => (Grade::Warning, "not tested, because its secret could not be read".into()),
-        Some(Ok(endpoint)) => {
-            endpoint.probe().map_or_else(|why| (Grade::Warning, why), |connected| (Grade::Ok, connected))
+        _ if problems
+            .iter()
+            .any(|problem| problem.kind == ProblemKind::EventWebhookFailing) =>
+        {
+            return;
         }
+        None => (
+            Grade::Warning,
+            "not tested, because its secret could not be read".into(),
+        ),
+        Some(Ok(endpoint)) => endpoint.probe().map_or_else(
+            |why| (Grade::Warning, why),
+            |connected| (Grade::Ok, connected),
+        ),
     };
     verdicts.add(grade, "event webhook", text);
 }

@@ -1,5 +1,5 @@
-//! `check DESTINATION --send-to NUMBER`: proves an account with one ordinary, recorded message. No verdict has a secret, the number or
-//! the text, so that the output can go into a bug report.
+//! `check DESTINATION --send-to NUMBER`: proves an account with one ordinary, recorded message. No
+//! verdict has a secret, the number or the text, so that the output can go into a bug report.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -64,16 +64,28 @@ impl AlimtalkTrial {
         destination: &DestinationSettings,
         templates: &[Template],
     ) -> Result<(Value, Class), Refusal> {
-        let invalid = |why: &str| Refusal::new(Kind::BadData, format!("the Alimtalk cannot be tried: {why}"));
+        let invalid = |why: &str| {
+            Refusal::new(
+                Kind::BadData,
+                format!("the Alimtalk cannot be tried: {why}"),
+            )
+        };
         if !destination.capabilities().kakao_channel {
-            return Err(invalid(&format!("{} has no `kakao_channel`", destination.name)));
+            return Err(invalid(&format!(
+                "{} has no `kakao_channel`",
+                destination.name
+            )));
         }
         let reference = json!({"template": self.template, "variables": self.variables}).to_string();
         let expanded = content::expand(&reference, templates)
             .map_err(|error| invalid(reason::detail(&error.reason)))?
             .filter(|expanded| expanded.content.alimtalk.is_some())
             .ok_or_else(|| invalid("the template has no `alimtalk`"))?;
-        let class = if expanded.is_advertising { Class::Advertising } else { Class::Transactional };
+        let class = if expanded.is_advertising {
+            Class::Advertising
+        } else {
+            Class::Transactional
+        };
         Ok((json!({"alimtalk": expanded.content.alimtalk}), class))
     }
 }
@@ -104,8 +116,12 @@ impl Request for BeginContact {
         let code = fingerprint::random::<8>();
         let (payload, class) = match &self.alimtalk {
             Some(trial) => trial.content(destination, &operator.settings.templates)?,
-            // The code makes the text new, so that neither `same_text` nor the vendor takes it for a repeat.
-            None => (json!({"text": format!("Onceward test {code:.8}")}), Class::Transactional),
+            // The code makes the text new, so that neither `same_text` nor the vendor takes it for
+            // a repeat.
+            None => (
+                json!({"text": format!("Onceward test {code:.8}")}),
+                Class::Transactional,
+            ),
         };
         let mut verdicts = Verdicts::default();
         // It says so if the agent does not use what the file has now.
@@ -120,7 +136,10 @@ impl Request for BeginContact {
                 .map_err(|why| reason::detail(why).to_owned()),
         );
         if login.is_err() {
-            return Ok(Begun { verdicts, follow: None });
+            return Ok(Begun {
+                verdicts,
+                follow: None,
+            });
         }
         let deadline_ms = clock::wall_ms() + DEADLINE_MS;
         let message = NewMessage {
@@ -136,11 +155,16 @@ impl Request for BeginContact {
             expires_at_ms: Some(deadline_ms),
             traceparent: None,
         };
-        let message_id = match (Enqueue { messages: vec![message] }).answer(operator, who)?.messages.remove(0)
+        let message_id = match (Enqueue {
+            messages: vec![message],
+        })
+        .answer(operator, who)?
+        .messages
+        .remove(0)
         {
-            Put::New { message_id, .. } | Put::Same { message_id } | Put::OtherContent { message_id } => {
-                message_id
-            }
+            Put::New { message_id, .. }
+            | Put::Same { message_id }
+            | Put::OtherContent { message_id } => message_id,
             Put::Bad { field, why } => {
                 return Err(Refusal::new(
                     Kind::BadData,
@@ -154,7 +178,14 @@ impl Request for BeginContact {
             dispatcher.send(Event::TryNow(Some(destination.name.clone())));
         }
         verdicts.add(Grade::Ok, "message", format!("{message_id} is queued"));
-        Ok(Begun { verdicts, follow: Some(FollowContact { message_id, deadline_ms, has_test_credentials }) })
+        Ok(Begun {
+            verdicts,
+            follow: Some(FollowContact {
+                message_id,
+                deadline_ms,
+                has_test_credentials,
+            }),
+        })
     }
 }
 
@@ -169,7 +200,10 @@ fn destination<'a>(operator: &'a Operator, name: &str) -> Result<&'a Destination
             "the agent is not running, and only the agent sends messages. Start it first",
         ));
     }
-    operator.settings.destination(name).ok_or_else(|| operator.no_destination(name))
+    operator
+        .settings
+        .destination(name)
+        .ok_or_else(|| operator.no_destination(name))
 }
 
 /// What is stored about the message.
@@ -189,9 +223,12 @@ impl Request for FollowContact {
     type Answer = Option<Verdicts>;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Option<Verdicts>, Refusal> {
-        let Some(progress) = self.progress(operator)? else { return Ok(None) };
+        let Some(progress) = self.progress(operator)? else {
+            return Ok(None);
+        };
         if progress.record.status.is_waiting() && progress.record.doubt.is_none() {
-            // It must not arrive some time after the check has failed. If it was claimed meanwhile, it is followed further.
+            // It must not arrive some time after the check has failed. If it was claimed meanwhile,
+            // it is followed further.
             let cancel = Change {
                 action: Action::Cancel,
                 messages: vec![self.message_id.clone()],
@@ -201,19 +238,26 @@ impl Request for FollowContact {
                 return Ok(None);
             }
         }
-        let (mut verdicts, vendor) =
-            (Verdicts::default(), adapters::build(progress.destination).map_err(Refusal::try_again)?);
+        let (mut verdicts, vendor) = (
+            Verdicts::default(),
+            adapters::build(progress.destination).map_err(Refusal::try_again)?,
+        );
         progress.judge_senders(&mut verdicts);
         if progress.judge_acceptance(&mut verdicts) {
             if self.has_test_credentials {
-                verdicts.add(Grade::Warning, REPORT, "test credentials have no reports, lookup or balance");
+                verdicts.add(
+                    Grade::Warning,
+                    REPORT,
+                    "test credentials have no reports, lookup or balance",
+                );
                 return Ok(Some(verdicts));
             }
             progress.judge_report(&mut verdicts);
             progress.judge_lookup(vendor.as_ref(), &mut verdicts);
         }
         let balance = check_account::balance(progress.destination, vendor.as_ref());
-        let (grade, text) = balance.unwrap_or((Grade::Ok, "the vendor offers none to read".to_owned()));
+        let (grade, text) =
+            balance.unwrap_or((Grade::Ok, "the vendor offers none to read".to_owned()));
         verdicts.add(grade, BALANCE, text);
         Ok(Some(verdicts))
     }
@@ -223,24 +267,33 @@ impl FollowContact {
     /// `None` while waiting could still change a verdict.
     fn progress<'a>(&self, operator: &'a Operator) -> Result<Option<Progress<'a>>, Refusal> {
         let (reader, now_ms) = (operator.read()?, clock::wall_ms());
-        let Some(record) = inbox::records(&reader, &inbox::named(&reader, &self.message_id, None)?)?.pop()
+        let Some(record) =
+            inbox::records(&reader, &inbox::named(&reader, &self.message_id, None)?)?.pop()
         else {
             let is_overdue = now_ms > self.deadline_ms;
             return if is_overdue {
-                Err(Refusal::try_again("the agent has not taken the message. See `onceward status`"))
+                Err(Refusal::try_again(
+                    "the agent has not taken the message. See `onceward status`",
+                ))
             } else {
                 Ok(None)
             };
         };
-        let (name, rows) = (record.message.destination.as_str(), inbox::destinations(&reader)?);
+        let (name, rows) = (
+            record.message.destination.as_str(),
+            inbox::destinations(&reader)?,
+        );
         let progress = Progress {
             destination: destination(operator, name)?,
             attempts: inbox::attempts(&reader, record.id)?,
             reports: inbox::reports(&reader, &record.message.message_id)?,
-            is_paused: rows
+            is_paused: rows.iter().any(|row| {
+                row.paused_at_ms.is_some() && [name, "ALL"].contains(&row.name.as_str())
+            }),
+            report_error: rows
                 .iter()
-                .any(|row| row.paused_at_ms.is_some() && [name, "ALL"].contains(&row.name.as_str())),
-            report_error: rows.iter().find(|row| row.name == name).and_then(|row| row.reports.clone()),
+                .find(|row| row.name == name)
+                .and_then(|row| row.reports.clone()),
             record,
         };
         let is_refused = progress
@@ -265,17 +318,26 @@ impl FollowContact {
 impl Progress<'_> {
     fn report_wait(&self) -> Duration {
         let can = self.destination.capabilities();
-        let poll = can.poll_reports.or(can.follow_up.map(|rule| rule.after)).filter(|_| !can.webhook);
+        let poll = can
+            .poll_reports
+            .or(can.follow_up.map(|rule| rule.after))
+            .filter(|_| !can.webhook);
         REPORT_WAIT + poll.unwrap_or_default()
     }
 
     /// Why the vendor or a network has refused the sender.
     fn sender_refusal(&self) -> Option<&str> {
-        let of_attempts =
-            self.attempts.iter().map(|one| (one.reason_code, one.reason.as_deref().map(reason::detail)));
-        let mut all =
-            of_attempts.chain(self.reports.iter().map(|one| (one.reason_code, one.text.as_deref())));
-        all.find(|(code, _)| *code == Some(ReasonCode::InvalidSender))?.1
+        let of_attempts = self
+            .attempts
+            .iter()
+            .map(|one| (one.reason_code, one.reason.as_deref().map(reason::detail)));
+        let mut all = of_attempts.chain(
+            self.reports
+                .iter()
+                .map(|one| (one.reason_code, one.text.as_deref())),
+        );
+        all.find(|(code, _)| *code == Some(ReasonCode::InvalidSender))?
+            .1
     }
 
     /// One message proves either the sender number or the Kakao channel.
@@ -298,47 +360,54 @@ impl Progress<'_> {
     fn judge_alimtalk(&self, verdicts: &mut Verdicts) {
         let (grade, text) = match self.sender_refusal() {
             Some(why) => (Grade::Bad, why),
-            None if self.record.delivery.as_deref() == Some("DELIVERED") => {
-                (Grade::Ok, "Kakao accepted the channel and the template. The fallback was not tried")
-            }
-            None => {
-                (Grade::Warning, "not proven, because only a delivered message shows that Kakao accepts it")
-            }
+            None if self.record.delivery.as_deref() == Some("DELIVERED") => (
+                Grade::Ok,
+                "Kakao accepted the channel and the template. The fallback was not tried",
+            ),
+            None => (
+                Grade::Warning,
+                "not proven, because only a delivered message shows that Kakao accepts it",
+            ),
         };
         verdicts.add(grade, ALIMTALK, text);
     }
 
     fn judge_sender_number(&self, verdicts: &mut Verdicts) {
         let (grade, text) = match self.sender_refusal() {
-            Some(why) => {
-                (Grade::Bad, format!("{why}. Register the number with the vendor, or correct `from`"))
-            }
-            None if self.record.delivery.as_deref() == Some("DELIVERED") => {
-                (Grade::Ok, "the vendor and the network accepted it".to_owned())
-            }
+            Some(why) => (
+                Grade::Bad,
+                format!("{why}. Register the number with the vendor, or correct `from`"),
+            ),
+            None if self.record.delivery.as_deref() == Some("DELIVERED") => (
+                Grade::Ok,
+                "the vendor and the network accepted it".to_owned(),
+            ),
             None => (
                 Grade::Warning,
-                "not proven, because only a delivered message shows that it is registered".to_owned(),
+                "not proven, because only a delivered message shows that it is registered"
+                    .to_owned(),
             ),
         };
         verdicts.add(grade, SENDER, text);
     }
 
     fn judge_acceptance(&self, verdicts: &mut Verdicts) -> bool {
-        let why = self
-            .record
-            .reason
-            .as_deref()
-            .or(self.attempts.last().and_then(|attempt| attempt.reason.as_deref()));
+        let why = self.record.reason.as_deref().or(self
+            .attempts
+            .last()
+            .and_then(|attempt| attempt.reason.as_deref()));
         let why = why.map_or("its deadline has passed", reason::detail);
         let (grade, text) = match self.record.status {
             Status::Sent => (Grade::Ok, "the vendor accepted the message".to_owned()),
-            _ if self.sender_refusal().is_some() => {
-                (Grade::Warning, "not tested, because the sender was refused".to_owned())
-            }
+            _ if self.sender_refusal().is_some() => (
+                Grade::Warning,
+                "not tested, because the sender was refused".to_owned(),
+            ),
             Status::Error => (
                 Grade::Bad,
-                format!("the outcome is unknown: {why}. Check `url` and `timeout`, and see `onceward show`"),
+                format!(
+                    "the outcome is unknown: {why}. Check `url` and `timeout`, and see `onceward show`"
+                ),
             ),
             _ if self.record.doubt.is_some() => (
                 Grade::Bad,
@@ -346,14 +415,18 @@ impl Progress<'_> {
                     "the outcome is unknown: {why}. It may be retried until its deadline; see `onceward show`"
                 ),
             ),
-            Status::Failed => (Grade::Bad, format!("the vendor rejected the message: {why}")),
+            Status::Failed => (
+                Grade::Bad,
+                format!("the vendor rejected the message: {why}"),
+            ),
             Status::Skipped => (
                 Grade::Bad,
                 format!("not sent: {why}. See `onceward suppress list` and `allowed_recipients`"),
             ),
-            Status::Pending if self.is_paused => {
-                (Grade::Bad, "not sent, because sending is paused. Run `onceward resume`".to_owned())
-            }
+            Status::Pending if self.is_paused => (
+                Grade::Bad,
+                "not sent, because sending is paused. Run `onceward resume`".to_owned(),
+            ),
             _ => (Grade::Bad, format!("not sent: {why}")),
         };
         verdicts.add(grade, ACCEPTANCE, text);
@@ -362,7 +435,11 @@ impl Progress<'_> {
 
     fn judge_report(&self, verdicts: &mut Verdicts) {
         let can = self.destination.capabilities();
-        let said = self.reports.last().and_then(|report| report.text.as_deref()).unwrap_or_default();
+        let said = self
+            .reports
+            .last()
+            .and_then(|report| report.text.as_deref())
+            .unwrap_or_default();
         let seconds = self.report_wait().as_secs();
         let (grade, text) = match (self.record.delivery.as_deref(), &self.report_error) {
             (Some("DELIVERED"), _) => (Grade::Ok, "the vendor reported the message as delivered".to_owned()),

@@ -52,8 +52,11 @@ fn warnings(job: &Job) -> Vec<JobWarning> {
         codes.insert(job_warning::NEVER_PRINTED.to_owned(), job.since_ms);
     }
 
-    let warning =
-        |(code, at_ms): (String, i64)| JobWarning { text: job_warning::explain(&code), code, at_ms };
+    let warning = |(code, at_ms): (String, i64)| JobWarning {
+        text: job_warning::explain(&code),
+        code,
+        at_ms,
+    };
     codes.into_iter().map(warning).collect()
 }
 
@@ -76,7 +79,10 @@ pub(crate) fn check(verdicts: &mut Verdicts, inbox: &Connection) -> rusqlite::Re
 fn state(job: &Job, problems: &[Problem]) -> &'static str {
     if job.failure.is_some() {
         "FAILED"
-    } else if problems.iter().any(|one| one.kind == ProblemKind::JobOverdue && one.subject == job.name) {
+    } else if problems
+        .iter()
+        .any(|one| one.kind == ProblemKind::JobOverdue && one.subject == job.name)
+    {
         "OVERDUE"
     } else if job.is_new && job.command == jobs::ENQUEUE {
         "NEW"

@@ -1,4 +1,5 @@
-//! `check --ledger`: proves that every message is in exactly one state, and that inbox and outboxes agree.
+//! `check --ledger`: proves that every message is in exactly one state, and that inbox and outboxes
+//! agree.
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -9,8 +10,8 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::queries::ledger;
 
-/// Compares every row of the inbox and of each outbox (where agents share one, this agent's). Takes about a second for 100,000
-/// messages.
+/// Compares every row of the inbox and of each outbox (where agents share one, this agent's). Takes
+/// about a second for 100,000 messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ledger {}
@@ -54,26 +55,44 @@ impl Request for Ledger {
             findings.add("The vendor has accepted a message more than once.", &id);
         }
         for id in ledger::stuck(&reader)? {
-            findings
-                .add("A message is blocked by its ordering_key, but no earlier message has that key.", &id);
+            findings.add(
+                "A message is blocked by its ordering_key, but no earlier message has that key.",
+                &id,
+            );
         }
         let mut late = 0;
         for mut source in operator.served_sources(&reader, None, Timeout::Short)? {
             late += compare(&reader, source.as_mut(), &mut findings)?;
         }
-        let total = words::count(messages.iter().map(|(_, count)| count).sum(), "message", "messages");
+        let total = words::count(
+            messages.iter().map(|(_, count)| count).sum(),
+            "message",
+            "messages",
+        );
         let agree = findings.0.is_empty();
-        let end = if agree { "Inbox and outboxes agree." } else { "Inconsistencies were found." };
+        let end = if agree {
+            "Inbox and outboxes agree."
+        } else {
+            "Inconsistencies were found."
+        };
         let mut text = format!("{total}, each in exactly one state. {end}");
         if late > 0 {
-            text +=
-                &format!(" {} not up to date yet.", words::count(late, "outbox row is", "outbox rows are"));
+            text += &format!(
+                " {} not up to date yet.",
+                words::count(late, "outbox row is", "outbox rows are")
+            );
         }
-        Ok(Books { text, agree, messages, findings: findings.0 })
+        Ok(Books {
+            text,
+            agree,
+            messages,
+            findings: findings.0,
+        })
     }
 }
 
-/// Checks the statuses in an outbox against the inbox. Returns the number that are not written back yet.
+/// Checks the statuses in an outbox against the inbox. Returns the number that are not written back
+/// yet.
 fn compare(
     reader: &Connection,
     source: &mut dyn SourceStore,
@@ -85,24 +104,38 @@ fn compare(
         let page = match source.page(after, PAGE) {
             Ok(page) => page,
             Err(error) => {
-                findings.add(&format!("The comparison with {outbox} is incomplete: {error}."), name);
+                findings.add(
+                    &format!("The comparison with {outbox} is incomplete: {error}."),
+                    name,
+                );
                 return Ok(late);
             }
         };
-        let Some((last, ..)) = page.rows.last() else { return Ok(late) };
+        let Some((last, ..)) = page.rows.last() else {
+            return Ok(late);
+        };
         after = *last;
         for (_, key, message_id, status) in &page.rows {
             let is_with_its_program = status == "PENDING" || status == "PUBLISHING";
             match ledger::entry(reader, name, key, message_id)? {
                 _ if is_with_its_program => {}
                 None if status == "PUBLISHED" => {
-                    findings
-                        .add(&format!("A message is in {outbox}, but missing from the inbox."), message_id);
+                    findings.add(
+                        &format!("A message is in {outbox}, but missing from the inbox."),
+                        message_id,
+                    );
                 }
                 None => {} // finished, and deleted by retention
-                Some(entry) if entry.change.is_some_and(|change| change > page.last_change) => late += 1,
-                Some(entry) if entry.status.in_outbox() != status || entry.message_id != *message_id => {
-                    findings.add(&format!("The inbox and {outbox} show different statuses."), message_id);
+                Some(entry) if entry.change.is_some_and(|change| change > page.last_change) => {
+                    late += 1
+                }
+                Some(entry)
+                    if entry.status.in_outbox() != status || entry.message_id != *message_id =>
+                {
+                    findings.add(
+                        &format!("The inbox and {outbox} show different statuses."),
+                        message_id,
+                    );
                 }
                 Some(_) => {}
             }
@@ -117,9 +150,11 @@ impl Findings {
     fn add(&mut self, text: &str, example: &str) {
         match self.0.iter_mut().find(|known| known.text == text) {
             Some(known) => known.count += 1,
-            None => {
-                self.0.push(Finding { text: text.to_owned(), count: 1, example: Some(example.to_owned()) })
-            }
+            None => self.0.push(Finding {
+                text: text.to_owned(),
+                count: 1,
+                example: Some(example.to_owned()),
+            }),
         }
     }
 }

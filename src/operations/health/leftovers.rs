@@ -33,7 +33,11 @@ pub(super) fn check(
     }
 
     let state_dir = &settings.agent.state_dir;
-    let folders = [state_dir.join("inbox"), state_dir.join("outbox"), files::folder(state_dir)];
+    let folders = [
+        state_dir.join("inbox"),
+        state_dir.join("outbox"),
+        files::folder(state_dir),
+    ];
     let old = Vec::from_iter(folders.iter().flat_map(|folder| old_files(folder)));
     if !old.is_empty() {
         let text = format!(

@@ -1,4 +1,5 @@
-//! `status --check`: whether anything stops all sending. It counts no messages, so it costs the same with any backlog.
+//! `status --check`: whether anything stops all sending. It counts no messages, so it costs the
+//! same with any backlog.
 
 use serde::{Deserialize, Serialize};
 
@@ -23,8 +24,10 @@ impl Request for WhyStopped {
         }
 
         let destinations = &operator.settings.destinations;
-        let is_paused = |name: &str| obstacles.of(name).state == DestinationCondition::Paused.as_str();
-        let are_all_paused = !destinations.is_empty() && destinations.iter().all(|one| is_paused(&one.name));
+        let is_paused =
+            |name: &str| obstacles.of(name).state == DestinationCondition::Paused.as_str();
+        let are_all_paused =
+            !destinations.is_empty() && destinations.iter().all(|one| is_paused(&one.name));
         Ok(are_all_paused.then(|| "Every destination is paused.".to_owned()))
     }
 }

@@ -1,6 +1,7 @@
 //! `metrics`: Prometheus metrics. Most come from `status`, and none scans old messages.
 //!
-//! Labels never contain values from applications: an unknown destination is `OTHER`. Counters keep the series of a removed destination.
+//! Labels never contain values from applications: an unknown destination is `OTHER`. Counters keep
+//! the series of a removed destination.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -63,14 +64,25 @@ impl Figures {
 
         let mut unfinished = Vec::new();
         for one in &overview.destinations {
-            unfinished.push((one.name.clone(), State::Pending, one.load.waiting + one.load.later));
+            unfinished.push((
+                one.name.clone(),
+                State::Pending,
+                one.load.waiting + one.load.later,
+            ));
             unfinished.push((one.name.clone(), State::Sending, one.load.sending));
         }
-        for state in State::ALL.into_iter().filter(|state| state.needs_a_person()) {
+        for state in State::ALL
+            .into_iter()
+            .filter(|state| state.needs_a_person())
+        {
             let counts = inbox::count(&reader, state)?;
             unfinished.extend(counts.into_iter().map(|(name, count)| (name, state, count)));
         }
-        let configured: BTreeSet<String> = settings.destinations.iter().map(|one| one.name.clone()).collect();
+        let configured: BTreeSet<String> = settings
+            .destinations
+            .iter()
+            .map(|one| one.name.clone())
+            .collect();
         let unfinished = by_state(
             &configured,
             "state",
@@ -80,33 +92,55 @@ impl Figures {
         // A starting agent changes labels and counts together.
         let snapshot = reader.unchecked_transaction()?;
         let labels = counters::labels(&snapshot)?.unwrap_or(configured);
-        let finished = by_state(&labels, "outcome", State::is_finished, counters::finished(&snapshot)?);
+        let finished = by_state(
+            &labels,
+            "outcome",
+            State::is_finished,
+            counters::finished(&snapshot)?,
+        );
         let enqueued = inbox::taken_over(&snapshot)?;
         drop(snapshot);
 
         let now_ms = clock::wall_ms();
-        let age = |since_ms: Option<i64>| since_ms.map_or(0.0, |ms| (now_ms - ms).max(0) as f64 / 1_000.0);
+        let age = |since_ms: Option<i64>| {
+            since_ms.map_or(0.0, |ms| (now_ms - ms).max(0) as f64 / 1_000.0)
+        };
         let each = |value: &dyn Fn(&DestinationStatus) -> f64| -> Vec<Series> {
-            let known = overview.destinations.iter().filter(|one| settings.destination(&one.name).is_some());
-            known.map(|one| (vec![("destination", one.name.clone())], value(one))).collect()
+            let known = overview
+                .destinations
+                .iter()
+                .filter(|one| settings.destination(&one.name).is_some());
+            known
+                .map(|one| (vec![("destination", one.name.clone())], value(one)))
+                .collect()
         };
         let has = |kind, subject: &str| {
-            overview.problems.iter().any(|one| one.kind == kind && one.subject == subject)
+            overview
+                .problems
+                .iter()
+                .any(|one| one.kind == kind && one.subject == subject)
         };
-        let is_paused =
-            |name: &str| has(ProblemKind::Paused, Scope::All.as_str()) || has(ProblemKind::Paused, name);
+        let is_paused = |name: &str| {
+            has(ProblemKind::Paused, Scope::All.as_str()) || has(ProblemKind::Paused, name)
+        };
         let source = |value: &dyn Fn(&SourceStatus) -> Option<f64>| -> Vec<Series> {
             let one = |one: &SourceStatus| Some((vec![("source", one.name.clone())], value(one)?));
             overview.sources.iter().filter_map(one).collect()
         };
         let files = |suffix: &str| -> Vec<Series> {
-            let size = |path: &Path| std::fs::metadata(db::beside(path, suffix)).map_or(0, |file| file.len());
-            [("inbox", inbox::path(state_dir)), ("outbox", sqlite::own_path(state_dir))]
-                .map(|(name, path)| (vec![("database", name.into())], size(&path) as f64))
-                .into()
+            let size = |path: &Path| {
+                std::fs::metadata(db::beside(path, suffix)).map_or(0, |file| file.len())
+            };
+            [
+                ("inbox", inbox::path(state_dir)),
+                ("outbox", sqlite::own_path(state_dir)),
+            ]
+            .map(|(name, path)| (vec![("database", name.into())], size(&path) as f64))
+            .into()
         };
-        let held =
-            obstacles.causes().map(|(reason, why)| (vec![("reason", reason.into())], flag(why.is_some())));
+        let held = obstacles
+            .causes()
+            .map(|(reason, why)| (vec![("reason", reason.into())], flag(why.is_some())));
         let versions = vec![
             ("version", env!("CARGO_PKG_VERSION").into()),
             ("sqlite_version", rusqlite::version().into()),
@@ -115,8 +149,16 @@ impl Figures {
 
         let mut page = Self(Vec::new());
         let mut gauge = |name, help, series| page.0.push((MetricType::Gauge, name, help, series));
-        gauge("build_info", "Versions of Onceward and its bundled SQLite.", vec![(versions, 1.0)]);
-        gauge("held", "1 if sending is suspended for this reason.", held.into());
+        gauge(
+            "build_info",
+            "Versions of Onceward and its bundled SQLite.",
+            vec![(versions, 1.0)],
+        );
+        gauge(
+            "held",
+            "1 if sending is suspended for this reason.",
+            held.into(),
+        );
         let labels = |one: &Problem| {
             vec![
                 ("kind", one.kind.as_str().into()),
@@ -125,8 +167,11 @@ impl Figures {
             ]
         };
         // A route can fail over to several fallbacks, and a series must not repeat.
-        let series: BTreeMap<_, _> =
-            overview.problems.iter().map(|one| (labels(one), f64::from(one.count.unwrap_or(1)))).collect();
+        let series: BTreeMap<_, _> = overview
+            .problems
+            .iter()
+            .map(|one| (labels(one), f64::from(one.count.unwrap_or(1))))
+            .collect();
         gauge(
             "problem",
             "Present while this problem lasts: the number of affected messages, or else 1.",
@@ -137,9 +182,15 @@ impl Figures {
             let is_ok = !overview.failing_threads.contains(&name);
             (vec![("thread", name)], flag(is_ok))
         });
-        gauge("thread_ok", "0 if a thread of this kind failed within the last two minutes.", threads.into());
+        gauge(
+            "thread_ok",
+            "0 if a thread of this kind failed within the last two minutes.",
+            threads.into(),
+        );
         let job_ages = |time_ms: fn(&JobStatus) -> Option<i64>| -> Vec<Series> {
-            let one = |job: &JobStatus| Some((vec![("name", job.name.clone())], age(Some(time_ms(job)?))));
+            let one = |job: &JobStatus| {
+                Some((vec![("name", job.name.clone())], age(Some(time_ms(job)?))))
+            };
             overview.jobs.iter().filter_map(one).collect()
         };
         gauge(
@@ -152,10 +203,22 @@ impl Figures {
             "Time since this job's last new message.",
             job_ages(|job| job.last_new_message_ms),
         );
-        gauge("messages", "Messages that are unfinished or need attention.", unfinished);
-        gauge("messages_due", "Queued messages that are due.", each(&|one| one.load.waiting.into()));
+        gauge(
+            "messages",
+            "Messages that are unfinished or need attention.",
+            unfinished,
+        );
+        gauge(
+            "messages_due",
+            "Queued messages that are due.",
+            each(&|one| one.load.waiting.into()),
+        );
         let help = "Time for which the oldest due message has been waiting; 0 if none is due.";
-        gauge("oldest_due_age_seconds", help, each(&|one| age(one.load.oldest_ms)));
+        gauge(
+            "oldest_due_age_seconds",
+            help,
+            each(&|one| age(one.load.oldest_ms)),
+        );
         let undelivered = each(&|one| one.load.undelivered.into());
         gauge(
             "messages_undelivered",
@@ -173,11 +236,18 @@ impl Figures {
             each(&|one| flag(is_paused(&one.name))),
         );
         let ok = each(&|one| flag(!has(ProblemKind::ReportsFailing, &one.name)));
-        gauge("destination_reports_ok", "0 if the vendor's delivery reports cannot be fetched.", ok);
+        gauge(
+            "destination_reports_ok",
+            "0 if the vendor's delivery reports cannot be fetched.",
+            ok,
+        );
         let balances = overview.destinations.iter().filter_map(|one| {
             let balance = one.balance.as_ref()?;
             Some((
-                vec![("destination", one.name.clone()), ("currency", balance.unit.clone())],
+                vec![
+                    ("destination", one.name.clone()),
+                    ("currency", balance.unit.clone()),
+                ],
                 balance.amount,
             ))
         });
@@ -187,29 +257,76 @@ impl Figures {
             balances.collect(),
         );
         let low = each(&|one| flag(has(ProblemKind::BalanceLow, &one.name)));
-        gauge("destination_balance_low", "1 if the balance is below low_balance.", low);
+        gauge(
+            "destination_balance_low",
+            "1 if the balance is below low_balance.",
+            low,
+        );
         let ok = source(&|one| Some(flag(one.is_ok())));
         gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
         let waiting = source(&|one| one.waiting.map(f64::from));
-        gauge("outbox_messages", "Messages in this outbox that have not been ingested yet.", waiting);
-        // PostgreSQL rows wait for any agent, and perhaps for a paused destination, so their age indicates no problem.
+        gauge(
+            "outbox_messages",
+            "Messages in this outbox that have not been ingested yet.",
+            waiting,
+        );
+        // PostgreSQL rows wait for any agent, and perhaps for a paused destination, so their age
+        // indicates no problem.
         let is_file = |one: &&SourceStatus| one.kind() == SourceKind::File;
-        let oldest = source(&|one| Some(one).filter(is_file)?.waiting.map(|_| age(one.oldest_ms)));
+        let oldest = source(&|one| {
+            Some(one)
+                .filter(is_file)?
+                .waiting
+                .map(|_| age(one.oldest_ms))
+        });
         gauge("outbox_oldest_age_seconds", help, oldest);
-        let ok = problems::hook_names(settings)
-            .map(|name| (vec![("hook", name.into())], flag(!has(ProblemKind::AlertHookFailing, name))));
-        gauge("alert_hook_ok", "0 if alerts cannot be delivered to this hook.", ok.collect());
+        let ok = problems::hook_names(settings).map(|name| {
+            (
+                vec![("hook", name.into())],
+                flag(!has(ProblemKind::AlertHookFailing, name)),
+            )
+        });
+        gauge(
+            "alert_hook_ok",
+            "0 if alerts cannot be delivered to this hook.",
+            ok.collect(),
+        );
         let webhook = |value: &dyn Fn(&inbox::EventWebhookStatus) -> f64| {
-            overview.event_webhook.iter().map(value).map(plain).collect()
+            overview
+                .event_webhook
+                .iter()
+                .map(value)
+                .map(plain)
+                .collect()
         };
         let ok = webhook(&|status| flag(status.problem.is_none()));
-        gauge("event_webhook_ok", "0 if the event webhook fails or is more than 5 minutes behind.", ok);
+        gauge(
+            "event_webhook_ok",
+            "0 if the event webhook fails or is more than 5 minutes behind.",
+            ok,
+        );
         let pending = webhook(&|status| status.pending as f64);
-        gauge("event_webhook_pending", "Events that the webhook has not acknowledged.", pending);
+        gauge(
+            "event_webhook_pending",
+            "Events that the webhook has not acknowledged.",
+            pending,
+        );
         let lag = webhook(&|status| age(status.oldest_ms));
-        gauge("event_webhook_lag_seconds", "Age of the oldest pending event; 0 if there is none.", lag);
-        gauge("database_size_bytes", "Size of the database file.", files(""));
-        gauge("wal_size_bytes", "Size of the database's write-ahead log.", files("-wal"));
+        gauge(
+            "event_webhook_lag_seconds",
+            "Age of the oldest pending event; 0 if there is none.",
+            lag,
+        );
+        gauge(
+            "database_size_bytes",
+            "Size of the database file.",
+            files(""),
+        );
+        gauge(
+            "wal_size_bytes",
+            "Size of the database's write-ahead log.",
+            files("-wal"),
+        );
         gauge(
             "disk_free_bytes",
             "Free disk space in the state directory.",
@@ -217,11 +334,18 @@ impl Figures {
         );
         let backup_age = last_backup::age_ms(state_dir).map(|ms| plain(ms as f64 / 1_000.0));
         let help = "Time since the last backup completed; absent if there has been none.";
-        gauge("last_backup_age_seconds", help, backup_age.into_iter().collect());
+        gauge(
+            "last_backup_age_seconds",
+            help,
+            backup_age.into_iter().collect(),
+        );
         let offsite = offsite::Record::read(state_dir);
         let age = |step| {
             Vec::from_iter(
-                offsite.as_ref().and_then(|record| record.age_ms(step)).map(|ms| plain(ms as f64 / 1_000.0)),
+                offsite
+                    .as_ref()
+                    .and_then(|record| record.age_ms(step))
+                    .map(|ms| plain(ms as f64 / 1_000.0)),
             )
         };
         let help = "Time since the off-site copy was last stored or found current; absent if there is none.";
@@ -229,7 +353,9 @@ impl Figures {
         let help = "Time since the off-site copy was last read back; absent if it has not been.";
         gauge("offsite_proof_age_seconds", help, age(offsite::Step::Proof));
         // Only a running agent has watched the clock for long enough.
-        let trusted = vec![plain(flag(operator.dispatcher.is_none() || clock::now().trusted))];
+        let trusted = vec![plain(flag(
+            operator.dispatcher.is_none() || clock::now().trusted,
+        ))];
         gauge(
             "clock_trusted",
             "0 if the clock may be wrong, which delays messages that depend on the time.",
@@ -237,8 +363,13 @@ impl Figures {
         );
 
         // The encoder appends `_total` to these names.
-        let mut counter = |name, help, series| page.0.push((MetricType::Counter, name, help, series));
-        counter("messages_enqueued", "Messages ingested from all outboxes.", vec![plain(enqueued as f64)]);
+        let mut counter =
+            |name, help, series| page.0.push((MetricType::Counter, name, help, series));
+        counter(
+            "messages_enqueued",
+            "Messages ingested from all outboxes.",
+            vec![plain(enqueued as f64)],
+        );
         let help = "Messages that ended in this status. A settled ERROR counts again, with its new status.";
         counter("messages_finished", help, finished);
         Ok(page)
@@ -252,7 +383,9 @@ impl Collector for Figures {
             for (labels, value) in series {
                 let mut one = metric.encode_family(labels)?;
                 match kind {
-                    MetricType::Counter => one.encode_counter::<NoLabelSet, f64, f64>(value, None)?,
+                    MetricType::Counter => {
+                        one.encode_counter::<NoLabelSet, f64, f64>(value, None)?
+                    }
                     _ => one.encode_gauge(value)?,
                 }
             }
@@ -279,7 +412,10 @@ fn by_state(
     let mut table = BTreeMap::new();
     for name in destinations.iter().map(String::as_str).chain([OTHER]) {
         table.extend(
-            State::ALL.into_iter().filter(|state| states(*state)).map(|state| ((name, state), 0_i64)),
+            State::ALL
+                .into_iter()
+                .filter(|state| states(*state))
+                .map(|state| ((name, state), 0_i64)),
         );
     }
     for (name, state, count) in counts {
@@ -287,7 +423,13 @@ fn by_state(
         *table.entry((name, state)).or_default() += count.into();
     }
     let labels = |name: &str, state: State| {
-        vec![("destination", name.to_owned()), (label, state.as_str().to_lowercase())]
+        vec![
+            ("destination", name.to_owned()),
+            (label, state.as_str().to_lowercase()),
+        ]
     };
-    table.into_iter().map(|((name, state), count)| (labels(name, state), count as f64)).collect()
+    table
+        .into_iter()
+        .map(|((name, state), count)| (labels(name, state), count as f64))
+        .collect()
 }

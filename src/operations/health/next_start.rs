@@ -1,4 +1,5 @@
-//! The part of `check` that finds what would stop the next start, although the settings file is valid.
+//! The part of `check` that finds what would stop the next start, although the settings file is
+//! valid.
 
 use std::net::TcpListener;
 use std::os::unix::net::{SocketAddr, UnixStream};
@@ -15,14 +16,22 @@ use crate::store::outbox::sqlite;
 /// systemd creates this directory for each start of the service.
 const RUNTIME_DIRECTORY: &str = "/run/onceward";
 
-/// `next` are the settings on disk. `current` are those of this process, which is the running agent if they have their secrets.
+/// `next` are the settings on disk. `current` are those of this process, which is the running agent
+/// if they have their secrets.
 pub(super) fn check(verdicts: &mut Verdicts, next: &Settings, current: &Settings) {
     let running = current.with_secrets.then_some(&current.listen);
-    let mut fails =
-        |what: &str, why: String| verdicts.add(Grade::Bad, what, format!("{why}. The next start would fail"));
+    let mut fails = |what: &str, why: String| {
+        verdicts.add(
+            Grade::Bad,
+            what,
+            format!("{why}. The next start would fail"),
+        )
+    };
     // The agent's own port is free again after a stop.
-    if let Some(address) =
-        next.listen.http.filter(|address| running.is_none_or(|listen| listen.http != Some(*address)))
+    if let Some(address) = next
+        .listen
+        .http
+        .filter(|address| running.is_none_or(|listen| listen.http != Some(*address)))
         && let Err(error) = TcpListener::bind(address)
     {
         fails(
@@ -35,16 +44,26 @@ pub(super) fn check(verdicts: &mut Verdicts, next: &Settings, current: &Settings
     if running.is_none_or(|listen| listen.socket != next.listen.socket)
         && let Err(why) = socket_is_usable(&next.listen.socket)
     {
-        fails("listen", format!("cannot listen on {}: {why}", next.listen.socket.display()));
+        fails(
+            "listen",
+            format!("cannot listen on {}: {why}", next.listen.socket.display()),
+        );
     }
     if let Err(why) = Alerts::validate(&next.alert) {
         fails("alerts", why);
     }
     let state_dir = &next.agent.state_dir;
-    if let Some(missing) =
-        [inbox::path(state_dir), sqlite::own_path(state_dir)].iter().find(|path| !path.exists())
+    if let Some(missing) = [inbox::path(state_dir), sqlite::own_path(state_dir)]
+        .iter()
+        .find(|path| !path.exists())
     {
-        fails("state directory", format!("{} does not exist. Check [agent] state_dir", missing.display()));
+        fails(
+            "state directory",
+            format!(
+                "{} does not exist. Check [agent] state_dir",
+                missing.display()
+            ),
+        );
     }
 }
 
@@ -53,8 +72,13 @@ fn socket_is_usable(path: &Path) -> Result<(), String> {
     if UnixStream::connect(path).is_ok() {
         return Err("another process is listening on it".into());
     }
-    match path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")) {
+    match path
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty())
+        .unwrap_or(Path::new("."))
+    {
         folder if folder == Path::new(RUNTIME_DIRECTORY) => Ok(()),
-        folder => access(folder, Access::WRITE_OK).map_err(|error| format!("{}: {error}", folder.display())),
+        folder => access(folder, Access::WRITE_OK)
+            .map_err(|error| format!("{}: {error}", folder.display())),
     }
 }

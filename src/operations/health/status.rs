@@ -40,7 +40,8 @@ pub struct Overview {
     pub text: String,
     /// Problems and warnings with advice, the most serious first. Empty if all is well.
     pub remarks: Vec<String>,
-    /// Everything that is wrong now, the most urgent first. Includes notices, which `remarks` omits.
+    /// Everything that is wrong now, the most urgent first. Includes notices, which `remarks`
+    /// omits.
     #[serde(default)]
     pub problems: Vec<Problem>,
     /// Whether at least one destination can send now.
@@ -51,7 +52,8 @@ pub struct Overview {
     pub paused_note: Option<String>,
     /// A fault that stops all sending: its name and an explanation.
     pub fault: Option<(String, String)>,
-    /// Kinds of threads that failed within the last two minutes, such as `relay`. `remarks` has the causes.
+    /// Kinds of threads that failed within the last two minutes, such as `relay`. `remarks` has the
+    /// causes.
     #[serde(default)]
     pub failing_threads: Vec<String>,
     /// Messages reported as delivered today.
@@ -93,10 +95,18 @@ impl Request for GetStatus {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
         let settings = &operator.settings;
-        // Count outboxes before the inbox, so that a message ingested meanwhile is counted twice rather than missed.
-        let sources = if self.destination.is_none() { sources(operator, &reader)? } else { Vec::new() };
+        // Count outboxes before the inbox, so that a message ingested meanwhile is counted twice
+        // rather than missed.
+        let sources = if self.destination.is_none() {
+            sources(operator, &reader)?
+        } else {
+            Vec::new()
+        };
         let now_ms = clock::wall_ms();
-        let Count { mut loads, for_clock } = operator.count(&reader, now_ms)?;
+        let Count {
+            mut loads,
+            for_clock,
+        } = operator.count(&reader, now_ms)?;
         for known in &settings.destinations {
             if !loads.iter().any(|(name, _)| *name == known.name) {
                 loads.push((known.name.clone(), Load::default()));
@@ -109,7 +119,11 @@ impl Request for GetStatus {
             }
         }
         loads.sort_by_key(|(name, _)| {
-            settings.destinations.iter().position(|one| one.name == *name).ok_or(())
+            settings
+                .destinations
+                .iter()
+                .position(|one| one.name == *name)
+                .ok_or(())
         });
 
         let day = Policy::new(settings).day(now_ms);
@@ -121,18 +135,42 @@ impl Request for GetStatus {
             if name.is_empty() {
                 continue; // PARKED, since no route has named one
             }
-            let by_age = if self.by_age { by_age(&inbox::ages(&reader, &name, now_ms)?) } else { Vec::new() };
-            let mine = ended.iter().filter(|(destination, ..)| *destination == name);
+            let by_age = if self.by_age {
+                by_age(&inbox::ages(&reader, &name, now_ms)?)
+            } else {
+                Vec::new()
+            };
+            let mine = ended
+                .iter()
+                .filter(|(destination, ..)| *destination == name);
             let today = mine.map(|(_, status, count)| (*status, *count)).collect();
-            destinations.push(DestinationStatus { load, today, by_age, ..obstacles.of(&name) });
+            destinations.push(DestinationStatus {
+                load,
+                today,
+                by_age,
+                ..obstacles.of(&name)
+            });
         }
         for source in &sources {
-            let SourceStatus { waiting, oldest_ms, later, next_ms, .. } = *source;
-            total.add(&Load { waiting: waiting.unwrap_or(0), oldest_ms, later, next_ms, ..Load::default() });
+            let SourceStatus {
+                waiting,
+                oldest_ms,
+                later,
+                next_ms,
+                ..
+            } = *source;
+            total.add(&Load {
+                waiting: waiting.unwrap_or(0),
+                oldest_ms,
+                later,
+                next_ms,
+                ..Load::default()
+            });
         }
         let (expiring, expires_at_ms) = inbox::deadlines(&reader, now_ms + DAY_MS)?;
         let is_cut = |source: &SourceStatus| {
-            source.kind() == SourceKind::Shared && source.waiting.unwrap_or(0) + source.later >= COUNT_LIMIT
+            source.kind() == SourceKind::Shared
+                && source.waiting.unwrap_or(0) + source.later >= COUNT_LIMIT
         };
         let stops = obstacles.stops();
         let (paused_at_ms, paused_note) = obstacles.all_paused().unzip();
@@ -143,11 +181,24 @@ impl Request for GetStatus {
             problem.count.is_some() || problem.destination().is_some_and(|name| name != wanted)
         };
         problems.retain(|problem| {
-            !self.destination.as_ref().is_some_and(|wanted| is_about_others(problem, wanted))
+            !self
+                .destination
+                .as_ref()
+                .is_some_and(|wanted| is_about_others(problem, wanted))
         });
-        let failed_threads = problems.iter().filter(|problem| problem.kind == ProblemKind::ThreadFailed);
-        let mut unused_input = unused::all(&reader, &settings.agent.state_dir, operator.dispatcher.as_ref())?;
-        unused_input.truncate(if self.destination.is_none() { UNUSED_SHOWN } else { 0 });
+        let failed_threads = problems
+            .iter()
+            .filter(|problem| problem.kind == ProblemKind::ThreadFailed);
+        let mut unused_input = unused::all(
+            &reader,
+            &settings.agent.state_dir,
+            operator.dispatcher.as_ref(),
+        )?;
+        unused_input.truncate(if self.destination.is_none() {
+            UNUSED_SHOWN
+        } else {
+            0
+        });
         let mut overview = Overview {
             jobs: jobs::all(&reader, &problems)?,
             unused_input,
@@ -157,8 +208,13 @@ impl Request for GetStatus {
             sends: stops.is_empty() && destinations.iter().any(DestinationStatus::sends),
             paused_at_ms,
             paused_note: paused_note.flatten(),
-            fault: obstacles.causes().into_iter().find_map(|(cause, why)| Some((cause.to_owned(), why?))),
-            failing_threads: failed_threads.map(|problem| problem.subject.clone()).collect(),
+            fault: obstacles
+                .causes()
+                .into_iter()
+                .find_map(|(cause, why)| Some((cause.to_owned(), why?))),
+            failing_threads: failed_threads
+                .map(|problem| problem.subject.clone())
+                .collect(),
             delivered_today: inbox::delivered_on(&reader, &day)?,
             expiring,
             expires_at_ms,
@@ -172,14 +228,22 @@ impl Request for GetStatus {
         };
         let troubled = match &self.destination {
             Some(name) => views::troubled_at(&reader, name, now_ms)?,
-            None => overview.problems.iter().filter_map(|problem| problem.count).sum(),
+            None => overview
+                .problems
+                .iter()
+                .filter_map(|problem| problem.count)
+                .sum(),
         };
         (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, troubled, now_ms);
         if self.destination.is_none() {
-            overview.remarks.extend(unfinished_steps(operator, &reader)?);
+            overview
+                .remarks
+                .extend(unfinished_steps(operator, &reader)?);
         }
         for status in &mut overview.destinations {
-            let Some(destination) = settings.destination(&status.name) else { continue };
+            let Some(destination) = settings.destination(&status.name) else {
+                continue;
+            };
             status.balance = inbox::AccountFacts::read(&reader, destination)?.balance;
         }
         Ok(overview)
@@ -193,8 +257,16 @@ fn tell(
     troubled: u32,
     now_ms: i64,
 ) -> (String, Vec<String>) {
-    let Overview { total, destinations, sources, .. } = overview;
-    let blocked: Vec<&String> = destinations.iter().filter_map(|one| one.text.as_ref()).collect();
+    let Overview {
+        total,
+        destinations,
+        sources,
+        ..
+    } = overview;
+    let blocked: Vec<&String> = destinations
+        .iter()
+        .filter_map(|one| one.text.as_ref())
+        .collect();
 
     let mut remarks: Vec<String> = stops.iter().skip(1).cloned().collect();
     let mut text = match (stops.first(), blocked.as_slice()) {
@@ -205,9 +277,14 @@ fn tell(
                 Some(why) => why.clone(),
                 None if !overview.sends => "Not sending: no destination is open.".into(),
                 None => {
-                    let begin = if total.waiting + total.sending > 0 { "Sending" } else { "Ready" };
+                    let begin = if total.waiting + total.sending > 0 {
+                        "Sending"
+                    } else {
+                        "Ready"
+                    };
                     let unusable = sources.iter().filter(|source| !source.is_ok());
-                    let unusable: Vec<String> = unusable.map(|source| words::outbox(&source.name)).collect();
+                    let unusable: Vec<String> =
+                        unusable.map(|source| words::outbox(&source.name)).collect();
                     match unusable.as_slice() {
                         [] if overview.failing_threads.is_empty() => format!("{begin}."),
                         [] => format!("{begin}, but a thread has failed."),
@@ -218,8 +295,15 @@ fn tell(
         }
     };
     let plus = if overview.more { "+" } else { "" };
-    let mut counts = match (total.waiting, total.oldest_ms.map(|ms| words::span(now_ms.saturating_sub(ms)))) {
-        (0, _) if sources.iter().any(|source| source.waiting.is_none()) => "Nothing else queued.".into(),
+    let mut counts = match (
+        total.waiting,
+        total
+            .oldest_ms
+            .map(|ms| words::span(now_ms.saturating_sub(ms))),
+    ) {
+        (0, _) if sources.iter().any(|source| source.waiting.is_none()) => {
+            "Nothing else queued.".into()
+        }
         (0, _) => "Nothing queued.".into(),
         (1, Some(age)) => format!("1 queued (for {age})."),
         (many, Some(age)) => format!("{many}{plus} queued (oldest {age})."),
@@ -227,10 +311,16 @@ fn tell(
     };
     if let Some(next_ms) = total.next_ms {
         let (later, are) = (total.later, if total.later == 1 { "is" } else { "are" });
-        counts += &format!(" {later}{plus} {are} scheduled, the first at {}.", obstacles.time(next_ms));
+        counts += &format!(
+            " {later}{plus} {are} scheduled, the first at {}.",
+            obstacles.time(next_ms)
+        );
     }
     if troubled > 0 {
-        counts += &format!(" {}.", words::count(troubled, "needs attention", "need attention"));
+        counts += &format!(
+            " {}.",
+            words::count(troubled, "needs attention", "need attention")
+        );
     }
     // The reason is long, so the counts get their own line.
     if overview.sends {
@@ -242,18 +332,25 @@ fn tell(
     (text, remarks)
 }
 
-/// `None` for a notice, and for a problem that the summary has already explained with the next retry.
+/// `None` for a notice, and for a problem that the summary has already explained with the next
+/// retry.
 fn remark(problem: &Problem) -> Option<String> {
     use ProblemKind::*;
     let is_explained = problem.kind.suspends()
-        || matches!(problem.kind, Paused | AccountTrouble | DestinationDown | Throttled | KindsWait);
+        || matches!(
+            problem.kind,
+            Paused | AccountTrouble | DestinationDown | Throttled | KindsWait
+        );
     (!is_explained && problem.severity != Severity::Notice).then(|| problem.text())
 }
 
 fn by_age(ages: &[i64]) -> Vec<u32> {
     let mut counts = vec![0; AGES_S.len() + 1];
     for age_ms in ages {
-        counts[AGES_S.iter().position(|step| *age_ms < step * 1_000).unwrap_or(AGES_S.len())] += 1;
+        counts[AGES_S
+            .iter()
+            .position(|step| *age_ms < step * 1_000)
+            .unwrap_or(AGES_S.len())] += 1;
     }
     counts
 }

@@ -1,4 +1,5 @@
-//! The last lines of `check`: the safety nets that this installation lacks, each with the command or setting that adds it.
+//! The last lines of `check`: the safety nets that this installation lacks, each with the command
+//! or setting that adds it.
 //!
 //! They are warnings, because the agent sends without them.
 
@@ -19,8 +20,20 @@ struct Gap {
 
 /// Reports every gap.
 pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings, problems: &[Problem]) {
-    let (alert, offsite) = (&settings.alert, offsite(verdicts, &settings.agent.state_dir));
-    report(verdicts, [alerts(alert), heartbeat(alert), backup(problems), offsite, time_daemon()]);
+    let (alert, offsite) = (
+        &settings.alert,
+        offsite(verdicts, &settings.agent.state_dir),
+    );
+    report(
+        verdicts,
+        [
+            alerts(alert),
+            heartbeat(alert),
+            backup(problems),
+            offsite,
+            time_daemon(),
+        ],
+    );
 }
 
 /// Reports the gaps in `[alert]`.
@@ -49,22 +62,32 @@ fn heartbeat(alert: &AlertSettings) -> Option<Gap> {
 }
 
 fn backup(problems: &[Problem]) -> Option<Gap> {
-    let problem = problems.iter().find(|problem| problem.kind == ProblemKind::BackupMissing)?;
-    Some(Gap { what: "backup", text: problem.explanation() })
+    let problem = problems
+        .iter()
+        .find(|problem| problem.kind == ProblemKind::BackupMissing)?;
+    Some(Gap {
+        what: "backup",
+        text: problem.explanation(),
+    })
 }
 
 /// A copy counts only when it has been read back.
 fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
     let what = "off-site copy";
     let record = Record::read(state_dir);
-    if record.as_ref().is_some_and(|record| record.has_sample_password) {
+    if record
+        .as_ref()
+        .is_some_and(|record| record.has_sample_password)
+    {
         verdicts.add(Grade::Warning, what, SAMPLE_PASSWORD);
     }
 
-    let text = match record
-        .as_ref()
-        .map(|record| (record, record.age_ms(Step::Copy).zip(record.age_ms(Step::Proof))))
-    {
+    let text = match record.as_ref().map(|record| {
+        (
+            record,
+            record.age_ms(Step::Copy).zip(record.age_ms(Step::Proof)),
+        )
+    }) {
         None => {
             "the data would be lost with this disk. Name a repository in restic.env beside the settings, and run `sudo onceward backup --offsite`"
         }
@@ -92,7 +115,10 @@ fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
             return None;
         }
     };
-    Some(Gap { what, text: text.into() })
+    Some(Gap {
+        what,
+        text: text.into(),
+    })
 }
 
 /// The agent also trusts a clock that merely runs steadily, but such a clock drifts.

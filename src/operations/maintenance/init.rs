@@ -19,7 +19,8 @@ use crate::store::outbox::{OWN, sqlite};
 /// Applications in the group write to the outbox. Only the agent uses the inbox.
 const FOLDERS: [(&str, u32); 2] = [("outbox", 0o2770), ("inbox", 0o700)];
 
-/// Which databases were created. A new inbox beside an existing outbox means that the inbox was lost, and needs `adopt`.
+/// Which databases were created. A new inbox beside an existing outbox means that the inbox was
+/// lost, and needs `adopt`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Made {
     /// `inbox.db`
@@ -37,39 +38,57 @@ pub(crate) enum Owner {
 }
 
 impl Owner {
-    /// Root continues as the owner of the state folder, so an owner that cannot use it would lock root out, too.
+    /// Root continues as the owner of the state folder, so an owner that cannot use it would lock
+    /// root out, too.
     pub(crate) fn of(settings: &Settings) -> Self {
         let is_for_service = settings.file == Path::new(DEFAULT_PATH)
-            || (user::is_root() && user::service_can_use(&settings.agent.state_dir, &settings.listen.socket));
-        if is_for_service { Self::Service } else { Self::Caller }
+            || (user::is_root()
+                && user::service_can_use(&settings.agent.state_dir, &settings.listen.socket));
+        if is_for_service {
+            Self::Service
+        } else {
+            Self::Caller
+        }
     }
 }
 
 /// Creates the missing folders and databases. An initialised state folder keeps its owner.
-pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<Made, Refusal> {
+pub(crate) fn init_for(
+    new_owner: Owner,
+    state_dir: &Path,
+    secrets: &[PathBuf],
+) -> Result<Made, Refusal> {
     make_top_folders(new_owner, state_dir, secrets)?;
     make_databases(state_dir)
 }
 
-/// [`init_for`] with the secret files that the settings name. Also returns those that [`give_secrets`] has left.
-pub(crate) fn init_with(new_owner: Owner, settings: &Settings) -> Result<(Made, Vec<PathBuf>), Refusal> {
+/// [`init_for`] with the secret files that the settings name. Also returns those that
+/// [`give_secrets`] has left.
+pub(crate) fn init_with(
+    new_owner: Owner,
+    settings: &Settings,
+) -> Result<(Made, Vec<PathBuf>), Refusal> {
     make_top_folders(new_owner, &settings.agent.state_dir, &[])?;
     let left = give_secrets(settings)?;
     Ok((make_databases(&settings.agent.state_dir)?, left))
 }
 
-/// If run as root, gives the secret files in the settings' folder to the owner of the state folder. Returns the files that have another
-/// owner but are outside it, or have a second name that may be.
+/// If run as root, gives the secret files in the settings' folder to the owner of the state folder.
+/// Returns the files that have another owner but are outside it, or have a second name that may be.
 fn give_secrets(settings: &Settings) -> Result<Vec<PathBuf>, Refusal> {
     let state_dir = &settings.agent.state_dir;
     let Some((uid, gid)) = user::owner_of(state_dir).filter(|_| user::is_root()) else {
         return Ok(Vec::new());
     };
     let folder = settings.file.parent().unwrap_or(Path::new("/"));
-    let folder = folder.canonicalize().map_err(|error| cannot(folder, &error))?;
+    let folder = folder
+        .canonicalize()
+        .map_err(|error| cannot(folder, &error))?;
     let mut left = Vec::new();
     for reference in settings.references() {
-        let Reference::SecretFile(path) = reference else { continue };
+        let Reference::SecretFile(path) = reference else {
+            continue;
+        };
         if !std::fs::metadata(&path).is_ok_and(|file| file.uid() != uid) {
             continue;
         }
@@ -85,7 +104,9 @@ fn give_secrets(settings: &Settings) -> Result<Vec<PathBuf>, Refusal> {
 /// Opens `path` if it is a regular file whose only name is below `folder`, which must be canonical.
 fn open_beneath(folder: &Path, path: &Path) -> std::io::Result<Option<File>> {
     let path = path.canonicalize()?;
-    let Ok(inside) = path.strip_prefix(folder) else { return Ok(None) };
+    let Ok(inside) = path.strip_prefix(folder) else {
+        return Ok(None);
+    };
     let mut file = File::open(folder)?;
     // The path has no links now, but whoever can write to a folder could add one.
     for name in inside {
@@ -114,25 +135,38 @@ fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     let agent = inbox::agent_id(&Inbox::open_reader(&path)?)?;
     let schema = [db::schema("outbox"), db::schema("opt-outs")].concat();
     let path = sqlite::own_path(state_dir);
-    let made_outbox = make(&path, 0o660, &schema, outbox_pages, |outbox| sqlite::bind(outbox, OWN, &agent))?;
-    Ok(Made { inbox: made_inbox, outbox: made_outbox })
+    let made_outbox = make(&path, 0o660, &schema, outbox_pages, |outbox| {
+        sqlite::bind(outbox, OWN, &agent)
+    })?;
+    Ok(Made {
+        inbox: made_inbox,
+        outbox: made_outbox,
+    })
 }
 
-/// The page sizes of a new inbox and outbox. If the surviving file has the former size, so had the lost one, and its successor keeps it:
-/// a Litestream replica cannot continue with a different page size.
+/// The page sizes of a new inbox and outbox. If the surviving file has the former size, so had the
+/// lost one, and its successor keeps it: a Litestream replica cannot continue with a different page
+/// size.
 fn page_bytes(state_dir: &Path) -> [u32; 2] {
     let has_former_size = |path: PathBuf| {
         db::open(&path, Use::Reading)
             .is_ok_and(|file| db::whole_file::page_bytes(&file) == Ok(db::FORMER_PAGE_BYTES))
     };
-    match [inbox::path(state_dir), sqlite::own_path(state_dir)].into_iter().any(has_former_size) {
+    match [inbox::path(state_dir), sqlite::own_path(state_dir)]
+        .into_iter()
+        .any(has_former_size)
+    {
         true => [db::FORMER_PAGE_BYTES; 2],
         false => [db::INBOX_PAGE_BYTES, db::OUTBOX_PAGE_BYTES],
     }
 }
 
 /// Creates the folders that may need root. Root looks into them only while they are its own.
-fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<(), Refusal> {
+fn make_top_folders(
+    new_owner: Owner,
+    state_dir: &Path,
+    secrets: &[PathBuf],
+) -> Result<(), Refusal> {
     make_folder(state_dir, 0o755)?;
     let witness_dir = inbox::witness_dir(state_dir);
     make_folder(&witness_dir, 0o700)?;
@@ -157,7 +191,9 @@ fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> 
 /// Changes the owner of a file or folder, if it exists. It follows only a link that root has made.
 fn give(path: &Path, (uid, gid): (u32, u32)) -> Result<(), Refusal> {
     let path = path.components().as_path();
-    let (Ok(entry), Ok(target)) = (path.symlink_metadata(), path.metadata()) else { return Ok(()) };
+    let (Ok(entry), Ok(target)) = (path.symlink_metadata(), path.metadata()) else {
+        return Ok(());
+    };
     if target.uid() == uid {
         return Ok(());
     }
@@ -178,10 +214,13 @@ fn give(path: &Path, (uid, gid): (u32, u32)) -> Result<(), Refusal> {
 }
 
 fn make_inner_folders(state_dir: &Path) -> Result<(), Refusal> {
-    FOLDERS.iter().try_for_each(|(name, mode)| make_folder(&state_dir.join(name), *mode))
+    FOLDERS
+        .iter()
+        .try_for_each(|(name, mode)| make_folder(&state_dir.join(name), *mode))
 }
 
-/// Creates the folders without databases, so that a restore does not take empty ones for the replaced state.
+/// Creates the folders without databases, so that a restore does not take empty ones for the
+/// replaced state.
 pub(crate) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     make_top_folders(Owner::of(settings), state_dir, &[])?;
@@ -194,7 +233,10 @@ pub fn make_folder(path: &Path, mode: u32) -> Result<(), Refusal> {
         return Ok(());
     }
     // mkdir applies the umask, and ignores the set-group-id bit.
-    let made = DirBuilder::new().recursive(true).mode(mode & 0o777).create(path);
+    let made = DirBuilder::new()
+        .recursive(true)
+        .mode(mode & 0o777)
+        .create(path);
     made.and_then(|()| std::fs::set_permissions(path, Permissions::from_mode(mode)))
         .map_err(|error| cannot(path, &error))
 }
@@ -214,13 +256,15 @@ fn make(
     remove(&new)?;
     let connection = db::create_with_pages(&new, schema, page_bytes)?;
     first_rows(&connection).map_err(|error| DbError::new(&new, error))?;
-    connection.close().map_err(|(_, error)| DbError::new(&new, error))?;
+    connection
+        .close()
+        .map_err(|(_, error)| DbError::new(&new, error))?;
     put_in_place(&new, path, mode)?;
     Ok(true)
 }
 
-/// Renames a closed database to `path`. Existing files are set aside, never overwritten. That includes the `-wal` and `-shm` of a lost
-/// file, which would corrupt the new one.
+/// Renames a closed database to `path`. Existing files are set aside, never overwritten. That
+/// includes the `-wal` and `-shm` of a lost file, which would corrupt the new one.
 pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Refusal> {
     let time = clock::local(clock::wall_ms(), &TimeZone::UTC);
     let name = time.strftime(".old-%Y%m%dT%H%M%SZ").to_string();
@@ -231,14 +275,17 @@ pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
         .expect("the names never run out");
     for suffix in ["-wal", "-shm", ""] {
         let (old, aside) = (db::beside(path, suffix), db::beside(&aside, suffix));
-        // A link leaves the database in place until the new one replaces it, so that a restore after a crash still finds one to merge.
+        // A link leaves the database in place until the new one replaces it, so that a restore
+        // after a crash still finds one to merge.
         if old.exists() && !(suffix.is_empty() && std::fs::hard_link(&old, &aside).is_ok()) {
             std::fs::rename(&old, aside).map_err(|error| cannot(&old, &error))?;
         }
     }
     let folder = path.parent().unwrap_or(Path::new("."));
     // Readers may rely on the folder's group. This fails if the user is not in it.
-    let group = std::fs::metadata(folder).map_err(|error| cannot(folder, &error))?.gid();
+    let group = std::fs::metadata(folder)
+        .map_err(|error| cannot(folder, &error))?
+        .gid();
     let _ = lchown(new, None, Some(group));
     std::fs::set_permissions(new, Permissions::from_mode(mode))
         .and_then(|()| std::fs::rename(new, path))
@@ -247,7 +294,9 @@ pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
 }
 
 pub(crate) fn remove(path: &Path) -> Result<(), Refusal> {
-    let files: Vec<PathBuf> = ["", "-wal", "-shm", "-journal"].map(|suffix| db::beside(path, suffix)).into();
+    let files: Vec<PathBuf> = ["", "-wal", "-shm", "-journal"]
+        .map(|suffix| db::beside(path, suffix))
+        .into();
     files
         .iter()
         .filter(|file| file.exists())

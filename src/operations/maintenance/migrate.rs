@@ -1,4 +1,5 @@
-//! `migrate`: the only way in which the schema of an application's database changes after it was set up.
+//! `migrate`: the only way in which the schema of an application's database changes after it was
+//! set up.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +15,8 @@ use crate::store::outbox::drift::Drift;
 pub(crate) struct Migrate {
     /// The source to migrate, as named by `source list` [default: all sources]
     source: Option<String>,
-    /// Also make a PostgreSQL outbox refuse agents older than this one. Fails while such an agent is registered
+    /// Also make a PostgreSQL outbox refuse agents older than this one. Fails while such an agent
+    /// is registered
     #[arg(long, requires = "source")]
     #[serde(default)]
     refuse_old_agents: bool,
@@ -61,19 +63,31 @@ impl Request for MigrationScript {
         let [target] = &mut targets[..] else {
             return Err(Refusal::new(
                 Kind::Usage,
-                format!("a script applies to one database. Name one source: {}", names(&targets)),
+                format!(
+                    "a script applies to one database. Name one source: {}",
+                    names(&targets)
+                ),
             ));
         };
         let script = target.source.migration_script(self.0.refuse_old_agents)?;
-        Ok(if script.is_empty() { format!("-- {} is up to date.\n", target.name) } else { script })
+        Ok(if script.is_empty() {
+            format!("-- {} is up to date.\n", target.name)
+        } else {
+            script
+        })
     }
 }
 
 impl Migrate {
     fn targets<'a>(&self, operator: &'a Operator) -> Result<Vec<Target<'a>>, Refusal> {
         let sources = operator.served_sources(&*operator.read()?, None, Timeout::Full)?;
-        let mut targets: Vec<_> =
-            sources.into_iter().map(|source| Target { name: source.state().name.clone(), source }).collect();
+        let mut targets: Vec<_> = sources
+            .into_iter()
+            .map(|source| Target {
+                name: source.state().name.clone(),
+                source,
+            })
+            .collect();
         if let Some(name) = &self.source {
             if targets.iter().all(|target| target.name != *name) {
                 return Err(Refusal::not_found(format!(
@@ -84,7 +98,9 @@ impl Migrate {
             targets.retain(|target| target.name == *name);
         }
         if self.refuse_old_agents
-            && targets.iter().any(|target| target.source.state().kind() == SourceKind::File)
+            && targets
+                .iter()
+                .any(|target| target.source.state().kind() == SourceKind::File)
         {
             return Err(Refusal::new(
                 Kind::Usage,
@@ -97,7 +113,11 @@ impl Migrate {
 
 impl Target<'_> {
     fn migrate(&mut self, operator: &Operator, who: &str) -> Result<String, Refusal> {
-        let (name, drift, latest) = (&self.name, self.source.migrate()?, self.source.migrations()?.latest());
+        let (name, drift, latest) = (
+            &self.name,
+            self.source.migrate()?,
+            self.source.migrations()?.latest(),
+        );
         let previous = drift.version;
         let change = match (drift.is_empty(), previous == latest) {
             (true, true) => return Ok(format!("{name}: up to date (format version {latest}).")),
@@ -115,14 +135,25 @@ impl Target<'_> {
             "\nMessages whose rows were changed, deleted or duplicated meanwhile are put on hold: see `onceward queue --state HELD`.\n\
              Without the triggers, ON CONFLICT DO NOTHING drops new content under a known key. Insert any such correction again.",
         );
-        advice.extend(self.source.advice_after_repair()?.map(|more| format!("\n{more}")));
+        advice.extend(
+            self.source
+                .advice_after_repair()?
+                .map(|more| format!("\n{more}")),
+        );
         Ok(advice)
     }
 
     fn refuse_old_agents(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let (mut server, _) = operator.connect(&self.name)?;
         server.refuse_old_agents()?;
-        self.audit(operator, who, format!("agents older than {} are refused", env!("CARGO_PKG_VERSION")))
+        self.audit(
+            operator,
+            who,
+            format!(
+                "agents older than {} are refused",
+                env!("CARGO_PKG_VERSION")
+            ),
+        )
     }
 
     /// Records a change in the audit log, and returns it as a line for the user.
@@ -135,5 +166,9 @@ impl Target<'_> {
 }
 
 fn names(targets: &[Target<'_>]) -> String {
-    targets.iter().map(|target| target.name.as_str()).collect::<Vec<_>>().join(", ")
+    targets
+        .iter()
+        .map(|target| target.name.as_str())
+        .collect::<Vec<_>>()
+        .join(", ")
 }

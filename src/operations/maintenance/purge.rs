@@ -14,7 +14,8 @@ use crate::store::inbox::{self, Erasure};
 
 const RELAY_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(20);
-/// Outlasts ordinary transactions, including those of our own relays. After a longer reader, the maintenance thread truncates our WALs.
+/// Outlasts ordinary transactions, including those of our own relays. After a longer reader, the
+/// maintenance thread truncates our WALs.
 const TRUNCATE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Deletes texts, numbers and keys whose retention period has ended.
@@ -76,7 +77,8 @@ fn end_undecided(operator: &Operator) -> Result<(), Refusal> {
     }
 }
 
-/// Removes remnants of wiped messages from our own files. Returns the files whose WAL a reader still holds.
+/// Removes remnants of wiped messages from our own files. Returns the files whose WAL a reader
+/// still holds.
 pub(crate) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
@@ -101,7 +103,8 @@ pub(crate) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>,
     )?)
 }
 
-/// Repeats a WAL truncation while it is blocked. SQLite's own busy timeout would keep all writers out while it waits for a reader.
+/// Repeats a WAL truncation while it is blocked. SQLite's own busy timeout would keep all writers
+/// out while it waits for a reader.
 pub(crate) fn retry_truncation<T>(truncate: impl Fn() -> T, is_blocked: impl Fn(&T) -> bool) -> T {
     let deadline = clock::mono() + TRUNCATE_TIMEOUT;
     loop {

@@ -29,11 +29,17 @@ impl Request for Reload {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Reloaded, Refusal> {
         let (Some(reloader), Some(dispatcher)) = (&operator.reloader, &operator.dispatcher) else {
-            return Err(Refusal::unavailable("this agent cannot reload its settings. Restart it"));
+            return Err(Refusal::unavailable(
+                "this agent cannot reload its settings. Restart it",
+            ));
         };
         let file = &operator.settings.file;
         if self.file != *file
-            && self.file.canonicalize().ok().is_none_or(|asked| file.canonicalize().ok() != Some(asked))
+            && self
+                .file
+                .canonicalize()
+                .ok()
+                .is_none_or(|asked| file.canonicalize().ok() != Some(asked))
         {
             return Err(Refusal::new(
                 Kind::No,
@@ -76,13 +82,15 @@ impl Request for Reload {
 }
 
 fn refusal(error: ReloadError) -> Refusal {
-    const UNCHANGED: &str = "Nothing was reloaded, and the agent keeps running with its earlier settings.";
+    const UNCHANGED: &str =
+        "Nothing was reloaded, and the agent keeps running with its earlier settings.";
     let (kind, outcome) = match &error {
         ReloadError::Invalid(_) | ReloadError::Unusable(_) => (Kind::Settings, UNCHANGED),
         ReloadError::NotNow(_) => (Kind::TryAgain, UNCHANGED),
-        ReloadError::Incomplete(_) => {
-            (Kind::Io, "The settings are in force, but alerts or events may have stopped. Reload again.")
-        }
+        ReloadError::Incomplete(_) => (
+            Kind::Io,
+            "The settings are in force, but alerts or events may have stopped. Reload again.",
+        ),
     };
     log::warn!("a reload has failed. {outcome}");
     Refusal::new(kind, format!("{error}\n{outcome}"))

@@ -1,4 +1,5 @@
-//! Applies an operator's action to messages: plans each change, then writes the changes in short turns.
+//! Applies an operator's action to messages: plans each change, then writes the changes in short
+//! turns.
 
 use std::collections::HashSet;
 
@@ -37,7 +38,8 @@ pub struct Changed {
     pub retries_stopped: u32,
     /// The first 100 unchanged messages, with reasons.
     pub refused: Vec<Unchanged>,
-    /// Number of released messages that may have been sent before a restore or by another copy: these customers may get them twice.
+    /// Number of released messages that may have been sent before a restore or by another copy:
+    /// these customers may get them twice.
     #[serde(default)]
     pub may_repeat: u32,
     /// How many of those have a vendor that cannot be asked whether it has them.
@@ -46,7 +48,8 @@ pub struct Changed {
     /// For how many whole days the oldest released message has been due.
     #[serde(default)]
     pub oldest_days: u32,
-    /// Number of messages that lost one hold and still have another. They are not counted in `changed`.
+    /// Number of messages that lost one hold and still have another. They are not counted in
+    /// `changed`.
     #[serde(default)]
     pub still_held: u32,
     /// Number of released messages that reuse the key of another message. Only the page shows it.
@@ -55,19 +58,23 @@ pub struct Changed {
     /// Number of other versions that a replacement has cancelled, or would in a dry run.
     #[serde(default)]
     pub replaced: u32,
-    /// Whether a released message has another version that waits, or may have been sent. `text` names those.
+    /// Whether a released message has another version that waits, or may have been sent. `text`
+    /// names those.
     #[serde(default)]
     pub has_other_versions: bool,
-    /// How many of `left` stay on hold because another version of their key goes, or may have arrived.
+    /// How many of `left` stay on hold because another version of their key goes, or may have
+    /// arrived.
     #[serde(default)]
     pub passed_over: u32,
     /// Whether rows of a list were released. `text` says that they are not rendered again.
     #[serde(skip)]
     pub has_list_rows: bool,
-    /// Number of further matches that are unchanged because they are not ingested yet. At most 1,000.
+    /// Number of further matches that are unchanged because they are not ingested yet. At most
+    /// 1,000.
     #[serde(default)]
     pub in_outboxes: u32,
-    /// For a filter: the last status change before the count. Pass it in the filter to select the same messages, and no later ones.
+    /// For a filter: the last status change before the count. Pass it in the filter to select the
+    /// same messages, and no later ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub as_of: Option<i64>,
 }
@@ -97,8 +104,18 @@ pub struct Changes<'a> {
 
 impl Changes<'_> {
     /// Applies the action to messages by id or key.
-    pub fn named(&self, names: &[String], source: Option<&str>, done: &mut Changed) -> Result<(), Refusal> {
-        self.named_under(&Versions::new(VersionRule::Independent), names, source, done)
+    pub fn named(
+        &self,
+        names: &[String],
+        source: Option<&str>,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        self.named_under(
+            &Versions::new(VersionRule::Independent),
+            names,
+            source,
+            done,
+        )
     }
 
     pub(super) fn named_under(
@@ -135,7 +152,12 @@ impl Changes<'_> {
         for_each_match(self.operator, filter, |records| {
             let mut moves = Vec::new();
             for record in records.iter().filter(|record| is_meant(record)) {
-                moves.extend(self.plan_one(record, record.message.message_id.as_str(), versions, done)?);
+                moves.extend(self.plan_one(
+                    record,
+                    record.message.message_id.as_str(),
+                    versions,
+                    done,
+                )?);
             }
             self.write(moves, versions.rule, done)
         })
@@ -180,28 +202,52 @@ impl Changes<'_> {
             );
         }
         if plan.to == Status::Pending {
-            let due_ms = record.message.created_at_ms.max(record.message.not_before_ms);
+            let due_ms = record
+                .message
+                .created_at_ms
+                .max(record.message.not_before_ms);
             let days = clock::wall_ms().saturating_sub(due_ms) / 86_400_000;
             done.oldest_days = done.oldest_days.max(days.try_into().unwrap_or(0));
         }
         done.conflicts += u32::from(plan.to == Status::Pending && record.is_conflict());
-        let is_list_row = record.message.dedup_key.starts_with(inbox::lists::batches::PREFIX);
-        done.has_list_rows |= is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
+        let is_list_row = record
+            .message
+            .dedup_key
+            .starts_with(inbox::lists::batches::PREFIX);
+        done.has_list_rows |=
+            is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
         let is_partial = match plan.to {
             Status::Pending => !record.dormant_holds().is_empty(),
             _ => self.by.did == Did::Release.as_str(),
         };
-        Ok(Some(Planned { change: plan, holds: record.holds().to_string(), is_partial, replaces }))
+        Ok(Some(Planned {
+            change: plan,
+            holds: record.holds().to_string(),
+            is_partial,
+            replaces,
+        }))
     }
 
-    fn write(&self, moves: Vec<Planned>, rule: VersionRule, done: &mut Changed) -> Result<(), Refusal> {
+    fn write(
+        &self,
+        moves: Vec<Planned>,
+        rule: VersionRule,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
         let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
             moves.iter().map(|_| Written::Done).collect()
         } else {
-            let (moves, by, policy) = (moves.clone(), self.by.clone(), Policy::new(&self.operator.settings));
+            let (moves, by, policy) = (
+                moves.clone(),
+                self.by.clone(),
+                Policy::new(&self.operator.settings),
+            );
             self.operator.write(move |turn| {
                 let versions = Versions::new(rule);
-                moves.iter().map(|one| one.write(turn, &by, &policy, &versions)).collect()
+                moves
+                    .iter()
+                    .map(|one| one.write(turn, &by, &policy, &versions))
+                    .collect()
             })?
         };
         for (one, outcome) in moves.iter().zip(outcomes) {
@@ -220,7 +266,8 @@ impl Changes<'_> {
                     done.refuse(
                         id,
                         false,
-                        "its state has just changed. Check it with `onceward show`, then try again".into(),
+                        "its state has just changed. Check it with `onceward show`, then try again"
+                            .into(),
                     );
                 }
             }
@@ -236,7 +283,12 @@ pub(super) fn for_each_match(
 ) -> Result<(), Refusal> {
     let mut before = Some(i64::MAX);
     while let Some(last) = before {
-        let found = filter.find_in(operator.settings.agent.region, &*operator.read()?, last, u32::MAX)?;
+        let found = filter.find_in(
+            operator.settings.agent.region,
+            &*operator.read()?,
+            last,
+            u32::MAX,
+        )?;
         for ids in found.ids.chunks(BATCH) {
             let records = inbox::records(&*operator.read()?, ids)?;
             visit(records)?;
@@ -293,9 +345,11 @@ impl Planned {
                 turn.retire_versions(&OtherVersions::of(turn, &record)?, &change.message_id, by)?;
             }
 
-            // Otherwise a message that is released "to be sent now" would wait for the morning, or expire.
+            // Otherwise a message that is released "to be sent now" would wait for the morning, or
+            // expire.
             let is_overdue = |message: Message| {
-                policy.is_late(&message, turn.now_ms) || policy.expiry(&message, clock::now()).is_some()
+                policy.is_late(&message, turn.now_ms)
+                    || policy.expiry(&message, clock::now()).is_some()
             };
             if change.at_once && change.to == Status::Pending && is_overdue(record.outgoing()) {
                 turn.reschedule_to_now(change, by)?;
@@ -305,33 +359,49 @@ impl Planned {
         if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
             return Ok(Written::Outdated);
         }
-        turn.audit(by, change.message_id.as_str(), Some(change.from.as_str()), Some(Status::Error.as_str()))?;
+        turn.audit(
+            by,
+            change.message_id.as_str(),
+            Some(change.from.as_str()),
+            Some(Status::Error.as_str()),
+        )?;
         Ok(Written::RetriesStopped)
     }
 }
 
-/// A message that returns to the queue gets the current template and marks. If that fails, the claim parks it.
+/// A message that returns to the queue gets the current template and marks. If that fails, the
+/// claim parks it.
 fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite::Result<()> {
     if change.to != Status::Pending || change.from == Status::Pending {
         return Ok(());
     }
     let settings = turn.settings_to_render(change.id, settings)?;
-    turn.store_rendered(change.id, &render::predict(&settings, &mut turn.input(change.id)?))
+    turn.store_rendered(
+        change.id,
+        &render::predict(&settings, &mut turn.input(change.id)?),
+    )
 }
 
 impl Changed {
     pub(super) fn refuse(&mut self, name: &str, unknown: bool, why: String) {
         self.left += 1;
         if self.refused.len() < REFUSED_MAX {
-            self.refused.push(Unchanged { message: name.to_owned(), unknown, why });
+            self.refused.push(Unchanged {
+                message: name.to_owned(),
+                unknown,
+                why,
+            });
         }
     }
 
-    /// Prepends the summary to `text`. `one` and `many` are predicates such as `is held` and `are held`.
+    /// Prepends the summary to `text`. `one` and `many` are predicates such as `is held` and
+    /// `are held`.
     pub fn say(&mut self, one: &str, many: &str) {
         let (one, many) = (format!("message {one}"), format!("messages {many}"));
         let said = match (self.changed, self.left - self.retries_stopped) {
-            (0, _) if self.retries_stopped + self.still_held == 0 => "No status was changed.".into(),
+            (0, _) if self.retries_stopped + self.still_held == 0 => {
+                "No status was changed.".into()
+            }
             (changed, 0) => format!("{}.", words::count(changed, &one, &many)),
             (changed, left) => {
                 format!(
@@ -342,7 +412,10 @@ impl Changed {
             }
         };
         if self.retries_stopped > 0 {
-            self.text.insert_str(0, &format!(" {} became ERROR instead.", self.retries_stopped));
+            self.text.insert_str(
+                0,
+                &format!(" {} became ERROR instead.", self.retries_stopped),
+            );
         }
         self.text.insert_str(0, &said);
         if self.has_list_rows {

@@ -66,7 +66,10 @@ impl<'a> Canceller<'a> {
         for names in names.chunks(BATCH) {
             let mut targets = Vec::new();
             for name in names {
-                match self.operator.find_event(&*self.operator.read()?, name, source) {
+                match self
+                    .operator
+                    .find_event(&*self.operator.read()?, name, source)
+                {
                     Err(refusal) if refusal.kind == Kind::NotFound => {
                         let warning = self.may_come_back("it")?.map(|text| format!(". {text}"));
                         done.refuse(name, true, refusal.text + &warning.unwrap_or_default());
@@ -74,7 +77,12 @@ impl<'a> Canceller<'a> {
                     Err(refusal) => done.refuse(name, false, refusal.text),
                     Ok(record) => {
                         let is_by_key = record.is_named_by_key(name);
-                        targets.push(Target { record, name: name.clone(), is_by_key, is_optional: false });
+                        targets.push(Target {
+                            record,
+                            name: name.clone(),
+                            is_by_key,
+                            is_optional: false,
+                        });
                     }
                 }
             }
@@ -83,10 +91,13 @@ impl<'a> Canceller<'a> {
         Ok(())
     }
 
-    /// A warning about the messages that a restore has lost, and that this command therefore cannot find.
+    /// A warning about the messages that a restore has lost, and that this command therefore cannot
+    /// find.
     fn may_come_back(&self, messages: &str) -> Result<Option<String>, Refusal> {
         let jobs = jobs::restore::yet_to_run(&*self.operator.read()?)?;
-        Ok(jobs.map(|jobs| format!("{jobs} can bring {messages} back. Cancel again after that has run")))
+        Ok(jobs.map(|jobs| {
+            format!("{jobs} can bring {messages} back. Cancel again after that has run")
+        }))
     }
 
     /// Matches in flight or in ERROR cannot be cancelled, but they are not retried either.
@@ -106,41 +117,66 @@ impl<'a> Canceller<'a> {
         })
     }
 
-    /// Keeps the matching rows that an update has removed from their list from returning. They are cancelled already, so none is counted.
+    /// Keeps the matching rows that an update has removed from their list from returning. They are
+    /// cancelled already, so none is counted.
     pub(super) fn removed_rows(&self, filter: &Selection) -> Result<(), Refusal> {
         if self.dry_run {
             return Ok(());
         }
-        let cancelled = filter.with(Filter { states: vec![Status::Cancelled], ..filter.filter.clone() });
+        let cancelled = filter.with(Filter {
+            states: vec![Status::Cancelled],
+            ..filter.filter.clone()
+        });
         for_each_match(self.operator, &cancelled, |records| {
-            let ids =
-                Vec::from_iter(records.iter().filter(|record| record.may_return()).map(|record| record.id));
+            let ids = Vec::from_iter(
+                records
+                    .iter()
+                    .filter(|record| record.may_return())
+                    .map(|record| record.id),
+            );
             if ids.is_empty() {
                 return Ok(());
             }
             let (by, reason, is_impersonal) = (self.by.clone(), self.reason(), self.is_impersonal);
             self.operator.write(move |turn| {
-                let mut still_removed = inbox::records(turn, &ids)?.into_iter().filter(Record::may_return);
-                still_removed
-                    .try_for_each(|record| cancel(turn, &record, &reason, &by, is_impersonal).map(drop))
+                let mut still_removed = inbox::records(turn, &ids)?
+                    .into_iter()
+                    .filter(Record::may_return);
+                still_removed.try_for_each(|record| {
+                    cancel(turn, &record, &reason, &by, is_impersonal).map(drop)
+                })
             })
         })
     }
 
-    /// Keeps `resend` from copying the matching messages that have failed, or that a report may still show as undelivered.
-    pub(super) fn prevent_resends(&mut self, filter: &Selection, done: &mut Changed) -> Result<(), Refusal> {
+    /// Keeps `resend` from copying the matching messages that have failed, or that a report may
+    /// still show as undelivered.
+    pub(super) fn prevent_resends(
+        &mut self,
+        filter: &Selection,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
         // Without `as_of`, which would omit the messages that were sent during the cancellation.
         let states = vec![Status::Sent, Status::Failed];
-        let ended = filter.with(Filter { states, as_of: None, ..filter.filter.clone() });
+        let ended = filter.with(Filter {
+            states,
+            as_of: None,
+            ..filter.filter.clone()
+        });
         let mut failed = 0;
         for_each_match(self.operator, &ended, |mut records| {
-            records.retain(|record| !record.wiped && record.delivery.as_deref() != Some("DELIVERED"));
-            let has_failed = |record: &&Record| record.status == Status::Failed || record.delivery.is_some();
+            records
+                .retain(|record| !record.wiped && record.delivery.as_deref() != Some("DELIVERED"));
+            let has_failed =
+                |record: &&Record| record.status == Status::Failed || record.delivery.is_some();
             failed += records.iter().filter(has_failed).count() as u32;
             if self.dry_run || records.is_empty() {
                 return Ok(());
             }
-            let (ids, by) = (Vec::from_iter(records.iter().map(|record| record.id)), self.by.clone());
+            let (ids, by) = (
+                Vec::from_iter(records.iter().map(|record| record.id)),
+                self.by.clone(),
+            );
             self.operator.write(move |turn| {
                 inbox::records(turn, &ids)?
                     .iter()
@@ -148,8 +184,11 @@ impl<'a> Canceller<'a> {
             })
         })?;
         if failed > 0 {
-            let failed =
-                words::count(failed, "rejected or undelivered message", "rejected or undelivered messages");
+            let failed = words::count(
+                failed,
+                "rejected or undelivered message",
+                "rejected or undelivered messages",
+            );
             let verb = if self.dry_run { "could" } else { "can" };
             done.text += &format!(" {failed} {verb} no longer be resent.");
         }
@@ -174,7 +213,9 @@ impl<'a> Canceller<'a> {
                 targets
                     .iter()
                     .map(|target| {
-                        target.visit(turn, |record| cancel(turn, record, &reason, &by, is_impersonal))
+                        target.visit(turn, |record| {
+                            cancel(turn, record, &reason, &by, is_impersonal)
+                        })
                     })
                     .collect()
             })?
@@ -186,12 +227,22 @@ impl<'a> Canceller<'a> {
     }
 
     fn count(&mut self, target: &Target, outcomes: &[Outcome], done: &mut Changed) {
-        let stops =
-            |(_, effect): &&Outcome| matches!(effect, Some(Cancellation::Stops | Cancellation::StopsInDoubt));
-        let stopped: Vec<&str> =
-            outcomes.iter().filter(stops).map(|(record, _)| record.message.message_id.as_str()).collect();
+        let stops = |(_, effect): &&Outcome| {
+            matches!(
+                effect,
+                Some(Cancellation::Stops | Cancellation::StopsInDoubt)
+            )
+        };
+        let stopped: Vec<&str> = outcomes
+            .iter()
+            .filter(stops)
+            .map(|(record, _)| record.message.message_id.as_str())
+            .collect();
         for (record, effect) in outcomes {
-            let (is_target, id) = (record.id == target.record.id, record.message.message_id.as_str());
+            let (is_target, id) = (
+                record.id == target.record.id,
+                record.message.message_id.as_str(),
+            );
             match effect {
                 None => self.conflicts.push(id.to_owned()),
                 Some(_) if !self.seen.insert(record.id) => {}
@@ -205,15 +256,23 @@ impl<'a> Canceller<'a> {
                     done.refuse(id, false, RETRIES_STOPPED.into());
                 }
                 Some(_) if !is_target || target.is_optional => {
-                    self.started += u32::from(matches!(record.status, Status::Sending | Status::Error));
+                    self.started +=
+                        u32::from(matches!(record.status, Status::Sending | Status::Error));
                 }
                 Some(_) if stopped.is_empty() => {
                     done.refuse(&target.name, false, unfitting(Action::Cancel, record).text)
                 }
                 Some(_) => {
-                    let verb = if self.dry_run { "would stop" } else { "has stopped" };
-                    let why =
-                        format!("it is {}, so the command {verb} only {}", record.status, stopped.join(", "));
+                    let verb = if self.dry_run {
+                        "would stop"
+                    } else {
+                        "has stopped"
+                    };
+                    let why = format!(
+                        "it is {}, so the command {verb} only {}",
+                        record.status,
+                        stopped.join(", ")
+                    );
                     done.refuse(&target.name, false, why);
                 }
             }
@@ -264,7 +323,11 @@ impl Target {
         };
         let members = event_group::named_by(inbox, &self.record, self.is_by_key)?;
         // A damaged key does not find its own message.
-        let members = if members.is_empty() { inbox::records(inbox, &[self.record.id])? } else { members };
+        let members = if members.is_empty() {
+            inbox::records(inbox, &[self.record.id])?
+        } else {
+            members
+        };
         members.into_iter().map(visit).collect()
     }
 }

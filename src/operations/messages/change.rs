@@ -66,7 +66,15 @@ impl Request for Change {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        self.run(operator, who, if self.all.is_some() { Lift::InBulk } else { Lift::All })
+        self.run(
+            operator,
+            who,
+            if self.all.is_some() {
+                Lift::InBulk
+            } else {
+                Lift::All
+            },
+        )
     }
 }
 
@@ -84,11 +92,19 @@ impl Request for ChangeSelection {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        let filter = self.change.all.clone().filter(|_| self.change.messages.is_empty());
-        let filter = filter
-            .ok_or_else(|| Refusal::new(Kind::Usage, "specify a filter, and no message IDs or keys"))?;
+        let filter = self
+            .change
+            .all
+            .clone()
+            .filter(|_| self.change.messages.is_empty());
+        let filter = filter.ok_or_else(|| {
+            Refusal::new(Kind::Usage, "specify a filter, and no message IDs or keys")
+        })?;
         let mut run = Run::new(&self.change, operator, who, Lift::InBulk);
-        run.matching(&Selection { filter, meant_before_ms: self.meant_before_ms })?;
+        run.matching(&Selection {
+            filter,
+            meant_before_ms: self.meant_before_ms,
+        })?;
         Ok(run.finish())
     }
 }
@@ -97,8 +113,8 @@ impl Request for ChangeSelection {
 #[derive(Clone, Copy)]
 pub(crate) enum Lift {
     All,
-    /// Only the hold of a restore or a failover, where a message has one, because that was put on all messages without regard to why
-    /// they waited. Otherwise all.
+    /// Only the hold of a restore or a failover, where a message has one, because that was put on
+    /// all messages without regard to why they waited. Otherwise all.
     InBulk,
     Only(ReasonCode),
 }
@@ -106,15 +122,16 @@ pub(crate) enum Lift {
 impl Lift {
     /// Whether the message is on hold, and this would return it to the queue.
     pub(super) fn frees(self, record: &Record) -> bool {
-        matches!(record.status, Status::Held | Status::Parked) && self.remaining(record.holds()).is_empty()
+        matches!(record.status, Status::Held | Status::Parked)
+            && self.remaining(record.holds()).is_empty()
     }
 
     fn remaining(self, holds: Holds<'_>) -> Holds<'_> {
         match self {
             Self::Only(code) => holds.without(code),
-            Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => {
-                holds.without(ReasonCode::Adopted).without(ReasonCode::MayBeSent)
-            }
+            Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => holds
+                .without(ReasonCode::Adopted)
+                .without(ReasonCode::MayBeSent),
             Self::InBulk | Self::All => Holds::default(),
         }
     }
@@ -160,7 +177,10 @@ impl<'a> Run<'a> {
     }
 
     pub(super) fn replacing(change: &'a Change, operator: &'a Operator, who: &str) -> Self {
-        Self { versions: Versions::new(VersionRule::Replace), ..Self::new(change, operator, who, Lift::All) }
+        Self {
+            versions: Versions::new(VersionRule::Replace),
+            ..Self::new(change, operator, who, Lift::All)
+        }
     }
 
     pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
@@ -184,12 +204,16 @@ impl<'a> Run<'a> {
                 .filter(|status| filter.states().is_none_or(|wanted| wanted.contains(status)))
                 .collect()
         };
-        let mut narrower =
-            filter.with(Filter { states: wanted(change.action.states()), ..filter.filter.clone() });
+        let mut narrower = filter.with(Filter {
+            states: wanted(change.action.states()),
+            ..filter.filter.clone()
+        });
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         match stop_in_outbox(operator, change, &narrower, &self.by)? {
             Some(stopped) => self.changed.changed = stopped,
-            None => self.changed.in_outboxes = count_in_outboxes(&narrower, operator, &self.by.who)?,
+            None => {
+                self.changed.in_outboxes = count_in_outboxes(&narrower, operator, &self.by.who)?
+            }
         }
         if self.changed.in_outboxes > 0 {
             let more = words::count(self.changed.in_outboxes, "message was", "messages were");
@@ -220,9 +244,11 @@ impl<'a> Run<'a> {
             _ if narrower.states.is_empty() => Ok(()),
             Action::Cancel => {
                 self.canceller.all(&narrower, &mut self.changed)?;
-                // Other filters clear a backlog, after which an operator may well resend what has failed.
+                // Other filters clear a backlog, after which an operator may well resend what has
+                // failed.
                 if filter.states().is_none() && is_batch(filter) {
-                    self.canceller.prevent_resends(&narrower, &mut self.changed)?;
+                    self.canceller
+                        .prevent_resends(&narrower, &mut self.changed)?;
                 }
                 Ok(())
             }
@@ -241,7 +267,18 @@ impl<'a> Run<'a> {
         &mut self,
         work: impl FnOnce(&Changes<'_>, &Versions, &mut Changed) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let Self { change, operator, by, lift, vendors, edits, reasons, versions, changed, .. } = self;
+        let Self {
+            change,
+            operator,
+            by,
+            lift,
+            vendors,
+            edits,
+            reasons,
+            versions,
+            changed,
+            ..
+        } = self;
         let policy = Policy::new(&operator.settings);
         let plan = &|record: &Record| {
             let is_replacement = matches!(versions.rule, VersionRule::Replace);
@@ -259,28 +296,47 @@ impl<'a> Run<'a> {
             });
             checked.map_err(|remark| reasons.note(remark))
         };
-        work(&Changes { operator, by: by.clone(), dry_run: change.dry_run, plan }, versions, changed)
+        work(
+            &Changes {
+                operator,
+                by: by.clone(),
+                dry_run: change.dry_run,
+                plan,
+            },
+            versions,
+            changed,
+        )
     }
 
     /// Fails with the reason, if the only message was refused.
     pub(super) fn explain(&self) -> Result<(), Denial> {
         let action = self.change.action;
         let fits = |record: &Record| action.states().contains(&record.status);
-        self.reasons.explain(&self.changed, self.operator, |record| {
-            (!fits(record)).then(|| unfitting(action, record))
-        })
+        self.reasons
+            .explain(&self.changed, self.operator, |record| {
+                (!fits(record)).then(|| unfitting(action, record))
+            })
     }
 
     pub(super) fn finish(mut self) -> Changed {
         self.canceller.finish(&mut self.changed);
-        let Changed { changed, left, in_outboxes, still_held, .. } = self.changed;
+        let Changed {
+            changed,
+            left,
+            in_outboxes,
+            still_held,
+            ..
+        } = self.changed;
         match &self.selection {
             Some(filter) if changed + left + in_outboxes + still_held == 0 => {
-                self.changed.text.insert_str(0, &nothing_selected(filter, self.change.action.states()));
+                self.changed
+                    .text
+                    .insert_str(0, &nothing_selected(filter, self.change.action.states()));
             }
             _ => self.change.summarize(&mut self.changed),
         }
-        self.versions.summarize(&mut self.changed, self.change.dry_run);
+        self.versions
+            .summarize(&mut self.changed, self.change.dry_run);
         self.changed
     }
 }
@@ -290,13 +346,30 @@ fn count_in_outboxes(filter: &Selection, operator: &Operator, who: &str) -> Resu
     if !filter.states.contains(&Status::Pending) {
         return Ok(0);
     }
-    let filter = filter.with(Filter { states: vec![Status::Pending], ..filter.filter.clone() });
-    let page = QueueSelection { filter, after: None, limit: 1_000 }.answer(operator, who)?;
-    Ok(page.messages.iter().filter(|one| one.in_outbox && !operator.is_shared(&one.source)).count() as u32)
+    let filter = filter.with(Filter {
+        states: vec![Status::Pending],
+        ..filter.filter.clone()
+    });
+    let page = QueueSelection {
+        filter,
+        after: None,
+        limit: 1_000,
+    }
+    .answer(operator, who)?;
+    Ok(page
+        .messages
+        .iter()
+        .filter(|one| one.in_outbox && !operator.is_shared(&one.source))
+        .count() as u32)
 }
 
 impl Change {
-    pub(crate) fn run(&self, operator: &Operator, who: &str, lift: Lift) -> Result<Changed, Refusal> {
+    pub(crate) fn run(
+        &self,
+        operator: &Operator,
+        who: &str,
+        lift: Lift,
+    ) -> Result<Changed, Refusal> {
         self.apply(operator, who, lift).map(Run::finish)
     }
 
@@ -305,7 +378,12 @@ impl Change {
         self.apply(operator, who, Lift::All)?.explain()
     }
 
-    fn apply<'a>(&'a self, operator: &'a Operator, who: &str, lift: Lift) -> Result<Run<'a>, Refusal> {
+    fn apply<'a>(
+        &'a self,
+        operator: &'a Operator,
+        who: &str,
+        lift: Lift,
+    ) -> Result<Run<'a>, Refusal> {
         let mut run = Run::new(self, operator, who, lift);
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(&filter.clone().into())?,
@@ -340,8 +418,10 @@ impl Change {
             (Action::Cancel, true) => changed.say("would be cancelled", "would be cancelled"),
         }
         if changed.oldest_days > 0 {
-            changed.text +=
-                &format!(" The oldest was due {} ago.", words::count(changed.oldest_days, "day", "days"));
+            changed.text += &format!(
+                " The oldest was due {} ago.",
+                words::count(changed.oldest_days, "day", "days")
+            );
         }
         if self.dry_run && changed.may_repeat > 0 {
             changed.text += &format!(
@@ -358,8 +438,9 @@ impl Change {
         if changed.still_held > 0 {
             let many = words::count(changed.still_held, "message has", "messages have");
             let verb = if self.dry_run { "would" } else { "will" };
-            changed.text +=
-                &format!(" {many} another hold, and {verb} keep waiting: see `onceward queue --trouble`.");
+            changed.text += &format!(
+                " {many} another hold, and {verb} keep waiting: see `onceward queue --trouble`."
+            );
         }
     }
 
@@ -372,7 +453,8 @@ impl Change {
         let fits = match record.status {
             Status::Pending => true,
             Status::Held => {
-                !record.holds().has(ReasonCode::Hold) || record.reason.as_deref() == Some(legacy::FETCHED)
+                !record.holds().has(ReasonCode::Hold)
+                    || record.reason.as_deref() == Some(legacy::FETCHED)
             }
             _ => false,
         };
@@ -380,7 +462,10 @@ impl Change {
             return Err(unfitting(self.action, record));
         }
         let own = ReasonCode::Hold.with(self.note.as_deref().unwrap_or(legacy::NO_NOTE));
-        Ok(with_holds(record, &record.holds().with(&Holds::parse(Some(&own)))))
+        Ok(with_holds(
+            record,
+            &record.holds().with(&Holds::parse(Some(&own))),
+        ))
     }
 
     fn plan_release(
@@ -397,9 +482,16 @@ impl Change {
         }
         let is_late = || policy.is_late(&record.outgoing(), clock::wall_ms());
         if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
-            return Err(remark!("ALREADY_DUE", "it is already due", "이미 발송할 차례를 기다리고 있습니다"));
+            return Err(remark!(
+                "ALREADY_DUE",
+                "it is already due",
+                "이미 발송할 차례를 기다리고 있습니다"
+            ));
         }
-        if !operator.read().is_ok_and(|reader| matches!(awaits_its_outbox(&reader, record), Ok(false))) {
+        if !operator
+            .read()
+            .is_ok_and(|reader| matches!(awaits_its_outbox(&reader, record), Ok(false)))
+        {
             return Err(objected(Objection::Unadopted));
         }
         let change = with_holds(record, &lift.remaining(record.holds()));
@@ -410,20 +502,30 @@ impl Change {
         if record.has_incomplete_history() && !self.dry_run {
             vendors.allows_sending(record)?;
         }
-        let (at_once, destination) = (self.action == Action::ReleaseNow, check_sendable(record, operator)?);
+        let (at_once, destination) = (
+            self.action == Action::ReleaseNow,
+            check_sendable(record, operator)?,
+        );
         check_expiry(record, at_once, policy)?;
-        Ok(Move { at_once, destination, ..change })
+        Ok(Move {
+            at_once,
+            destination,
+            ..change
+        })
     }
 }
 
-/// The release to offer for a waiting message, judging by what is stored. `None` if either would be refused.
+/// The release to offer for a waiting message, judging by what is stored. `None` if either would be
+/// refused.
 pub(crate) fn way_to_send(record: &Record, operator: &Operator) -> Option<Action> {
     check_sendable(record, operator).ok()?;
     let policy = Policy::new(&operator.settings);
-    [Action::Release, Action::ReleaseNow].into_iter().find(|action| {
-        action.states().contains(&record.status)
-            && check_expiry(record, *action == Action::ReleaseNow, &policy).is_ok()
-    })
+    [Action::Release, Action::ReleaseNow]
+        .into_iter()
+        .find(|action| {
+            action.states().contains(&record.status)
+                && check_expiry(record, *action == Action::ReleaseNow, &policy).is_ok()
+        })
 }
 
 /// The change that leaves a waiting message with exactly these holds.

@@ -1,4 +1,5 @@
-//! A message that is queued again is rendered with the running agent's settings, which may be older than the settings file.
+//! A message that is queued again is rendered with the running agent's settings, which may be older
+//! than the settings file.
 
 use std::cell::OnceCell;
 
@@ -22,19 +23,26 @@ impl EditCheck {
         if record.status == Status::Pending || !render::is_neutral(running, input) {
             return Ok(());
         }
-        match self.on_disk.get_or_init(|| Settings::load(&running.file_as_named).ok()) {
-            Some(edited) if render::render(edited, input).ok() != render::render(running, input).ok() => {
+        match self
+            .on_disk
+            .get_or_init(|| Settings::load(&running.file_as_named).ok())
+        {
+            Some(edited)
+                if render::render(edited, input).ok() != render::render(running, input).ok() =>
+            {
                 Err(remark!(
                     "NEEDS_RELOAD",
                     "the settings file has changed, and the running agent would still send the old text. Run `onceward reload` first",
                     "바뀐 문구가 아직 적용되지 않아 보내지 않았습니다. 서버 담당자에게 알려 주세요"
                 ))
             }
-            None if Template::named_in(&input.payload, &running.templates).is_some() => Err(remark!(
-                "SETTINGS_INVALID",
-                "the settings file no longer loads, so its template may be out of date. See `onceward check`",
-                "서버의 설정 파일에 오류가 있어 보내지 않았습니다. 서버 담당자에게 알려 주세요"
-            )),
+            None if Template::named_in(&input.payload, &running.templates).is_some() => {
+                Err(remark!(
+                    "SETTINGS_INVALID",
+                    "the settings file no longer loads, so its template may be out of date. See `onceward check`",
+                    "서버의 설정 파일에 오류가 있어 보내지 않았습니다. 서버 담당자에게 알려 주세요"
+                ))
+            }
             _ => Ok(()),
         }
     }

@@ -58,9 +58,15 @@ pub(crate) struct Preview {
 impl Preview {
     /// `outgoing` is the routed and rendered `input`.
     pub(crate) fn of(input: &Message, outgoing: &Message, settings: &Settings) -> Self {
-        let routed = Message { destination: outgoing.destination.clone(), ..input.clone() };
+        let routed = Message {
+            destination: outgoing.destination.clone(),
+            ..input.clone()
+        };
         Self {
-            notes: render::kakao::notes(settings, &routed).into_iter().map(|note| note.text).collect(),
+            notes: render::kakao::notes(settings, &routed)
+                .into_iter()
+                .map(|note| note.text)
+                .collect(),
             destination: outgoing.destination.to_string(),
             class: outgoing.class.as_str().to_owned(),
             recipient: words::masked(&outgoing.recipient),
@@ -87,7 +93,8 @@ pub enum Put {
         /// The id of the existing message.
         message_id: String,
     },
-    /// The key exists with different content. The existing message is unchanged, and the new one is HELD for review.
+    /// The key exists with different content. The existing message is unchanged, and the new one is
+    /// HELD for review.
     OtherContent {
         /// The id of the existing message.
         message_id: String,
@@ -103,7 +110,10 @@ pub enum Put {
 
 impl From<FieldError> for Put {
     fn from(error: FieldError) -> Self {
-        Self::Bad { field: error.field, why: error.problem }
+        Self::Bad {
+            field: error.field,
+            why: error.problem,
+        }
     }
 }
 
@@ -137,7 +147,8 @@ impl Enqueue {
                 "the disk is nearly full, and nothing is taken until there is room",
             ));
         }
-        // No agent of this release would send the messages if the inbox is too new. Producers may be unable to open it at all.
+        // No agent of this release would send the messages if the inbox is too new. Producers may
+        // be unable to open it at all.
         let inbox = inbox::path(&settings.agent.state_dir);
         if operator.dispatcher.is_none()
             && let Ok(reader) = db::open(&inbox, Use::Reading)
@@ -145,8 +156,16 @@ impl Enqueue {
             INBOX.check(&reader, &inbox)?;
         }
         let now_ms = clock::wall_ms();
-        let checked: Vec<_> = self.messages.iter().map(|one| one.accept(settings, now_ms)).collect();
-        let good: Vec<Message> = checked.iter().flatten().map(|accepted| accepted.message.clone()).collect();
+        let checked: Vec<_> = self
+            .messages
+            .iter()
+            .map(|one| one.accept(settings, now_ms))
+            .collect();
+        let good: Vec<Message> = checked
+            .iter()
+            .flatten()
+            .map(|accepted| accepted.message.clone())
+            .collect();
         let path = sqlite::own_path(&settings.agent.state_dir);
         let mut outbox = OUTBOX.open(&path, Use::Own)?;
         let insert = if dry_run { put::preview } else { put::put };
@@ -157,22 +176,35 @@ impl Enqueue {
         let told = |checked: Result<Accepted, FieldError>| match checked {
             Err(error) => error.into(),
             Ok(Accepted { remarks, .. }) => match done.next().expect("one for each good message") {
-                put::Inserted::New(message_id) => Put::New { message_id, remarks },
+                put::Inserted::New(message_id) => Put::New {
+                    message_id,
+                    remarks,
+                },
                 put::Inserted::Same(message_id) => Put::Same { message_id },
                 put::Inserted::OtherContent(message_id) => Put::OtherContent { message_id },
                 put::Inserted::Refused(text) => {
                     let (field, why) = text.split_once(' ').unwrap_or_default();
-                    Put::Bad { field: field.to_owned(), why: why.to_owned() }
+                    Put::Bad {
+                        field: field.to_owned(),
+                        why: why.to_owned(),
+                    }
                 }
             },
         };
         let previews = (checked.iter().filter(|_| dry_run))
             .map(|checked| {
-                checked.as_ref().ok().map(|one| Preview::of(&one.message, &one.outgoing, settings))
+                checked
+                    .as_ref()
+                    .ok()
+                    .map(|one| Preview::of(&one.message, &one.outgoing, settings))
             })
             .collect();
         let messages: Vec<Put> = checked.into_iter().map(told).collect();
         let known = super::known::statuses(operator, &outbox, &self.messages, &messages);
-        Ok(Enqueued { previews, messages, known })
+        Ok(Enqueued {
+            previews,
+            messages,
+            known,
+        })
     }
 }

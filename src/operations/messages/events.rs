@@ -71,24 +71,44 @@ impl Request for ReadEvents {
     fn answer(&self, operator: &Operator, _who: &str) -> Result<EventPage, Refusal> {
         let limit = self.limit.unwrap_or(LIMIT_DEFAULT);
         if !(1..=LIMIT_MAX).contains(&limit) {
-            return Err(Refusal::in_field(Kind::Usage, "limit", format!("must be from 1 to {LIMIT_MAX}")));
+            return Err(Refusal::in_field(
+                Kind::Usage,
+                "limit",
+                format!("must be from 1 to {LIMIT_MAX}"),
+            ));
         }
         if self.wait > WAIT_MAX {
-            return Err(Refusal::in_field(Kind::Usage, "wait", format!("must be at most {WAIT_MAX:?}")));
+            return Err(Refusal::in_field(
+                Kind::Usage,
+                "wait",
+                format!("must be at most {WAIT_MAX:?}"),
+            ));
         }
         let page = read(operator, Start::parse(self.after.as_deref())?, limit)?;
         if !page.events.is_empty() || self.wait.is_zero() || operator.dispatcher.is_none() {
             return Ok(page);
         }
-        long_poll(operator, Start::parse(Some(&page.cursor))?, limit, Instant::now() + self.wait)
+        long_poll(
+            operator,
+            Start::parse(Some(&page.cursor))?,
+            limit,
+            Instant::now() + self.wait,
+        )
     }
 }
 
 /// Holds no database connection while it waits, and ends when the agent stops.
-fn long_poll(operator: &Operator, start: Start, limit: u32, deadline: Instant) -> Result<EventPage, Refusal> {
+fn long_poll(
+    operator: &Operator,
+    start: Start,
+    limit: u32,
+    deadline: Instant,
+) -> Result<EventPage, Refusal> {
     let signal = &operator.running()?.feed;
     let _slot = signal.reserve_long_poll().ok_or_else(|| {
-        Refusal::try_again("too many requests are waiting for events. Try again later, or omit `wait`")
+        Refusal::try_again(
+            "too many requests are waiting for events. Try again later, or omit `wait`",
+        )
     })?;
     loop {
         let version = signal.version();
@@ -106,7 +126,9 @@ fn read(operator: &Operator, start: Start, limit: u32) -> Result<EventPage, Refu
     if let Some(why) = inbox::needs_adopt(&snapshot)? {
         return Err(match start {
             Start::After(_) => invalid(InvalidCursor::OtherHistory),
-            _ => Refusal::try_again(format!("events are unavailable until `onceward adopt`: {why}")),
+            _ => Refusal::try_again(format!(
+                "events are unavailable until `onceward adopt`: {why}"
+            )),
         });
     }
     let feed = Feed::read(&snapshot)?;
@@ -115,13 +137,24 @@ fn read(operator: &Operator, start: Start, limit: u32) -> Result<EventPage, Refu
         Start::Now => feed.end,
         Start::After(cursor) => feed.locate(&snapshot, cursor)?.map_err(invalid)?,
     };
-    let entries = if from == feed.end { Vec::new() } else { events::after(&snapshot, from.seq, limit)? };
+    let entries = if from == feed.end {
+        Vec::new()
+    } else {
+        events::after(&snapshot, from.seq, limit)?
+    };
     let last = entries.last().map_or(from, |entry| entry.position);
     let events = entries
         .into_iter()
-        .map(|entry| PagedEvent { cursor: feed.cursor(entry.position).to_string(), event: entry.event })
+        .map(|entry| PagedEvent {
+            cursor: feed.cursor(entry.position).to_string(),
+            event: entry.event,
+        })
         .collect();
-    Ok(EventPage { events, cursor: feed.cursor(last).to_string(), more: last != feed.end })
+    Ok(EventPage {
+        events,
+        cursor: feed.cursor(last).to_string(),
+        more: last != feed.end,
+    })
 }
 
 fn invalid(cause: InvalidCursor) -> Refusal {

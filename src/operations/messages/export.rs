@@ -1,4 +1,5 @@
-//! `queue --csv`: every message that a filter matches. A file has no room for remarks, so an incomplete list is an error.
+//! `queue --csv`: every message that a filter matches. A file has no room for remarks, so an
+//! incomplete list is an error.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,8 @@ const PAGE_ROWS: u32 = 5_000;
 /// Fewer, because they are read together with their payloads.
 const OUTBOX_PAGE_ROWS: u32 = 1_000;
 
-/// Where a page begins. Outboxes come first, by name: a row that is ingested meanwhile is then found in the inbox.
+/// Where a page begins. Outboxes come first, by name: a row that is ingested meanwhile is then
+/// found in the inbox.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum Position {
@@ -26,14 +28,18 @@ pub(crate) enum Position {
     Inbox(i64),
 }
 
-/// Digests of the rows that came from outboxes. Such a row comes again if it is ingested during the export.
+/// Digests of the rows that came from outboxes. Such a row comes again if it is ingested during the
+/// export.
 #[derive(Default)]
 pub(crate) struct Exported(BTreeSet<[u8; 16]>);
 
 impl Exported {
     pub(crate) fn drop_repeats(&mut self, page: &mut ExportPage) {
         page.rows.retain(|ExportRow { message, .. }| {
-            let name = digest(&SHA256, format!("{}\0{}", message.source, message.dedup_key).as_bytes());
+            let name = digest(
+                &SHA256,
+                format!("{}\0{}", message.source, message.dedup_key).as_bytes(),
+            );
             let name = *name.as_ref().first_chunk().expect("SHA-256 has 32 bytes");
             if page.is_from_outbox {
                 self.0.insert(name);
@@ -54,7 +60,8 @@ pub(crate) struct ExportMessages {
     pub after: Option<Position>,
 }
 
-/// The same with full numbers. It is an action, so that it is audited even while the agent is stopped.
+/// The same with full numbers. It is an action, so that it is audited even while the agent is
+/// stopped.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct ExportNumbers(pub ExportMessages);
 
@@ -77,7 +84,10 @@ pub(crate) struct ExportRow {
 impl From<Record> for ExportRow {
     fn from(record: Record) -> Self {
         Self {
-            message: Summary { recipient: record.message.recipient.clone(), ..Summary::from(&record) },
+            message: Summary {
+                recipient: record.message.recipient.clone(),
+                ..Summary::from(&record)
+            },
             message_type: record.message_type().map(|known| known.as_str().to_owned()),
             vendor_code: record.vendor_code,
             vendor_ref: record.vendor_ref,
@@ -86,12 +96,19 @@ impl From<Record> for ExportRow {
 }
 
 impl ExportRow {
-    /// The code of an undelivered message only says that it was accepted. The cause is in its report.
+    /// The code of an undelivered message only says that it was accepted. The cause is in its
+    /// report.
     fn with_report(mut record: Record, inbox: &Connection) -> rusqlite::Result<Self> {
         if record.delivery.as_deref() == Some("UNDELIVERED") {
             let reports = inbox::reports(inbox, &record.message.message_id)?;
-            if let Some(report) = reports.into_iter().rfind(|report| report.delivery == record.delivery) {
-                record.reason = report.reason_code.zip(report.text).map(|(code, text)| code.with(text));
+            if let Some(report) = reports
+                .into_iter()
+                .rfind(|report| report.delivery == record.delivery)
+            {
+                record.reason = report
+                    .reason_code
+                    .zip(report.text)
+                    .map(|(code, text)| code.with(text));
                 record.vendor_code = report.code;
             }
         }
@@ -120,7 +137,10 @@ impl Request for ExportNumbers {
     fn answer(&self, operator: &Operator, who: &str) -> Result<ExportPage, Refusal> {
         let page = self.0.unmasked(operator)?;
         if let (Some(newest), Some(oldest)) = (page.rows.first(), page.rows.last()) {
-            let note = format!("from {} to {}", oldest.message.message_id, newest.message.message_id);
+            let note = format!(
+                "from {} to {}",
+                oldest.message.message_id, newest.message.message_id
+            );
             let by = By::new(who, Did::Export, Some(note));
             let target = words::count(page.rows.len() as u32, "message", "messages");
             operator.write(move |turn| turn.audit(&by, &target, None, None))?;
@@ -131,17 +151,26 @@ impl Request for ExportNumbers {
 
 impl ExportMessages {
     fn selection(&self) -> Selection {
-        Selection { filter: self.filter.clone(), meant_before_ms: self.meant_before_ms }
+        Selection {
+            filter: self.filter.clone(),
+            meant_before_ms: self.meant_before_ms,
+        }
     }
 
-    /// Whether the export is the result of one list. It then has the columns and the order of its sheet.
+    /// Whether the export is the result of one list. It then has the columns and the order of its
+    /// sheet.
     pub(crate) fn is_of_batch(&self) -> bool {
-        self.filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX) && key.ends_with(":*"))
+        self.filter
+            .key
+            .as_ref()
+            .is_some_and(|key| key.starts_with(PREFIX) && key.ends_with(":*"))
     }
 
     fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
         let (mut page, reader) = (self.next_page(operator)?, operator.read()?);
-        page.rows.iter_mut().try_for_each(|row| row.message.add_sheet_row(&reader))?;
+        page.rows
+            .iter_mut()
+            .try_for_each(|row| row.message.add_sheet_row(&reader))?;
         Ok(page)
     }
 
@@ -151,12 +180,19 @@ impl ExportMessages {
             Some(Position::Outbox { source, before }) => (source.as_str(), *before),
             Some(Position::Inbox(before)) => return self.inbox_page(operator, *before),
         };
-        let mut sources =
-            operator.served_sources(&*operator.read()?, self.filter.source.as_deref(), Timeout::Full)?;
+        let mut sources = operator.served_sources(
+            &*operator.read()?,
+            self.filter.source.as_deref(),
+            Timeout::Full,
+        )?;
         sources.retain(|source| source.state().name.as_str() >= first);
         sources.sort_by_key(|source| source.state().name.clone());
         for mut source in sources {
-            let before = if source.state().name == first { before } else { i64::MAX };
+            let before = if source.state().name == first {
+                before
+            } else {
+                i64::MAX
+            };
             let found = source.search(&self.selection(), before, OUTBOX_PAGE_ROWS)?;
             if !found.is_empty() {
                 return outbox_page(operator, &source.state().name, found);
@@ -168,7 +204,12 @@ impl ExportMessages {
     fn inbox_page(&self, operator: &Operator, before: i64) -> Result<ExportPage, Refusal> {
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
-        let found = self.selection().find_in(operator.settings.agent.region, &snapshot, before, PAGE_ROWS)?;
+        let found = self.selection().find_in(
+            operator.settings.agent.region,
+            &snapshot,
+            before,
+            PAGE_ROWS,
+        )?;
         let mut rows = Vec::new();
         // Records include their payloads, so only a few are in memory at a time.
         for ids in found.ids.chunks(100) {
@@ -176,7 +217,11 @@ impl ExportMessages {
                 rows.push(ExportRow::with_report(record, &snapshot)?);
             }
         }
-        Ok(ExportPage { rows, next: found.next.map(Position::Inbox), is_from_outbox: false })
+        Ok(ExportPage {
+            rows,
+            next: found.next.map(Position::Inbox),
+            is_from_outbox: false,
+        })
     }
 }
 
@@ -186,7 +231,10 @@ fn outbox_page(
     source: &str,
     found: Vec<(i64, SharedRow)>,
 ) -> Result<ExportPage, Refusal> {
-    let next = found.last().map(|(id, _)| Position::Outbox { source: source.to_owned(), before: *id });
+    let next = found.last().map(|(id, _)| Position::Outbox {
+        source: source.to_owned(),
+        before: *id,
+    });
     let (reader, mut rows) = (operator.read()?, Vec::new());
     for (_, SharedRow { record, agent }) in found {
         if !inbox::has_key(&reader, source, &record.message.dedup_key)? {
@@ -195,5 +243,9 @@ fn outbox_page(
             rows.push(row);
         }
     }
-    Ok(ExportPage { rows, next, is_from_outbox: true })
+    Ok(ExportPage {
+        rows,
+        next,
+        is_from_outbox: true,
+    })
 }

@@ -1,4 +1,5 @@
-//! Fetches messages from a shared outbox, so that `hold` and `cancel` can stop them before another agent sends them.
+//! Fetches messages from a shared outbox, so that `hold` and `cancel` can stop them before another
+//! agent sends them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,24 +23,41 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 type Find<'a> = dyn FnMut(&mut dyn SharedStore, &str) -> Result<Vec<SharedRow>, DbError> + 'a;
 
 impl Operator {
-    /// Claims the matching messages on hold, so that no other server sends them. Returns their ids. A dry run claims nothing.
-    pub(super) fn fetch_all(&self, filter: &Selection, dry_run: bool, changed: &mut Changed) -> Vec<String> {
+    /// Claims the matching messages on hold, so that no other server sends them. Returns their ids.
+    /// A dry run claims nothing.
+    pub(super) fn fetch_all(
+        &self,
+        filter: &Selection,
+        dry_run: bool,
+        changed: &mut Changed,
+    ) -> Vec<String> {
         let routes = &self.settings.routes;
-        let fetched = self.fetch(filter.source.as_deref(), dry_run, changed, &mut |server, this| {
-            server.search(filter, routes, this, FETCH_MAX, Among::WaitingInLine)
-        });
+        let fetched = self.fetch(
+            filter.source.as_deref(),
+            dry_run,
+            changed,
+            &mut |server, this| {
+                server.search(filter, routes, this, FETCH_MAX, Among::WaitingInLine)
+            },
+        );
         if dry_run && fetched.len() >= FETCH_MAX as usize {
             changed.text += " There may be more.";
         }
         let mut elsewhere = 0;
         for shared in self.shared_named(filter.source.as_deref()) {
-            let rows = self
-                .ask_shared(shared, |server, this| server.search(filter, routes, this, 1_000, Among::All));
-            elsewhere += rows.unwrap_or_default().iter().filter(|row| row.agent.is_some()).count() as u32;
+            let rows = self.ask_shared(shared, |server, this| {
+                server.search(filter, routes, this, 1_000, Among::All)
+            });
+            elsewhere += rows
+                .unwrap_or_default()
+                .iter()
+                .filter(|row| row.agent.is_some())
+                .count() as u32;
         }
         if elsewhere > 0 {
             let more = words::count(elsewhere, "more is", "more are");
-            changed.text += &format!(" {more} on other servers. Run this command on those servers, too.");
+            changed.text +=
+                &format!(" {more} on other servers. Run this command on those servers, too.");
         }
         fetched
     }
@@ -62,24 +80,35 @@ impl Operator {
             return Ok(());
         }
         // Search before claiming, because two outboxes may have the same key.
-        let waiting = self.fetch(source, true, &mut Changed::default(), &mut |server, this| {
-            let rows = server.free(&unknown, this)?;
-            for message in rows.iter().map(|row| &row.record.message) {
-                found.extend(BTreeSet::from([message.message_id.to_string(), message.dedup_key.clone()]));
-            }
-            Ok(rows)
-        });
+        let waiting = self.fetch(
+            source,
+            true,
+            &mut Changed::default(),
+            &mut |server, this| {
+                let rows = server.free(&unknown, this)?;
+                for message in rows.iter().map(|row| &row.record.message) {
+                    found.extend(BTreeSet::from([
+                        message.message_id.to_string(),
+                        message.dedup_key.clone(),
+                    ]));
+                }
+                Ok(rows)
+            },
+        );
         let is_twice = |name: &&String| found.iter().filter(|one| one == name).count() > 1;
         if let Some(name) = unknown.iter().find(is_twice) {
-            let text =
-                format!("the key {name:?} is in several outboxes. Specify the source, or use the message ID");
+            let text = format!(
+                "the key {name:?} is in several outboxes. Specify the source, or use the message ID"
+            );
             return Err(Refusal::new(Kind::Conflict, text));
         }
         if dry_run {
             names.retain(|name| !found.contains(name));
             changed.changed += waiting.len() as u32;
         } else {
-            self.fetch(source, false, changed, &mut |server, this| server.free(&unknown, this));
+            self.fetch(source, false, changed, &mut |server, this| {
+                server.free(&unknown, this)
+            });
         }
         Ok(())
     }
@@ -95,7 +124,10 @@ impl Operator {
         for shared in self.shared_named(source) {
             if let Err(refusal) = self.fetch_from(shared, dry_run, find, &mut fetched) {
                 let outbox = words::outbox(&shared.name);
-                changed.text += &format!(" Messages queued in {outbox} may still be sent: {}.", refusal.text);
+                changed.text += &format!(
+                    " Messages queued in {outbox} may still be sent: {}.",
+                    refusal.text
+                );
                 changed.in_outboxes += 1; // at least
             }
         }
@@ -110,7 +142,8 @@ impl Operator {
         fetched: &mut Vec<String>,
     ) -> Result<(), Refusal> {
         let (mut server, this) = self.connect(&shared.name)?;
-        // These are neither in the inbox nor free. They are counted first, so that the search finds any that become free meanwhile.
+        // These are neither in the inbox nor free. They are counted first, so that the search finds
+        // any that become free meanwhile.
         let incomplete = match server.last_applied_change(&this)? {
             Some(told) => hand_back::count_incomplete(&*self.read()?, &shared.name, told)?,
             None => 0,
@@ -133,7 +166,8 @@ impl Operator {
         find: &mut Find<'_>,
         fetched: &mut Vec<String>,
     ) -> Result<(), Refusal> {
-        let is_here = |id: &str| Ok::<_, Refusal>(!inbox::named(&*self.read()?, id, None)?.is_empty());
+        let is_here =
+            |id: &str| Ok::<_, Refusal>(!inbox::named(&*self.read()?, id, None)?.is_empty());
         let mut last = clock::mono();
         let waits_too_long = |last| {
             std::thread::sleep(POLL_INTERVAL);
@@ -154,8 +188,7 @@ impl Operator {
                 return Ok(());
             }
             if !self.settings.with_secrets {
-                let text =
-                    "this server's agent is not running. Start it, or run this command on another server";
+                let text = "this server's agent is not running. Start it, or run this command on another server";
                 return Err(Refusal::unavailable(text));
             }
             let asked = ids.len();
@@ -168,7 +201,8 @@ impl Operator {
                 }
                 continue; // it may have just started
             }
-            last = clock::mono(); // the search and the claim may have been slow, which says nothing about the agent
+            // the search and the claim may have been slow, which says nothing about the agent
+            last = clock::mono();
             for id in ids {
                 while !is_here(&id)? {
                     if waits_too_long(last) {

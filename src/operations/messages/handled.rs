@@ -61,8 +61,12 @@ impl MarkHandled {
         let _ = operator.collect_unused();
         let mut ids = match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
-                let has_filter =
-                    *filter != Filter { source: self.source.clone(), ..Filter::default() }.into();
+                let has_filter = *filter
+                    != Filter {
+                        source: self.source.clone(),
+                        ..Filter::default()
+                    }
+                    .into();
                 if !has_filter || self.problems == [ProblemKind::InputUnused] {
                     changed.changed += self.unused_input(operator, None, &by)?;
                 }
@@ -82,7 +86,10 @@ impl MarkHandled {
         let mut unknown = 0;
         for ids in ids.chunks(BATCH) {
             let records = inbox::records(&*operator.read()?, ids)?;
-            unknown += records.iter().filter(|record| record.status == Status::Error).count() as u32;
+            unknown += records
+                .iter()
+                .filter(|record| record.status == Status::Error)
+                .count() as u32;
             changed.changed += match self.dry_run {
                 true => records.len() as u32,
                 false => write(operator, records, &open, by.clone())?,
@@ -91,22 +98,34 @@ impl MarkHandled {
         changed.text = match (changed.changed, self.dry_run) {
             (0, _) => "Nothing more is marked as handled.".into(),
             (count, true) => {
-                format!("{} would be marked as handled.", words::count(count, "message", "messages"))
+                format!(
+                    "{} would be marked as handled.",
+                    words::count(count, "message", "messages")
+                )
             }
             (count, false) => {
-                format!("{} marked as handled.", words::count(count, "message is", "messages are"))
+                format!(
+                    "{} marked as handled.",
+                    words::count(count, "message is", "messages are")
+                )
             }
         };
         if unknown > 0 {
             let outcomes = words::count(unknown, "outcome stays", "outcomes stay");
-            changed.text +=
-                &format!(" That covers only the calls: {outcomes} unknown until `onceward settle`.");
+            changed.text += &format!(
+                " That covers only the calls: {outcomes} unknown until `onceward settle`."
+            );
         }
         Ok(changed)
     }
 
     /// Returns the number of entries with this key, or of all.
-    fn unused_input(&self, operator: &Operator, key: Option<&String>, by: &By) -> Result<u32, Refusal> {
+    fn unused_input(
+        &self,
+        operator: &Operator,
+        key: Option<&String>,
+        by: &By,
+    ) -> Result<u32, Refusal> {
         if !self.problems.is_empty() && !self.problems.contains(&ProblemKind::InputUnused) {
             return Ok(0);
         }
@@ -116,7 +135,11 @@ impl MarkHandled {
             until_ms: self.until_ms.unwrap_or(i64::MAX),
         };
         let count = operator.count_unused(&handled)?;
-        if count == 0 || self.dry_run { Ok(count) } else { operator.handle_unused(handled, by.clone()) }
+        if count == 0 || self.dry_run {
+            Ok(count)
+        } else {
+            operator.handle_unused(handled, by.clone())
+        }
     }
 
     fn open_problems(&self, operator: &Operator) -> Result<Problems, Refusal> {
@@ -124,7 +147,10 @@ impl MarkHandled {
         kinds.retain(|kind| self.problems.is_empty() || self.problems.contains(kind));
         let mut open = Problems::new();
         for problem in attention::open(&*operator.read()?, &kinds, clock::wall_ms(), u32::MAX)? {
-            if self.until_ms.is_none_or(|until_ms| problem.since_ms <= until_ms) {
+            if self
+                .until_ms
+                .is_none_or(|until_ms| problem.since_ms <= until_ms)
+            {
                 open.entry(problem.id).or_default().push(problem.kind);
             }
         }
@@ -158,10 +184,14 @@ impl MarkHandled {
             let (before, mut was_handled) = (ids.len(), false);
             for member in &event {
                 ids.extend(open.contains_key(&member.id).then_some(member.id));
-                was_handled |= Fact::Handled.is_true_of(&reader, member.message.message_id.as_str())?;
+                was_handled |=
+                    Fact::Handled.is_true_of(&reader, member.message.message_id.as_str())?;
             }
             // Repeating the command is no error.
-            let undecided = event.iter().map(|member| member.status).find(|status| status.needs_a_person());
+            let undecided = event
+                .iter()
+                .map(|member| member.status)
+                .find(|status| status.needs_a_person());
             if ids.len() == before && inputs == 0 && (undecided.is_some() || !was_handled) {
                 changed.refuse(name, false, reasons.note(nothing_to_handle(undecided)));
             }
@@ -171,8 +201,14 @@ impl MarkHandled {
 }
 
 /// Returns the number of messages that nobody else has just handled.
-fn write(operator: &Operator, records: Vec<Record>, open: &Problems, by: By) -> Result<u32, Refusal> {
-    let with_problems = |record: Record| Some((record.message.message_id, open.get(&record.id)?.clone()));
+fn write(
+    operator: &Operator,
+    records: Vec<Record>,
+    open: &Problems,
+    by: By,
+) -> Result<u32, Refusal> {
+    let with_problems =
+        |record: Record| Some((record.message.message_id, open.get(&record.id)?.clone()));
     let messages = Vec::from_iter(records.into_iter().filter_map(with_problems));
     operator.write(move |turn| {
         let mut count = 0;
@@ -199,6 +235,10 @@ fn nothing_to_handle(undecided: Option<Status>) -> Remark {
             "it is {status}, and needs a decision. Use `onceward release` or `onceward cancel`",
             "아직 결정을 기다리는 메시지입니다. 보낼지, 보내지 않을지 정해 주세요"
         ),
-        None => remark!("NOTHING_TO_HANDLE", "it does not need attention", "확인할 일이 없는 메시지입니다"),
+        None => remark!(
+            "NOTHING_TO_HANDLE",
+            "it does not need attention",
+            "확인할 일이 없는 메시지입니다"
+        ),
     }
 }

@@ -1,4 +1,5 @@
-//! Acts on all messages that have one kind of hold: that of a limit, a new job or a restore. A release lifts only that hold.
+//! Acts on all messages that have one kind of hold: that of a limit, a new job or a restore. A
+//! release lifts only that hold.
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -24,7 +25,9 @@ pub(crate) enum Limit {
 impl Limit {
     pub(crate) fn parse(name: &str) -> Result<Self, Refusal> {
         clap::ValueEnum::from_str(name, false).map_err(|_| {
-            Refusal::not_found(format!("unknown limit {name:?}. Choose same_text, per_recipient or total"))
+            Refusal::not_found(format!(
+                "unknown limit {name:?}. Choose same_text, per_recipient or total"
+            ))
         })
     }
 
@@ -37,7 +40,8 @@ impl Limit {
     }
 }
 
-/// A [`Change`] of every message that a limit holds now. Those that a runaway job adds meanwhile stay on hold.
+/// A [`Change`] of every message that a limit holds now. Those that a runaway job adds meanwhile
+/// stay on hold.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ChangeOverLimit {
@@ -89,17 +93,24 @@ impl Request for ChangeNewJob {
             note: self.note.clone(),
             ..Change::default()
         };
-        let mut changed =
-            change_held(&change, ReasonCode::NewJob, |record| held.contains(&record.id), operator, who)?;
+        let mut changed = change_held(
+            &change,
+            ReasonCode::NewJob,
+            |record| held.contains(&record.id),
+            operator,
+            who,
+        )?;
         changed.text += &remark;
         Ok(changed)
     }
 }
 
 impl ChangeNewJob {
-    /// What the command leaves alone, although somebody may expect otherwise. Fails if it cannot know what is meant.
+    /// What the command leaves alone, although somebody may expect otherwise. Fails if it cannot
+    /// know what is meant.
     fn explain(&self, inbox: &Connection, finds_none: bool) -> Result<String, Refusal> {
-        const FIND_THEM: &str = "Find them with `onceward queue --state HELD`, and cancel them by their keys";
+        const FIND_THEM: &str =
+            "Find them with `onceward queue --state HELD`, and cancel them by their keys";
 
         let job = jobs::named(inbox, &self.job)?;
         let is_cancel = self.action == Action::Cancel;
@@ -145,7 +156,10 @@ impl Request for ReleaseRestored {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
+            return Err(Refusal::new(
+                Kind::Conflict,
+                format!("{why}. Run `onceward adopt` first"),
+            ));
         }
         let now = clock::now();
         if self.scheduled && !now.trusted {
@@ -172,7 +186,8 @@ impl Request for ReleaseRestored {
 
 /// Whether the application has asked for a later time, and no operator has brought that forward.
 pub(crate) fn is_scheduled(record: &Record, now_ms: i64) -> bool {
-    record.message.not_before_ms > now_ms.max(record.message.created_at_ms) && record.due_ms > now_ms
+    record.message.not_before_ms > now_ms.max(record.message.created_at_ms)
+        && record.due_ms > now_ms
 }
 
 /// Messages that get the hold meanwhile keep it.
@@ -201,5 +216,7 @@ fn change_held(
 }
 
 pub(crate) fn unknown_job(name: &str) -> Refusal {
-    Refusal::not_found(format!("unknown job {name:?}. `onceward status` lists the jobs"))
+    Refusal::not_found(format!(
+        "unknown job {name:?}. `onceward status` lists the jobs"
+    ))
 }

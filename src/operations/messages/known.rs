@@ -1,4 +1,5 @@
-//! The status of messages that `enqueue` finds already known. Without it, a repeat of a cancelled message looks like a success.
+//! The status of messages that `enqueue` finds already known. Without it, a repeat of a cancelled
+//! message looks like a success.
 
 use std::collections::BTreeMap;
 
@@ -30,22 +31,30 @@ pub(crate) struct PutWithStatus<'a> {
 
 impl Enqueued {
     pub(crate) fn with_status<'a>(&self, put: &'a Put) -> PutWithStatus<'a> {
-        let status =
-            if let Put::Same { message_id } = put { self.known.get(message_id).copied() } else { None };
+        let status = if let Put::Same { message_id } = put {
+            self.known.get(message_id).copied()
+        } else {
+            None
+        };
         PutWithStatus { put, status }
     }
 }
 
-/// The inbox still knows a key whose outbox row was deleted, and will not send the new row. A producer that cannot read the inbox keeps
-/// the outbox's answer.
-pub(super) fn correct_by_inbox(operator: &Operator, messages: &[Message], results: &mut [Inserted]) {
+/// The inbox still knows a key whose outbox row was deleted, and will not send the new row. A
+/// producer that cannot read the inbox keeps the outbox's answer.
+pub(super) fn correct_by_inbox(
+    operator: &Operator,
+    messages: &[Message],
+    results: &mut [Inserted],
+) {
     let Ok(reader) = operator.read() else { return };
     for (message, result) in messages.iter().zip(results) {
         if let Inserted::New(id) | Inserted::Same(id) = &*result
             && let Ok(Some(first)) = inbox::known_key(&reader, OWN, &message.dedup_key)
             && first.message_id.as_str() != id.as_str()
         {
-            *result = match fingerprint::tells_apart(&first.fingerprint, &fingerprint::of(message)) {
+            *result = match fingerprint::tells_apart(&first.fingerprint, &fingerprint::of(message))
+            {
                 true => Inserted::OtherContent(first.message_id.to_string()),
                 false => Inserted::Same(first.message_id.to_string()),
             };
@@ -61,7 +70,9 @@ pub(super) fn keep_first(
     results: &mut [Inserted],
 ) {
     for (message, result) in messages.iter().zip(results) {
-        let Inserted::OtherContent(id) = result else { continue };
+        let Inserted::OtherContent(id) = result else {
+            continue;
+        };
         if !route::keeps_first(&operator.settings, &message.kind) {
             continue;
         }
@@ -72,16 +83,24 @@ pub(super) fn keep_first(
             .ok()
             .and_then(|reader| keep_first::is_repeat(&reader, OWN, message, false).ok()?);
         // A dry run has stored nothing of its request.
-        let in_request = || messages.iter().find(|one| one.dedup_key == *key).map(First::waiting);
+        let in_request = || {
+            messages
+                .iter()
+                .find(|one| one.dedup_key == *key)
+                .map(First::waiting)
+        };
         let not_ingested = || put::first(outbox, key).ok().or_else(in_request);
 
-        if in_inbox.unwrap_or_else(|| not_ingested().is_some_and(|first| first.is_repeated_by(message))) {
+        if in_inbox
+            .unwrap_or_else(|| not_ingested().is_some_and(|first| first.is_repeated_by(message)))
+        {
             *result = Inserted::Same(id.clone());
         }
     }
 }
 
-/// By message id. The outbox's status is used for a message that is not ingested, and for a producer that cannot read the inbox.
+/// By message id. The outbox's status is used for a message that is not ingested, and for a
+/// producer that cannot read the inbox.
 pub(super) fn statuses(
     operator: &Operator,
     outbox: &Connection,
@@ -94,8 +113,11 @@ pub(super) fn statuses(
         Some(inbox::records(&reader, &ids).ok()?.first()?.status)
     };
     let status = |(message, result): (&NewMessage, &Put)| {
-        let Put::Same { message_id } = result else { return None };
-        let status = in_inbox(message_id).or_else(|| put::status(outbox, &message.dedup_key).ok())?;
+        let Put::Same { message_id } = result else {
+            return None;
+        };
+        let status =
+            in_inbox(message_id).or_else(|| put::status(outbox, &message.dedup_key).ok())?;
         Some((message_id.clone(), status))
     };
     messages.iter().zip(results).filter_map(status).collect()

@@ -25,11 +25,19 @@ pub enum Found {
 
 impl Operator {
     /// Finds a message by id or key. `source` is needed if several outboxes have the key.
-    pub fn find(&self, reader: &Connection, name: &str, source: Option<&str>) -> Result<Found, Refusal> {
+    pub fn find(
+        &self,
+        reader: &Connection,
+        name: &str,
+        source: Option<&str>,
+    ) -> Result<Found, Refusal> {
         let in_inbox = || {
             let mut records = inbox::records(reader, &inbox::named(reader, name, source)?)?;
             if records.len() > 1 {
-                let sources: Vec<&str> = records.iter().map(|record| record.source.as_str()).collect();
+                let sources: Vec<&str> = records
+                    .iter()
+                    .map(|record| record.source.as_str())
+                    .collect();
                 let text = format!(
                     "the key {name:?} is in several outboxes: {}. Specify the source, or use the message ID",
                     sources.join(", ")
@@ -45,15 +53,28 @@ impl Operator {
         let mut text = format!("no message has the ID or key {name:?}");
         for mut outbox in self.served_sources(reader, source, Timeout::Short)? {
             match outbox.find(name) {
-                Ok(Some(SharedRow { record, agent: Some(agent) })) => {
+                Ok(Some(SharedRow {
+                    record,
+                    agent: Some(agent),
+                })) => {
                     return Ok(Found::Elsewhere(record, agent));
                 }
-                Ok(Some(SharedRow { record, agent: None })) => {
-                    return Ok(Found::InOutbox(record.message, record.source, outbox.state().reason.clone()));
+                Ok(Some(SharedRow {
+                    record,
+                    agent: None,
+                })) => {
+                    return Ok(Found::InOutbox(
+                        record.message,
+                        record.source,
+                        outbox.state().reason.clone(),
+                    ));
                 }
                 Ok(None) => {}
                 Err(why) => {
-                    text += &format!(". Cannot search {}: {why}", words::outbox(&outbox.state().name))
+                    text += &format!(
+                        ". Cannot search {}: {why}",
+                        words::outbox(&outbox.state().name)
+                    )
                 }
             }
         }
@@ -67,7 +88,8 @@ impl Operator {
         Err(Refusal::not_found(text))
     }
 
-    /// Finds a message in the inbox, for an action. Refuses a key that has a conflict, because it is ambiguous.
+    /// Finds a message in the inbox, for an action. Refuses a key that has a conflict, because it
+    /// is ambiguous.
     pub fn find_taken(
         &self,
         reader: &Connection,
@@ -82,8 +104,12 @@ impl Operator {
                     "two messages have this key: {first}, which is {status}, and {other} with different content, which \
                      is HELD. Specify a message ID"
                 );
-                if super::replace::is_possible(reader, &self.find_event(reader, other.as_str(), None)?) {
-                    text += &format!(". `onceward release --replace {other}` sends that one instead");
+                if super::replace::is_possible(
+                    reader,
+                    &self.find_event(reader, other.as_str(), None)?,
+                ) {
+                    text +=
+                        &format!(". `onceward release --replace {other}` sends that one instead");
                 }
                 Err(Refusal::new(Kind::Conflict, text))
             }
@@ -108,7 +134,9 @@ impl Operator {
                 } else {
                     "Try again when the agent has ingested it"
                 };
-                Err(Refusal::try_again(format!("it is still queued in {outbox}{why}. {then}")))
+                Err(Refusal::try_again(format!(
+                    "it is still queued in {outbox}{why}. {then}"
+                )))
             }
             Found::Elsewhere(record, agent) => {
                 let text = format!(

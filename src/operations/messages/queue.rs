@@ -1,5 +1,5 @@
-//! `queue`: lists messages, newest first, including those not ingested yet. A search by recipient or key also finds other agents' messages
-//! in shared outboxes.
+//! `queue`: lists messages, newest first, including those not ingested yet. A search by recipient
+//! or key also finds other agents' messages in shared outboxes.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -45,10 +45,11 @@ pub struct Page {
     pub messages: Vec<Summary>,
     /// Number of distinct recipients, however their numbers are written.
     pub recipients: u32,
-    /// Outboxes that could not be read. Their queued messages, and those of other agents, may be missing.
+    /// Outboxes that could not be read. Their queued messages, and those of other agents, may be
+    /// missing.
     pub unread: Vec<String>,
-    /// Pass this as `after` to get the next page. A search of sent messages by kind, destination or source can return empty pages before
-    /// its end.
+    /// Pass this as `after` to get the next page. A search of sent messages by kind, destination or
+    /// source can return empty pages before its end.
     pub next: Option<i64>,
 }
 
@@ -120,8 +121,12 @@ impl Request for Queue {
     type Answer = Page;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Page, Refusal> {
-        QueueSelection { filter: self.filter.clone().into(), after: self.after, limit: self.limit }
-            .answer(operator, who)
+        QueueSelection {
+            filter: self.filter.clone().into(),
+            after: self.after,
+            limit: self.limit,
+        }
+        .answer(operator, who)
     }
 }
 
@@ -130,10 +135,19 @@ impl Request for QueueSelection {
     type Answer = Page;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Page, Refusal> {
-        let limit = if self.limit == 0 { 50 } else { self.limit.min(LIMIT_MAX) };
+        let limit = if self.limit == 0 {
+            50
+        } else {
+            self.limit.min(LIMIT_MAX)
+        };
         let (obstacles, reader) = (Obstacles::now(operator)?, operator.read()?);
-        let mut page =
-            Page { remarks: Vec::new(), messages: Vec::new(), recipients: 0, unread: Vec::new(), next: None };
+        let mut page = Page {
+            remarks: Vec::new(),
+            messages: Vec::new(),
+            recipients: 0,
+            unread: Vec::new(),
+            next: None,
+        };
         let mut recipients = HashSet::new();
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         let may_wait = self.filter.can_match_waiting();
@@ -165,21 +179,39 @@ impl Request for QueueSelection {
         page.next = found.next;
         page.messages = not_here;
         let mut records = inbox::records(&snapshot, &found.ids)?;
-        // A message that went to another agent leaves a record here with the id `ID#...`. List it only once.
-        records.retain(|record| !others.iter().any(|id| record.message.message_id.as_str().starts_with(id)));
+        // A message that went to another agent leaves a record here with the id `ID#...`. List it
+        // only once.
+        records.retain(|record| {
+            !others
+                .iter()
+                .any(|id| record.message.message_id.as_str().starts_with(id))
+        });
         let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
-        page.messages.extend(with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing)));
-        page.messages.iter_mut().try_for_each(|message| message.explain_wait(&snapshot, &obstacles))?;
-        page.messages.iter_mut().try_for_each(|message| message.add_sheet_row(&snapshot))?;
+        page.messages.extend(with_opt_outs(
+            operator,
+            records.iter().map(Summary::from).zip(&outgoing),
+        ));
+        page.messages
+            .iter_mut()
+            .try_for_each(|message| message.explain_wait(&snapshot, &obstacles))?;
+        page.messages
+            .iter_mut()
+            .try_for_each(|message| message.add_sheet_row(&snapshot))?;
         if !others.is_empty() {
-            page.messages.sort_by_key(|message| Reverse(message.created_at_ms));
+            page.messages
+                .sort_by_key(|message| Reverse(message.created_at_ms));
         }
-        recipients.extend(records.iter().map(|record| recipient_key(operator, &record.message)));
+        recipients.extend(
+            records
+                .iter()
+                .map(|record| recipient_key(operator, &record.message)),
+        );
         page.recipients = recipients.len() as u32;
 
         if page.messages.is_empty() && page.next.is_none() && self.after.is_none() {
             page.remarks.push(nothing_selected(&self.filter, &[]));
-            page.remarks.extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
+            page.remarks
+                .extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
         }
 
         let omits_others = !operator.settings.sources.is_empty() && !self.filter.is_specific();
@@ -191,7 +223,8 @@ impl Request for QueueSelection {
 }
 
 impl Page {
-    /// The messages with these values of `inbox.id`, which are in descending order, from `after` on.
+    /// The messages with these values of `inbox.id`, which are in descending order, from `after`
+    /// on.
     pub(crate) fn of_ids(
         operator: &Operator,
         ids: &[i64],
@@ -202,10 +235,13 @@ impl Page {
         let rest = &ids[ids.partition_point(|id| after.is_some_and(|after| *id >= after))..];
         let (shown, later) = rest.split_at(rest.len().min(limit as usize));
         let records = inbox::records(&reader, shown)?;
-        let recipients: HashSet<_> =
-            records.iter().map(|record| recipient_key(operator, &record.message)).collect();
+        let recipients: HashSet<_> = records
+            .iter()
+            .map(|record| recipient_key(operator, &record.message))
+            .collect();
         let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
-        let mut messages = with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing));
+        let mut messages =
+            with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing));
         for message in &mut messages {
             message.explain_wait(&reader, &obstacles)?;
             message.add_sheet_row(&reader)?;
@@ -243,18 +279,25 @@ impl QueueSelection {
                 format!("in {outbox}, including those that other servers have sent"),
             ),
         };
-        let rows = source.search(&self.filter, i64::MAX, limit).unwrap_or_else(|why| {
-            page.remarks.push(format!("Cannot list the messages {unread}: {why}."));
-            page.unread.push(source.state().name.clone());
-            Vec::new()
-        });
+        let rows = source
+            .search(&self.filter, i64::MAX, limit)
+            .unwrap_or_else(|why| {
+                page.remarks
+                    .push(format!("Cannot list the messages {unread}: {why}."));
+                page.unread.push(source.state().name.clone());
+                Vec::new()
+            });
         if rows.len() == limit as usize {
             page.remarks.push(format!("{more} in {outbox}."));
         }
-        recipients.extend(rows.iter().map(|(_, row)| recipient_key(operator, &row.record.message)));
+        recipients.extend(
+            rows.iter()
+                .map(|(_, row)| recipient_key(operator, &row.record.message)),
+        );
         page.messages.extend(with_opt_outs(
             operator,
-            rows.iter().map(|(_, row)| (Summary::of_row(row), &row.record.message)),
+            rows.iter()
+                .map(|(_, row)| (Summary::of_row(row), &row.record.message)),
         ));
     }
 }
@@ -300,11 +343,17 @@ pub(super) fn with_opt_outs<'a>(
 ) -> Vec<Summary> {
     let mut all = Vec::from_iter(all);
     let unsent = all.iter_mut().filter(|(summary, _)| {
-        matches!(summary.status, Status::Pending | Status::Held | Status::Parked | Status::Error)
+        matches!(
+            summary.status,
+            Status::Pending | Status::Held | Status::Parked | Status::Error
+        )
     });
     let (summaries, messages): (Vec<_>, Vec<_>) =
         unsent.map(|(summary, message)| (summary, *message)).unzip();
-    for (summary, opted_out) in summaries.into_iter().zip(verdict::opted_out(operator, &messages)) {
+    for (summary, opted_out) in summaries
+        .into_iter()
+        .zip(verdict::opted_out(operator, &messages))
+    {
         summary.opted_out = opted_out;
     }
     all.into_iter().map(|(summary, _)| summary).collect()
@@ -318,26 +367,46 @@ impl Summary {
 
     /// The name of the batch, for a message from a list.
     pub(crate) fn batch(&self) -> Option<&str> {
-        Some(self.dedup_key.strip_prefix(inbox::lists::batches::PREFIX)?.split_once(':')?.0)
+        Some(
+            self.dedup_key
+                .strip_prefix(inbox::lists::batches::PREFIX)?
+                .split_once(':')?
+                .0,
+        )
     }
 
     pub(super) fn of_row(SharedRow { record, agent }: &SharedRow) -> Self {
-        Self { in_outbox: agent.is_none(), agent: agent.clone(), ..Self::from(record) }
+        Self {
+            in_outbox: agent.is_none(),
+            agent: agent.clone(),
+            ..Self::from(record)
+        }
     }
 
     /// The summary of a message that is not ingested yet.
     pub fn in_outbox(message: &Message, source: &str) -> Self {
-        Self { in_outbox: true, ..Self::from(&Record::not_ingested(message.clone(), source)) }
+        Self {
+            in_outbox: true,
+            ..Self::from(&Record::not_ingested(message.clone(), source))
+        }
     }
 }
 
-/// Says that nothing matches, and lists the filters. `fitting` has the states that the action applies to.
+/// Says that nothing matches, and lists the filters. `fitting` has the states that the action
+/// applies to.
 pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
     nothing_selected(&filter.clone().into(), fitting)
 }
 
 pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String {
-    if fitting.is_empty() && *filter == (Filter { trouble: true, ..Filter::default() }).into() {
+    if fitting.is_empty()
+        && *filter
+            == (Filter {
+                trouble: true,
+                ..Filter::default()
+            })
+            .into()
+    {
         return "No message waits for a decision or a call.".into();
     }
     let mut narrowed = Vec::new();
@@ -347,21 +416,36 @@ pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String
         ("kind", &filter.kind),
         ("destination", &filter.destination),
     ];
-    narrowed.extend(given.iter().filter_map(|(name, value)| Some(format!("{name} {}", value.as_ref()?))));
+    narrowed.extend(
+        given
+            .iter()
+            .filter_map(|(name, value)| Some(format!("{name} {}", value.as_ref()?))),
+    );
     narrowed.extend(filter.to.as_ref().map(|_| "this recipient".to_owned()));
     narrowed.extend(filter.since_ms.map(|_| "the given time".to_owned()));
     narrowed.extend(filter.meant_before_ms.map(|_| "the given age".to_owned()));
     narrowed.extend(filter.undelivered.then(|| "UNDELIVERED".to_owned()));
-    narrowed.extend(filter.states().map(|wanted| format!("state {}", words::any_of(&wanted))));
+    narrowed.extend(
+        filter
+            .states()
+            .map(|wanted| format!("state {}", words::any_of(&wanted))),
+    );
     let mut text = match (narrowed.as_slice(), fitting) {
         ([], []) => return "No messages yet.".into(),
         ([], fitting) => return format!("No message is {}.", words::any_of(fitting)),
         (narrowed, _) => format!("No message matches {}.", narrowed.join(" and ")),
     };
     if !fitting.is_empty() {
-        text.push_str(&format!(" This command applies to messages that are {}.", words::any_of(fitting)));
+        text.push_str(&format!(
+            " This command applies to messages that are {}.",
+            words::any_of(fitting)
+        ));
     }
-    if filter.to.as_ref().is_some_and(|to| to.chars().count() != 4 && number::check(to).is_err()) {
+    if filter
+        .to
+        .as_ref()
+        .is_some_and(|to| to.chars().count() != 4 && number::check(to).is_err())
+    {
         text.push_str(" Enter the full number or its last four digits.");
     }
     text

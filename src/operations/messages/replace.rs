@@ -23,7 +23,8 @@ use crate::store::outbox::shared::Among;
 const SHARED_ROWS_MAX: u32 = 1_000;
 const PLAIN_RELEASE: &str = "A plain release sends this one too";
 
-/// A release that cancels the other versions. With a filter, it takes the newest held correction of each key.
+/// A release that cancels the other versions. With a filter, it takes the newest held correction of
+/// each key.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Replace {
@@ -47,7 +48,10 @@ type Event = (String, String);
 
 impl Replace {
     pub(crate) fn new(change: Change) -> Self {
-        Self { change, meant_before_ms: None }
+        Self {
+            change,
+            meant_before_ms: None,
+        }
     }
 
     /// For the page, which names one message.
@@ -58,7 +62,10 @@ impl Replace {
     fn run<'a>(&'a self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
         let change = &self.change;
         if !matches!(change.action, Action::Release | Action::ReleaseNow) {
-            return Err(Refusal::new(Kind::Usage, "only a release can replace other versions"));
+            return Err(Refusal::new(
+                Kind::Usage,
+                "only a release can replace other versions",
+            ));
         }
 
         let mut run = Run::replacing(change, operator, who);
@@ -76,8 +83,13 @@ impl Replace {
         Ok(run)
     }
 
-    /// The ids of the named messages. Of two with one key, neither is taken, because nothing says which is meant.
-    fn one_for_each_key(&self, operator: &Operator, changed: &mut Changed) -> Result<Vec<String>, Refusal> {
+    /// The ids of the named messages. Of two with one key, neither is taken, because nothing says
+    /// which is meant.
+    fn one_for_each_key(
+        &self,
+        operator: &Operator,
+        changed: &mut Changed,
+    ) -> Result<Vec<String>, Refusal> {
         let reader = operator.read()?;
         let mut named = Vec::new();
         let mut ids_of_event = HashMap::<Event, HashSet<i64>>::new();
@@ -86,7 +98,10 @@ impl Replace {
                 Err(refusal) => changed.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
                 Ok(record) => {
                     let event = event_of(&reader, &record)?;
-                    ids_of_event.entry(event.clone()).or_default().insert(record.id);
+                    ids_of_event
+                        .entry(event.clone())
+                        .or_default()
+                        .insert(record.id);
                     named.push((record.message.message_id.to_string(), event));
                 }
             }
@@ -107,14 +122,21 @@ impl Replace {
         Ok(ids)
     }
 
-    /// A key stands for its only held correction. Without one, it stands for the last that was released, so that a repeat is harmless.
-    fn find(&self, operator: &Operator, reader: &Connection, name: &str) -> Result<Record, Refusal> {
+    /// A key stands for its only held correction. Without one, it stands for the last that was
+    /// released, so that a repeat is harmless.
+    fn find(
+        &self,
+        operator: &Operator,
+        reader: &Connection,
+        name: &str,
+    ) -> Result<Record, Refusal> {
         let record = operator.find_event(reader, name, self.change.source.as_deref())?;
         if record.message.message_id.as_str() == name {
             return Ok(record);
         }
 
-        let mut corrections = event_group::members(reader, &record.source, &record.message.dedup_key)?;
+        let mut corrections =
+            event_group::members(reader, &record.source, &record.message.dedup_key)?;
         let is_released = |one: &&Record| one.is_conflict() && one.status != Status::Cancelled;
         let last_released = corrections.iter().rfind(is_released).cloned();
 
@@ -136,16 +158,25 @@ impl Replace {
         changed: &mut Changed,
     ) -> Result<Vec<String>, Refusal> {
         let mut ids = Vec::new();
-        if filter.states().is_some_and(|states| !states.contains(&Status::Held)) {
+        if filter
+            .states()
+            .is_some_and(|states| !states.contains(&Status::Held))
+        {
             return Ok(ids);
         }
-        let held = Filter { states: vec![Status::Held], ..filter.clone() };
+        let held = Filter {
+            states: vec![Status::Held],
+            ..filter.clone()
+        };
 
         let mut seen = HashSet::<Event>::new();
         // The matches come newest first.
         for_each_match(
             operator,
-            &Selection { filter: held, meant_before_ms: self.meant_before_ms },
+            &Selection {
+                filter: held,
+                meant_before_ms: self.meant_before_ms,
+            },
             |records| {
                 let reader = operator.read()?;
                 for record in records.iter().filter(|record| record.is_held_conflict()) {
@@ -172,19 +203,30 @@ impl Replace {
 fn needs_a_person(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<String>> {
     let later = event_group::later_versions(inbox, record)?;
     if let Some(later) = later.iter().rfind(|later| later.status.is_waiting()) {
-        return Ok(Some(format!("the filter leaves out a newer version, {}", later.message.message_id)));
+        return Ok(Some(format!(
+            "the filter leaves out a newer version, {}",
+            later.message.message_id
+        )));
     }
 
     // It may be a cancellation whose column has been renamed.
     let others = OtherVersions::of(inbox, record)?;
-    let disputed = others.waiting().find(|other| other.holds().has(ReasonCode::RowChanged));
+    let disputed = others
+        .waiting()
+        .find(|other| other.holds().has(ReasonCode::RowChanged));
     Ok(disputed.map(|other| {
-        format!("its row may not be meant as a message. See `onceward show {}`", other.message.message_id)
+        format!(
+            "its row may not be meant as a message. See `onceward show {}`",
+            other.message.message_id
+        )
     }))
 }
 
 fn event_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Event> {
-    Ok((record.source.clone(), Lineage::of(inbox, record)?.event_key().to_owned()))
+    Ok((
+        record.source.clone(),
+        Lineage::of(inbox, record)?.event_key().to_owned(),
+    ))
 }
 
 /// Whether to advise a replacement, judging by what is stored.
@@ -193,16 +235,27 @@ pub(crate) fn is_possible(inbox: &Connection, record: &Record) -> bool {
         && OtherVersions::of(inbox, record).is_ok_and(|others| others.obstacle().is_none())
 }
 
-/// Fails if another version may reach the customer in spite of the replacement. The turn tests the inbox again.
-pub(super) fn check(record: &Record, operator: &Operator, vendors: &VendorCheck<'_>) -> Result<(), Remark> {
+/// Fails if another version may reach the customer in spite of the replacement. The turn tests the
+/// inbox again.
+pub(super) fn check(
+    record: &Record,
+    operator: &Operator,
+    vendors: &VendorCheck<'_>,
+) -> Result<(), Remark> {
     let read = || -> Result<_, Refusal> { Ok(OtherVersions::of(&*operator.read()?, record)?) };
     let mut others = read().map_err(|refusal| unverified(refusal.text))?;
     require_all_here(record, &others.key, operator)?;
 
     // A late "delivered" may be waiting at the vendor.
     if others.obstacle().is_none() {
-        for (version, _) in others.all.iter().filter(|(version, _)| version.delivery.is_some()) {
-            vendors.fetch_reports(version.message.destination.as_str(), version).map_err(unverified)?;
+        for (version, _) in others
+            .all
+            .iter()
+            .filter(|(version, _)| version.delivery.is_some())
+        {
+            vendors
+                .fetch_reports(version.message.destination.as_str(), version)
+                .map_err(unverified)?;
         }
         others = read().map_err(|refusal| unverified(refusal.text))?;
     }
@@ -230,24 +283,42 @@ pub(super) fn check(record: &Record, operator: &Operator, vendors: &VendorCheck<
 
 /// Only its owner can stop a message of a shared outbox.
 fn require_all_here(record: &Record, key: &str, operator: &Operator) -> Result<(), Remark> {
-    let Some(shared) = operator.shared_named(Some(&record.source)).next() else { return Ok(()) };
+    let Some(shared) = operator.shared_named(Some(&record.source)).next() else {
+        return Ok(());
+    };
 
     // The first finds the original, and the second its conflicts.
     for pattern in [key.to_owned(), format!("{key}#*")] {
-        let filter = Selection::from(Filter { key: Some(pattern), ..Filter::default() });
+        let filter = Selection::from(Filter {
+            key: Some(pattern),
+            ..Filter::default()
+        });
         let rows = operator
             .ask_shared(shared, |server, this| {
-                server.search(&filter, &operator.settings.routes, this, SHARED_ROWS_MAX, Among::All)
+                server.search(
+                    &filter,
+                    &operator.settings.routes,
+                    this,
+                    SHARED_ROWS_MAX,
+                    Among::All,
+                )
             })
             .map_err(|why| {
-                unverified(format!("another agent may have a version of it: {why}. Try again later"))
+                unverified(format!(
+                    "another agent may have a version of it: {why}. Try again later"
+                ))
             })?;
 
         let is_version = |other: &Record| {
             other.message.dedup_key == key
-                || other.relation.as_ref().is_some_and(|relation| relation.parent == key)
+                || other
+                    .relation
+                    .as_ref()
+                    .is_some_and(|relation| relation.parent == key)
         };
-        let Some(row) = rows.iter().find(|row| is_version(&row.record)) else { continue };
+        let Some(row) = rows.iter().find(|row| is_version(&row.record)) else {
+            continue;
+        };
 
         let id = &row.record.message.message_id;
         let why = match &row.agent {

@@ -1,4 +1,5 @@
-//! `reschedule`: gives a waiting message a new send time, by the same rules as an application's request.
+//! `reschedule`: gives a waiting message a new send time, by the same rules as an application's
+//! request.
 
 use serde::{Deserialize, Serialize};
 
@@ -32,23 +33,40 @@ impl Request for Reschedule {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         if let Some(reason) = self.decide(operator, who)?.reason() {
-            let text = format!("{} cannot be rescheduled: {}", self.message, reason::detail(reason));
+            let text = format!(
+                "{} cannot be rescheduled: {}",
+                self.message,
+                reason::detail(reason)
+            );
             return Err(Refusal::new(Kind::Conflict, text));
         }
         let (settings, reader) = (&operator.settings, operator.read()?);
         let class = match operator.find(&reader, &self.message, self.source.as_deref())? {
             Found::Taken(record) => record.outgoing().class,
-            Found::InOutbox(mut message, ..) | Found::Elsewhere(inbox::Record { mut message, .. }, _) => {
+            Found::InOutbox(mut message, ..)
+            | Found::Elsewhere(inbox::Record { mut message, .. }, _) => {
                 render::predict(settings, &mut message).class
             }
         };
-        let mut text = format!("Rescheduled for {}.", send_time(settings, class, self.not_before_ms));
-        let records =
-            inbox::records(&reader, &inbox::named(&reader, &self.message, self.source.as_deref())?)?;
+        let mut text = format!(
+            "Rescheduled for {}.",
+            send_time(settings, class, self.not_before_ms)
+        );
+        let records = inbox::records(
+            &reader,
+            &inbox::named(&reader, &self.message, self.source.as_deref())?,
+        )?;
         if let Some(record) = records.iter().find(|record| !record.holds().is_empty()) {
-            text += &format!(" It stays {} until you run `onceward release`.", record.status);
+            text += &format!(
+                " It stays {} until you run `onceward release`.",
+                record.status
+            );
         }
-        Ok(Changed { text, changed: 1, ..Changed::default() })
+        Ok(Changed {
+            text,
+            changed: 1,
+            ..Changed::default()
+        })
     }
 }
 
@@ -56,32 +74,50 @@ impl Reschedule {
     /// Applies the request, unless the message's state forbids it.
     pub(crate) fn decide(&self, operator: &Operator, who: &str) -> Result<Decision, Refusal> {
         let (not_before_ms, source) = (self.not_before_ms, self.source.as_deref());
-        if !VALID_TIMES.contains(&not_before_ms) || not_before_ms < clock::wall_ms() - PAST_TOLERANCE_MS {
+        if !VALID_TIMES.contains(&not_before_ms)
+            || not_before_ms < clock::wall_ms() - PAST_TOLERANCE_MS
+        {
             let text = "must be a future time before the year 2286, in milliseconds since 1970";
             return Err(Refusal::in_field(Kind::BadData, "not_before_ms", text));
         }
         let by = By::new(who, Did::Reschedule, self.note.clone());
         let found = operator.find(&*operator.read()?, &self.message, source)?;
         if let Found::InOutbox(message, source, _)
-        | Found::Elsewhere(inbox::Record { message, source, .. }, _) = found
+        | Found::Elsewhere(
+            inbox::Record {
+                message, source, ..
+            },
+            _,
+        ) = found
             && operator.is_shared(&source)
         {
             let decision = self.ask_shared_outbox(operator, &source, &message.dedup_key)?;
             if decision == Decision::Applied {
-                operator.write(move |turn| turn.audit(&by, message.message_id.as_str(), None, None))?;
+                operator
+                    .write(move |turn| turn.audit(&by, message.message_id.as_str(), None, None))?;
             }
             return Ok(decision);
         }
         let named = operator.find_event(&*operator.read()?, &self.message, source)?;
         let is_by_key = named.is_named_by_key(&self.message);
         let decision = operator.write(move |turn| {
-            turn.reschedule(&event_group::named_by(turn, &named, is_by_key)?, not_before_ms, &by)
+            turn.reschedule(
+                &event_group::named_by(turn, &named, is_by_key)?,
+                not_before_ms,
+                &by,
+            )
         })?;
         decision.ok_or_else(|| Refusal::not_found("the message has just been deleted by retention"))
     }
 
-    /// Inserts a request for a message that this agent does not own, and waits up to five seconds for the answer.
-    fn ask_shared_outbox(&self, operator: &Operator, source: &str, key: &str) -> Result<Decision, Refusal> {
+    /// Inserts a request for a message that this agent does not own, and waits up to five seconds
+    /// for the answer.
+    fn ask_shared_outbox(
+        &self,
+        operator: &Operator,
+        source: &str,
+        key: &str,
+    ) -> Result<Decision, Refusal> {
         let (mut server, _) = operator.connect(source)?;
         let Some(request) = server.request_reschedule(key, self.not_before_ms)? else {
             let text = format!(

@@ -24,7 +24,8 @@ use crate::store::inbox::{self, By, Did, Record};
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Resend {
     pub(crate) messages: Vec<String>,
-    /// Instead of `messages`: the failed and undelivered messages that match, except copies and those that were handled.
+    /// Instead of `messages`: the failed and undelivered messages that match, except copies and
+    /// those that were handled.
     pub(crate) all: Option<Filter>,
     /// Narrows `all`, as in a [`Selection`].
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -65,9 +66,10 @@ impl Resend {
             reasons: Reasons::default(),
         };
         match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => {
-                run.matching(&Selection { filter: filter.clone(), meant_before_ms: self.meant_before_ms })?
-            }
+            (Some(filter), []) => run.matching(&Selection {
+                filter: filter.clone(),
+                meant_before_ms: self.meant_before_ms,
+            })?,
             (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
             _ => {
                 return Err(Refusal::new(
@@ -87,18 +89,31 @@ pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connecti
 }
 
 /// Like [`is_possible`], for a resend of all messages that match a filter.
-pub(crate) fn is_possible_in_bulk(record: &Record, operator: &Operator, inbox: &Connection) -> bool {
+pub(crate) fn is_possible_in_bulk(
+    record: &Record,
+    operator: &Operator,
+    inbox: &Connection,
+) -> bool {
     !record.is_copy()
         && matches!(is_handled(inbox, record), Ok(false))
         && is_possible(record, operator, inbox)
 }
 
 fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    is_result_handled(inbox, record.message.message_id.as_str(), record.status, record.delivery.as_deref())
+    is_result_handled(
+        inbox,
+        record.message.message_id.as_str(),
+        record.status,
+        record.delivery.as_deref(),
+    )
 }
 
 fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {
-    if record.message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms()) {
+    if record
+        .message
+        .expires_at_ms
+        .is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms())
+    {
         return Err(remark!(
             "PAST_DEADLINE",
             "its deadline has passed",
@@ -134,9 +149,15 @@ impl Run<'_> {
         for names in names.chunks(BATCH) {
             let mut records = Vec::new();
             for name in names {
-                match self.operator.find_taken(&*self.operator.read()?, name, source) {
+                match self
+                    .operator
+                    .find_taken(&*self.operator.read()?, name, source)
+                {
                     Ok(record) => records.push(record),
-                    Err(refusal) => self.changed.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                    Err(refusal) => {
+                        self.changed
+                            .refuse(name, refusal.kind == Kind::NotFound, refusal.text)
+                    }
                 }
             }
             self.copy(records)?;
@@ -153,8 +174,10 @@ impl Run<'_> {
                 undelivered: filter.undelivered || status == Status::Sent,
                 ..filter.filter.clone()
             });
-            let mut before =
-                filter.states().is_none_or(|states| states.contains(&status)).then_some(i64::MAX);
+            let mut before = filter
+                .states()
+                .is_none_or(|states| states.contains(&status))
+                .then_some(i64::MAX);
             while let Some(last) = before {
                 let found = narrower.find_in(
                     self.operator.settings.agent.region,
@@ -195,7 +218,9 @@ impl Run<'_> {
             match before.allows_copy().then(|| self.prepare(&record)) {
                 None => self.count(id, &before),
                 Some(Err(why)) => self.changed.refuse(id, false, self.reasons.note(why)),
-                Some(Ok(_)) if self.dry_run => self.count(id, &eligibility(&*operator.read()?, &record)?),
+                Some(Ok(_)) if self.dry_run => {
+                    self.count(id, &eligibility(&*operator.read()?, &record)?)
+                }
                 Some(Ok(destination)) => planned.push((record, destination)),
             }
         }
@@ -205,21 +230,30 @@ impl Run<'_> {
         let by = self.by.clone();
         let results: Vec<_> = self.operator.write(move |turn| {
             let resend = |(record, destination): &(Record, Option<String>)| {
-                Ok((record.message.message_id.clone(), turn.resend(record.id, destination.as_deref(), &by)?))
+                Ok((
+                    record.message.message_id.clone(),
+                    turn.resend(record.id, destination.as_deref(), &by)?,
+                ))
             };
             planned.iter().map(resend).collect()
         })?;
-        results.iter().for_each(|(id, eligibility)| self.count(id.as_str(), eligibility));
+        results
+            .iter()
+            .for_each(|(id, eligibility)| self.count(id.as_str(), eligibility));
         Ok(())
     }
 
-    /// Checks that a copy could be sent. Returns its destination if the original's is no longer in the settings.
+    /// Checks that a copy could be sent. Returns its destination if the original's is no longer in
+    /// the settings.
     fn prepare(&self, record: &Record) -> Result<Option<String>, Remark> {
         let destination = copy_can_go(record, self.operator)?;
         self.edits.allows(record, &self.operator.settings)?;
         if record.delivery.is_some() {
-            // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real run.
-            self.reports.fetch_reports(record.message.destination.as_str(), record).map_err(unverified)?;
+            // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real
+            // run.
+            self.reports
+                .fetch_reports(record.message.destination.as_str(), record)
+                .map_err(unverified)?;
         }
         Ok(destination)
     }
@@ -233,13 +267,21 @@ impl Run<'_> {
             }
             Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
             Eligibility::Refused(objection) => {
-                self.changed.refuse(id, false, self.reasons.note(objected(*objection)))
+                self.changed
+                    .refuse(id, false, self.reasons.note(objected(*objection)))
             }
         }
     }
 
     fn summary(self) -> Changed {
-        let Self { mut changed, already_copied, outdated, handled, dry_run, .. } = self;
+        let Self {
+            mut changed,
+            already_copied,
+            outdated,
+            handled,
+            dry_run,
+            ..
+        } = self;
         if handled > 0 {
             let skipped = words::count(handled, "handled message was", "handled messages were");
             changed.text += &format!(" {skipped} skipped. To resend one, name it.");
@@ -251,8 +293,10 @@ impl Run<'_> {
             );
         }
         if already_copied > 0 {
-            changed.text +=
-                &format!(" {} already resent.", words::count(already_copied, "message was", "messages were"));
+            changed.text += &format!(
+                " {} already resent.",
+                words::count(already_copied, "message was", "messages were")
+            );
         } else if changed.changed + changed.left + outdated + handled == 0 {
             changed.text += " No rejected or undelivered message matches.";
         }

@@ -13,11 +13,17 @@ use crate::operations::Operator;
 use crate::policy::{Policy, fitness, number};
 use crate::store::inbox::Record;
 
-/// Fails if the message would expire as soon as it is queued. With `at_once`, its age counts from now.
+/// Fails if the message would expire as soon as it is queued. With `at_once`, its age counts from
+/// now.
 pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> Result<(), Remark> {
     let (message, now) = (record.outgoing(), clock::now());
-    let fresh = Message { not_before_ms: now.ms, ..message.clone() };
-    let Some(reason) = policy.expiry(if at_once { &fresh } else { &message }, now) else { return Ok(()) };
+    let fresh = Message {
+        not_before_ms: now.ms,
+        ..message.clone()
+    };
+    let Some(reason) = policy.expiry(if at_once { &fresh } else { &message }, now) else {
+        return Ok(());
+    };
     let why = Reason::parse(&reason).detail;
     Err(match policy.expiry(&fresh, now) {
         None => remark!(
@@ -38,13 +44,17 @@ pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
     })
 }
 
-/// Checks that a message can be sent under the current settings. Returns its new destination if it has to be rerouted.
+/// Checks that a message can be sent under the current settings. Returns its new destination if it
+/// has to be rerouted.
 pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
     check_sendable(record, operator).map_err(|remark| remark.text)
 }
 
 /// [`can_go`], with the reason in both languages.
-pub(super) fn check_sendable(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {
+pub(super) fn check_sendable(
+    record: &Record,
+    operator: &Operator,
+) -> Result<Option<String>, Remark> {
     if record.wiped {
         return Err(remark!(
             "WIPED",
@@ -74,10 +84,16 @@ pub(super) fn check_sendable(record: &Record, operator: &Operator) -> Result<Opt
         }
         new = Some(message.destination.to_string());
     }
-    check_content(record, &message, &record.settings_to_render(settings)).map(|()| new).map_err(|unfit| {
-        let Reason { code, .. } = Reason::parse(&unfit.reason);
-        Remark { code: code.as_str().into(), text: advice(record, &unfit), korean: String::new() }
-    })
+    check_content(record, &message, &record.settings_to_render(settings))
+        .map(|()| new)
+        .map_err(|unfit| {
+            let Reason { code, .. } = Reason::parse(&unfit.reason);
+            Remark {
+                code: code.as_str().into(),
+                text: advice(record, &unfit),
+                korean: String::new(),
+            }
+        })
 }
 
 /// Checks what would be sent. `input` has the destination that the message would go to.
@@ -96,13 +112,20 @@ fn check_content(record: &Record, input: &Message, settings: &Settings) -> Resul
 
 fn advice(record: &Record, unfit: &Unfit) -> String {
     // Under a new key, a correction would go beside its original.
-    let key = if record.is_conflict() { "the same key" } else { "a new key" };
+    let key = if record.is_conflict() {
+        "the same key"
+    } else {
+        "a new key"
+    };
     let replace = format!("it and insert a corrected message with {key}");
 
     let Reason { code, detail } = Reason::parse(&unfit.reason);
     match code {
         ReasonCode::InvalidRecipient => {
-            format!("the number {}. Cancel {replace}", number::without_label(detail))
+            format!(
+                "the number {}. Cancel {replace}",
+                number::without_label(detail)
+            )
         }
         _ if crate::model::content::is_neutral(&record.message.payload) => {
             format!("{detail}. Correct the settings and run `onceward reload`, or cancel {replace}")

@@ -64,7 +64,9 @@ impl Settle {
     }
 
     fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
-        if self.fate == Fate::NotSent && self.note.as_ref().is_none_or(|note| note.trim().is_empty()) {
+        if self.fate == Fate::NotSent
+            && self.note.as_ref().is_none_or(|note| note.trim().is_empty())
+        {
             let text = "use --note TEXT to record how you know that the vendor never received the message. It will be sent again, so \
              a mistake causes a duplicate";
             return Err(Refusal::new(Kind::Usage, text));
@@ -77,8 +79,9 @@ impl Settle {
             by: By::new(who, Did::Settle, self.note.clone()),
             dry_run: false,
             plan: &|record| {
-                let change =
-                    self.plan(record, operator, &reports, &edits).map_err(|remark| reasons.note(remark))?;
+                let change = self
+                    .plan(record, operator, &reports, &edits)
+                    .map_err(|remark| reasons.note(remark))?;
                 // Not refused as in `release`, because the outcome is worth recording.
                 if change.to == Status::Pending && check_expiry(record, true, &policy).is_err() {
                     expiring.set(expiring.get() + 1);
@@ -95,7 +98,8 @@ impl Settle {
         }
         if expiring.get() > 0 {
             let expiring = words::count(expiring.get(), "message", "messages");
-            changed.text += &format!(" Warning: {expiring} will expire instead, because of the deadline.");
+            changed.text +=
+                &format!(" Warning: {expiring} will expire instead, because of the deadline.");
         }
         if changed.still_held > 0 {
             changed.text += &format!(
@@ -115,7 +119,10 @@ impl Settle {
     ) -> Result<Move, Remark> {
         let status = record.status;
         let can_get_result = record.has_incomplete_history()
-            && matches!(record.status, Status::Held | Status::Parked | Status::Cancelled);
+            && matches!(
+                record.status,
+                Status::Held | Status::Parked | Status::Cancelled
+            );
         if can_get_result && record.status.is_waiting() && self.fate == Fate::NotSent {
             return Err(remark!(
                 "UNDECIDED",
@@ -140,7 +147,11 @@ impl Settle {
             edits.allows(record, &operator.settings)?;
             reports.allows_sending(record)?;
         }
-        let how = self.note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+        let how = self
+            .note
+            .as_ref()
+            .map(|note| format!(" ({note})"))
+            .unwrap_or_default();
         Ok(Move {
             id: record.id,
             message_id: record.message.message_id.clone(),
@@ -148,7 +159,11 @@ impl Settle {
             to,
             reason: Some(ReasonCode::Settle.with(format_args!("{fate}{how}"))),
             at_once: true,
-            destination: if goes { check_sendable(record, operator)? } else { None },
+            destination: if goes {
+                check_sendable(record, operator)?
+            } else {
+                None
+            },
         })
     }
 }

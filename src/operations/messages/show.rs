@@ -110,19 +110,29 @@ impl Request for Show {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Story, Refusal> {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
-        let summary = |summary, message: &Message| with_opt_outs(operator, [(summary, message)]).remove(0);
+        let summary =
+            |summary, message: &Message| with_opt_outs(operator, [(summary, message)]).remove(0);
         let mut story = match operator.find(&reader, &self.message, self.source.as_deref())? {
             Found::Taken(mut record) => {
                 if record.rendered.is_none() && !record.status.is_finished() {
-                    record.rendered = Some(render::predict(&operator.settings, &mut record.message.clone()));
+                    record.rendered = Some(render::predict(
+                        &operator.settings,
+                        &mut record.message.clone(),
+                    ));
                 }
                 let message = &record.outgoing();
-                let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
+                let telling = Telling {
+                    operator,
+                    obstacles: &obstacles,
+                    reader: &reader,
+                    record: &record,
+                };
                 let (happened, mut next) = telling.sentences()?;
                 next += &telling.explain_corrections()?;
                 let findings = telling.lookup_findings()?;
                 next += &telling.explain_findings(&findings);
-                let problems = attention::of_message(&reader, message.message_id.as_str(), clock::wall_ms())?;
+                let problems =
+                    attention::of_message(&reader, message.message_id.as_str(), clock::wall_ms())?;
                 if problems.contains(&ProblemKind::ToCall) {
                     next += " An update of its list has outdated it: call the customer, then use `onceward handled`.";
                 }
@@ -130,7 +140,9 @@ impl Request for Show {
                 if matches!(record.status, Status::Pending | Status::Sent)
                     && obstacles.is_practice(destination)
                 {
-                    next += &format!(" {destination} is the mock vendor, which delivers no real messages.");
+                    next += &format!(
+                        " {destination} is the mock vendor, which delivers no real messages."
+                    );
                 }
                 Story {
                     happened,
@@ -143,10 +155,16 @@ impl Request for Show {
                         resemblances: findings.resemblances,
                         wiped: record.wiped,
                         behind: match record.behind {
-                            true => inbox::first_in_line(&reader, &record)?.map(|(id, _)| id.to_string()),
+                            true => inbox::first_in_line(&reader, &record)?
+                                .map(|(id, _)| id.to_string()),
                             false => None,
                         },
-                        ..Details::new(&record.message, record.rendered.as_ref(), self.reveal, operator)
+                        ..Details::new(
+                            &record.message,
+                            record.rendered.as_ref(),
+                            self.reveal,
+                            operator,
+                        )
                     },
                     attempts: inbox::attempts(&reader, record.id)?,
                     reports: inbox::reports(&reader, &message.message_id)?,
@@ -155,10 +173,16 @@ impl Request for Show {
                 }
             }
             Found::InOutbox(message, source, trouble) => Story {
-                happened: format!("It was inserted at {}.", obstacles.time(message.created_at_ms)),
+                happened: format!(
+                    "It was inserted at {}.",
+                    obstacles.time(message.created_at_ms)
+                ),
                 next: match (trouble, obstacles.stopped()) {
                     (Some(why), _) => {
-                        format!("The agent cannot ingest it from {}: {why}.", words::outbox(&source))
+                        format!(
+                            "The agent cannot ingest it from {}: {why}.",
+                            words::outbox(&source)
+                        )
                     }
                     (None, Some(why)) => format!("The agent has not ingested it yet. {why}"),
                     (None, None) if message.not_before_ms > clock::wall_ms() => {
@@ -174,7 +198,12 @@ impl Request for Show {
                 ..Story::of(summary(Summary::in_outbox(&message, &source), &message))
             },
             Found::Elsewhere(record, agent) => {
-                let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
+                let telling = Telling {
+                    operator,
+                    obstacles: &obstacles,
+                    reader: &reader,
+                    record: &record,
+                };
                 let happened = match record.status {
                     Status::Pending => {
                         let at = obstacles.time(record.taken_at_ms);
@@ -192,7 +221,10 @@ impl Request for Show {
                         wiped: record.wiped,
                         ..Details::new(&record.message, None, self.reveal, operator)
                     },
-                    ..Story::of(Summary { agent: Some(agent), ..Summary::from(&record) })
+                    ..Story::of(Summary {
+                        agent: Some(agent),
+                        ..Summary::from(&record)
+                    })
                 }
             }
         };
@@ -228,7 +260,11 @@ impl Story {
         )
         .trim_start()
         .into();
-        for choice in self.you_can.iter_mut().filter(|choice| choice.action == "release") {
+        for choice in self
+            .you_can
+            .iter_mut()
+            .filter(|choice| choice.action == "release")
+        {
             choice.text = "To release it (it is sent only if the opt-out is removed first):".into();
         }
     }
@@ -253,8 +289,14 @@ impl Details {
         Self::new(&input, Some(&rendered), reveal, operator)
     }
 
-    fn new(input: &Message, rendered: Option<&Rendered>, reveal: bool, operator: &Operator) -> Self {
-        let message = &rendered.map_or_else(|| input.clone(), |rendered| rendered.apply(input.clone()));
+    fn new(
+        input: &Message,
+        rendered: Option<&Rendered>,
+        reveal: bool,
+        operator: &Operator,
+    ) -> Self {
+        let message =
+            &rendered.map_or_else(|| input.clone(), |rendered| rendered.apply(input.clone()));
         let fit = fitness::check(&operator.settings, message);
         Self {
             ordering_key: message.ordering_key.clone(),
@@ -262,7 +304,12 @@ impl Details {
             not_before_ms: message.not_before_ms,
             expires_at_ms: message.expires_at_ms,
             traceparent: message.traceparent.clone(),
-            sizes: fit.unwrap_or_default().sizes.iter().map(ToString::to_string).collect(),
+            sizes: fit
+                .unwrap_or_default()
+                .sizes
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
             recipient: reveal.then(|| message.recipient.clone()),
             payload: reveal.then(|| message.payload.clone()),
             input: (reveal && input.payload != message.payload).then(|| input.payload.clone()),

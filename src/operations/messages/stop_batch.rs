@@ -1,5 +1,6 @@
-//! Holds or cancels the rows of a batch that are still in `outbox.db`. Each is ingested and stopped in one turn, so it is never
-//! claimed. The relay later finds it to be a duplicate, and writes its status back.
+//! Holds or cancels the rows of a batch that are still in `outbox.db`. Each is ingested and stopped
+//! in one turn, so it is never claimed. The relay later finds it to be a duplicate, and writes its
+//! status back.
 
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
@@ -15,7 +16,10 @@ use crate::store::outbox::sqlite::batches;
 const ROWS_PER_TURN: usize = 256;
 
 pub(super) fn is_batch(filter: &Selection) -> bool {
-    filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX))
+    filter
+        .key
+        .as_ref()
+        .is_some_and(|key| key.starts_with(PREFIX))
 }
 
 /// Whether a filter selects messages without regard to whose they are.
@@ -23,7 +27,8 @@ pub(super) fn is_impersonal(filter: &Selection) -> bool {
     filter.to.is_none() && filter.key.as_ref().is_none_or(|key| key.ends_with('*'))
 }
 
-/// Returns the number of stopped rows, or `None` if the change does not stop queued messages of a batch.
+/// Returns the number of stopped rows, or `None` if the change does not stop queued messages of a
+/// batch.
 pub(super) fn stop_in_outbox(
     operator: &Operator,
     change: &Change,
@@ -35,7 +40,9 @@ pub(super) fn stop_in_outbox(
         && filter.source.as_ref().is_none_or(|source| source == OWN);
     let (to, code) = match change.action {
         Action::Hold if is_batch(filter) && covers_outbox => (Status::Held, ReasonCode::Hold),
-        Action::Cancel if is_batch(filter) && covers_outbox => (Status::Cancelled, ReasonCode::Cancel),
+        Action::Cancel if is_batch(filter) && covers_outbox => {
+            (Status::Cancelled, ReasonCode::Cancel)
+        }
         _ => return Ok(None),
     };
     // An upload in progress would add rows afterwards.
@@ -52,7 +59,10 @@ pub(super) fn stop_in_outbox(
         .run(|outbox| batches::waiting_ids(outbox, filter, operator.settings.agent.region))?
         .chunks(ROWS_PER_TURN)
     {
-        let (mut rows, stop) = (outbox.run(|outbox| batches::rows(outbox, ids))?, stop.clone());
+        let (mut rows, stop) = (
+            outbox.run(|outbox| batches::rows(outbox, ids))?,
+            stop.clone(),
+        );
         // The relay parks a damaged row.
         rows.retain(|row| row.initial.is_none());
         stopped += operator.write(move |turn| {
@@ -80,8 +90,13 @@ impl Stop {
         if !is_new || self.dry_run {
             return Ok(is_new);
         }
-        let message_id =
-            turn.take_over(OWN, &Arrival { message: message.clone(), initial: InitialStatus::Wait })?;
+        let message_id = turn.take_over(
+            OWN,
+            &Arrival {
+                message: message.clone(),
+                initial: InitialStatus::Wait,
+            },
+        )?;
         let id = inbox::named(turn, message_id.as_str(), None)?
             .pop()
             .ok_or(rusqlite::Error::QueryReturnedNoRows)?;

@@ -29,17 +29,23 @@ pub struct Choice {
     pub text: String,
     /// The command, like `onceward release ow-1`.
     pub command: String,
-    /// The last part of the API's path, like `release`. The command's flags, such as `--replace`, are fields of that request's body.
+    /// The last part of the API's path, like `release`. The command's flags, such as `--replace`,
+    /// are fields of that request's body.
     pub action: String,
 }
 
-/// An action of its own, because a client of release 0.5.0 would post a plain `release`, and send both versions.
+/// An action of its own, because a client of release 0.5.0 would post a plain `release`, and send
+/// both versions.
 const REPLACE: &str = "replace";
 
 impl Choice {
     /// Builds the command `onceward ACTION ID FLAGS`.
     pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
-        Self { text: text.into(), command: format!("onceward {action} {id}{flags}"), action: action.into() }
+        Self {
+            text: text.into(),
+            command: format!("onceward {action} {id}{flags}"),
+            action: action.into(),
+        }
     }
 
     pub(crate) fn replaces(&self) -> bool {
@@ -73,14 +79,22 @@ impl Telling<'_> {
     pub fn sentences(&self) -> Result<(String, String), Refusal> {
         let record = self.record;
         let at = self.obstacles.time(record.updated_at_ms);
-        let holds: Vec<&str> = record.holds().iter().map(|hold| hold.detail.trim_end_matches('.')).collect();
+        let holds: Vec<&str> = record
+            .holds()
+            .iter()
+            .map(|hold| hold.detail.trim_end_matches('.'))
+            .collect();
         let why = match holds.len() {
-            0 | 1 => words::reason(record.reason.as_deref().unwrap_or("no reason given")).to_owned(),
+            0 | 1 => {
+                words::reason(record.reason.as_deref().unwrap_or("no reason given")).to_owned()
+            }
             _ => holds.join("; also: "),
         };
         let doubt = match record.doubt {
             None => "",
-            Some(Cause::Retry) => "It may have been sent: an earlier request had an unknown outcome.",
+            Some(Cause::Retry) => {
+                "It may have been sent: an earlier request had an unknown outcome."
+            }
             Some(Cause::Restore | Cause::Unrecorded) => {
                 "It may have been sent: part of its history may be missing here."
             }
@@ -129,20 +143,25 @@ impl Telling<'_> {
     pub(super) fn explain_corrections(&self) -> rusqlite::Result<String> {
         let Self { reader, record, .. } = *self;
         let mut text = String::new();
-        if matches!(record.status, Status::Failed | Status::Sent) && has_invalid_number(reader, record)? {
+        if matches!(record.status, Status::Failed | Status::Sent)
+            && has_invalid_number(reader, record)?
+        {
             text += " The vendor says that the number is invalid.";
         }
 
         let members = event_group::members(reader, &record.source, &record.message.dedup_key)?;
-        let Some(newest) = members.iter().rfind(|other| other.id != record.id && other.is_held_conflict())
+        let Some(newest) = members
+            .iter()
+            .rfind(|other| other.id != record.id && other.is_held_conflict())
         else {
             return Ok(text);
         };
         let id = &newest.message.message_id;
         text += &format!(" Another message has the same key and is HELD: `onceward show {id}`.");
         if replace::is_possible(reader, newest) {
-            text +=
-                &format!(" If that is the correction, send it instead: `onceward release --replace {id}`.");
+            text += &format!(
+                " If that is the correction, send it instead: `onceward release --replace {id}`."
+            );
         }
         Ok(text)
     }
@@ -157,22 +176,33 @@ impl Telling<'_> {
 
     pub(super) fn explain_findings(&self, findings: &inbox::LookupFindings) -> String {
         let similar = findings.resemblances.iter().map(|one| {
-            let at = one.at_ms.map(|ms| format!(" from {}", self.obstacles.time(ms))).unwrap_or_default();
+            let at = one
+                .at_ms
+                .map(|ms| format!(" from {}", self.obstacles.time(ms)))
+                .unwrap_or_default();
             format!(
                 " The vendor has a similar message{at}, which may be this one: {} ({}).",
                 one.vendor_ref, one.status
             )
         });
-        let failed =
-            findings.error.iter().map(|why| format!(" The last lookup failed: {}.", words::reason(why)));
+        let failed = findings
+            .error
+            .iter()
+            .map(|why| format!(" The last lookup failed: {}.", words::reason(why)));
         similar.chain(failed).collect()
     }
 
-    /// Explains how an ERROR may be settled automatically, which depends on the vendor's capabilities.
+    /// Explains how an ERROR may be settled automatically, which depends on the vendor's
+    /// capabilities.
     fn who_settles_it(&self) -> &'static str {
-        let destination = self.operator.settings.destination(self.record.message.destination.as_str());
+        let destination = self
+            .operator
+            .settings
+            .destination(self.record.message.destination.as_str());
         match destination.map(|known| known.capabilities()) {
-            Some(can) if can.lookup => "The agent repeats a lookup at the vendor until the outcome is known.",
+            Some(can) if can.lookup => {
+                "The agent repeats a lookup at the vendor until the outcome is known."
+            }
             Some(can) if can.has_reports() => {
                 "It will not be retried automatically. A delivery report may still settle it."
             }
@@ -180,23 +210,32 @@ impl Telling<'_> {
         }
     }
 
-    /// The actions that the message's state allows. A message with an unknown outcome is resent only on explicit request.
+    /// The actions that the message's state allows. A message with an unknown outcome is resent
+    /// only on explicit request.
     pub fn choices(&self) -> Vec<Choice> {
         let id = &self.record.message.message_id;
         let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
         match self.record.status {
             Status::Pending => {
                 let mut all = Choice::to_stop(id);
-                if self.record.due_ms > clock::wall_ms() && way_to_send(self.record, self.operator).is_some()
+                if self.record.due_ms > clock::wall_ms()
+                    && way_to_send(self.record, self.operator).is_some()
                 {
-                    all.insert(0, choice("To send it ahead of schedule:", "release", " --now"));
+                    all.insert(
+                        0,
+                        choice("To send it ahead of schedule:", "release", " --now"),
+                    );
                 }
                 all
             }
             Status::Held | Status::Parked => {
                 let mut all = vec![choice("To cancel it:", "cancel", "")];
                 if let Some(action) = way_to_send(self.record, self.operator) {
-                    let now = if action == Action::ReleaseNow { " --now" } else { "" };
+                    let now = if action == Action::ReleaseNow {
+                        " --now"
+                    } else {
+                        ""
+                    };
                     let send = if self.record.doubt.is_some() {
                         "To send it (a duplicate, if it was already sent):"
                     } else if self.record.is_held_conflict() {
@@ -209,7 +248,13 @@ impl Telling<'_> {
                     if replace::is_possible(self.reader, self.record) {
                         let instead = "To send it instead of the other versions:";
                         let release = choice(instead, "release", &format!(" --replace{now}"));
-                        all.insert(0, Choice { action: REPLACE.into(), ..release });
+                        all.insert(
+                            0,
+                            Choice {
+                                action: REPLACE.into(),
+                                ..release
+                            },
+                        );
                     }
                 }
                 all
@@ -217,9 +262,16 @@ impl Telling<'_> {
             Status::Error => {
                 let mut all = vec![
                     choice("Ask the vendor. If it was sent:", "settle", " --sent"),
-                    choice("If it did not arrive and should not be sent again:", "settle", " --failed"),
+                    choice(
+                        "If it did not arrive and should not be sent again:",
+                        "settle",
+                        " --failed",
+                    ),
                 ];
-                if !matches!(objection(self.reader, self.record.id, Grounds::Person), Ok(Some(_))) {
+                if !matches!(
+                    objection(self.reader, self.record.id, Grounds::Person),
+                    Ok(Some(_))
+                ) {
                     all.push(choice(
                         "If the vendor never received it and it should be sent again:",
                         "settle",
@@ -254,7 +306,10 @@ impl Telling<'_> {
             (0, Some(why)) if record.updated_at_ms > record.taken_at_ms => {
                 format!("Not sent yet: {why}. It will be retried.")
             }
-            _ => format!("It was ingested at {} and has not been sent yet.", at(record.taken_at_ms)),
+            _ => format!(
+                "It was ingested at {} and has not been sent yet.",
+                at(record.taken_at_ms)
+            ),
         }
     }
 
@@ -273,30 +328,45 @@ impl Telling<'_> {
         } else if way_to_send(self.record, self.operator).is_none() {
             text.push_str(" It is too late to send it.");
         }
-        format!("{text} {}", self.keeps_others()).trim_end().to_owned()
+        format!("{text} {}", self.keeps_others())
+            .trim_end()
+            .to_owned()
     }
 
     fn keeps_others(&self) -> String {
         let is_first = self.record.message.ordering_key.is_some() && !self.record.behind;
-        if is_first { "It blocks later messages with the same ordering_key.".into() } else { String::new() }
+        if is_first {
+            "It blocks later messages with the same ordering_key.".into()
+        } else {
+            String::new()
+        }
     }
 
     /// Explains the reason for which a queued message waits.
     fn waits_for(&self) -> Result<String, Refusal> {
         use WaitReason::{
-            Clock, Destination, EarlierMessage, Ingest, OtherAgent, Paused, Response, Retry, Scheduled,
-            SendingHours, Source, Suspended, Throttled, Turn,
+            Clock, Destination, EarlierMessage, Ingest, OtherAgent, Paused, Response, Retry,
+            Scheduled, SendingHours, Source, Suspended, Throttled, Turn,
         };
-        let Self { obstacles, reader, record, .. } = self;
+        let Self {
+            obstacles,
+            reader,
+            record,
+            ..
+        } = self;
         let mut summary = Summary::from(*record);
         summary.explain_wait(reader, obstacles)?;
         let destination = || obstacles.of(record.message.destination.as_str()).text;
         let outbox = words::outbox(&record.source);
         Ok(match summary.waits_for.unwrap_or(Turn) {
             // A stop would keep it back then, unless an operator ends it.
-            Scheduled => format!("{} {}", self.by_policy()?, obstacles.stopped().unwrap_or_default())
-                .trim_end()
-                .to_owned(),
+            Scheduled => format!(
+                "{} {}",
+                self.by_policy()?,
+                obstacles.stopped().unwrap_or_default()
+            )
+            .trim_end()
+            .to_owned(),
             Suspended | Paused => obstacles.stopped().or_else(destination).unwrap_or_default(),
             Destination | Throttled => destination().unwrap_or_default(),
             EarlierMessage => match inbox::first_in_line(reader, record)? {
@@ -314,29 +384,47 @@ impl Telling<'_> {
                 "It is due, but waits until {outbox} is available and confirms it. See `onceward status`."
             ),
             SendingHours | Clock | Retry | Turn => self.by_policy()?,
-            Response | WaitReason::Operator | Ingest | OtherAgent => String::new(), // not PENDING in this inbox
+            // not PENDING in this inbox
+            Response | WaitReason::Operator | Ingest | OtherAgent => String::new(),
         })
     }
 
     /// What the next claim will do with the message, and when.
     fn by_policy(&self) -> Result<String, Refusal> {
-        let Self { operator, obstacles, record, .. } = self;
+        let Self {
+            operator,
+            obstacles,
+            record,
+            ..
+        } = self;
         let mut now = clock::now();
         // An untrusted clock is not the cause while the message is not due.
         now.trusted |= record.message.not_before_ms > now.ms;
         let verdict = Policy::new(&operator.settings).judge(&record.outgoing(), Stage::Claim, now);
         Ok(match verdict {
-            Verdict::Wait { until_ms, reason, .. } => {
+            Verdict::Wait {
+                until_ms, reason, ..
+            } => {
                 let until = obstacles.time(until_ms.max(record.due_ms));
-                let latest =
-                    if Reason::parse(&reason).code == ReasonCode::Clock { " at the latest" } else { "" };
-                format!("It is deferred until {until}{latest}: {}.", words::reason(&reason))
+                let latest = if Reason::parse(&reason).code == ReasonCode::Clock {
+                    " at the latest"
+                } else {
+                    ""
+                };
+                format!(
+                    "It is deferred until {until}{latest}: {}.",
+                    words::reason(&reason)
+                )
             }
             Verdict::Skip(reason) => format!("It will be SKIPPED: {}.", words::reason(&reason)),
             Verdict::Expire(reason) => format!("It will be EXPIRED: {}.", words::reason(&reason)),
             Verdict::Go(_) if record.due_ms > now.ms => match &record.reason {
                 Some(why) if record.attempts == 0 => {
-                    format!("It is due at {}: {}.", obstacles.time(record.due_ms), words::reason(why))
+                    format!(
+                        "It is due at {}: {}.",
+                        obstacles.time(record.due_ms),
+                        words::reason(why)
+                    )
                 }
                 _ => format!("It is due at {}.", obstacles.time(record.due_ms)),
             },
@@ -350,11 +438,17 @@ impl Telling<'_> {
             return Ok("It is next in the queue.".into());
         }
         let name = self.record.message.destination.as_str();
-        let rate = self.operator.settings.destination(name).and_then(|known| known.rate);
+        let rate = self
+            .operator
+            .settings
+            .destination(name)
+            .and_then(|known| known.rate);
         let about = rate.map(|rate| words::span(clock::ms(rate.gap() * ahead)));
         let first = words::count(ahead, "message is", "messages are");
         Ok(match about {
-            Some(about) => format!("{first} ahead of it (about {about} at the configured rate limit)."),
+            Some(about) => {
+                format!("{first} ahead of it (about {about} at the configured rate limit).")
+            }
             None => format!("{first} ahead of it."),
         })
     }

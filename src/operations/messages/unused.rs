@@ -38,7 +38,13 @@ impl Request for NoteUnused {
         let write = || {
             let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
             for input in inputs {
-                unused::add(&tx, &Note { input, repeated_kind: None })?;
+                unused::add(
+                    &tx,
+                    &Note {
+                        input,
+                        repeated_kind: None,
+                    },
+                )?;
             }
             tx.commit()
         };
@@ -48,7 +54,12 @@ impl Request for NoteUnused {
 
 impl Refusal {
     pub(crate) fn as_unused(&self, origin: &str, key: Option<&str>) -> UnusedInput {
-        UnusedInput::new(origin, key, self.field.as_deref().unwrap_or_default(), &self.cause())
+        UnusedInput::new(
+            origin,
+            key,
+            self.field.as_deref().unwrap_or_default(),
+            &self.cause(),
+        )
     }
 
     /// What may be stored of it.
@@ -69,7 +80,10 @@ impl Refusal {
 impl Operator {
     /// Call this before ending or erasing entries.
     pub(crate) fn collect_unused(&self) -> Result<(), Refusal> {
-        Ok(service::unused::collect(&self.settings.agent.state_dir, self.running()?)?)
+        Ok(service::unused::collect(
+            &self.settings.agent.state_dir,
+            self.running()?,
+        )?)
     }
 
     pub(super) fn count_unused(&self, handled: &Handled) -> Result<u32, Refusal> {
@@ -85,7 +99,11 @@ impl Operator {
 
     /// For a list or its row, whose key is not that of a message.
     pub(crate) fn accept_unused(&self, key: String) -> Result<(), Refusal> {
-        let handled = Handled { key: Some(key), source: Some(OWN.into()), until_ms: i64::MAX };
+        let handled = Handled {
+            key: Some(key),
+            source: Some(OWN.into()),
+            until_ms: i64::MAX,
+        };
         if self.count_unused(&handled)? > 0 {
             self.write(move |turn| turn.end_unused(&handled))?;
         }

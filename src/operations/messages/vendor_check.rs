@@ -1,4 +1,5 @@
-//! Before an operator sends a message that may have been sent already, asks the vendor for a report or a record of it.
+//! Before an operator sends a message that may have been sent already, asks the vendor for a report
+//! or a record of it.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
@@ -40,11 +41,17 @@ struct Client {
     fetcher: Fetcher,
 }
 
-/// Whether every vendor that may have a message in doubt can be asked for it. Reports alone do not suffice: the lost history may have
-/// consumed them.
+/// Whether every vendor that may have a message in doubt can be asked for it. Reports alone do not
+/// suffice: the lost history may have consumed them.
 pub(crate) fn can_be_verified(settings: &Settings, inbox: &Connection, record: &Record) -> bool {
-    let has_lookups = |name| settings.destination(name).is_some_and(|one| one.capabilities().lookup);
-    route::possible_destinations(settings, &record.message).into_iter().all(has_lookups)
+    let has_lookups = |name| {
+        settings
+            .destination(name)
+            .is_some_and(|one| one.capabilities().lookup)
+    };
+    route::possible_destinations(settings, &record.message)
+        .into_iter()
+        .all(has_lookups)
         && matches!(trace::is_traceable(inbox, record.id), Ok(true))
 }
 
@@ -59,16 +66,26 @@ impl<'a> VendorCheck<'a> {
         }
     }
 
-    /// Asks every vendor that may have the message, and fails if it must not go. A vendor that fails to answer has not said "no".
+    /// Asks every vendor that may have the message, and fails if it must not go. A vendor that
+    /// fails to answer has not said "no".
     pub(super) fn allows_sending(&self, record: &Record) -> Result<(), Remark> {
         self.has_no_objection(record)?;
         self.ask_for_corrections(record).map_err(unverified)?;
-        let known = self.resemblances(record).map_err(|refusal| unverified(refusal.text))?;
-        let destinations = self.possible_destinations(record).map_err(|refusal| unverified(refusal.text))?;
-        destinations.iter().try_for_each(|name| self.check_at(name, record, known))?;
-        // The routes may have been different in the history that is lost. These vendors are not known to have been involved, so their
-        // outages do not block the release.
-        for other in self.alternatives(record).filter(|other| !destinations.contains(other.name.as_str())) {
+        let known = self
+            .resemblances(record)
+            .map_err(|refusal| unverified(refusal.text))?;
+        let destinations = self
+            .possible_destinations(record)
+            .map_err(|refusal| unverified(refusal.text))?;
+        destinations
+            .iter()
+            .try_for_each(|name| self.check_at(name, record, known))?;
+        // The routes may have been different in the history that is lost. These vendors are not
+        // known to have been involved, so their outages do not block the release.
+        for other in self
+            .alternatives(record)
+            .filter(|other| !destinations.contains(other.name.as_str()))
+        {
             let _ = self.look_up_at(&other.name, record);
         }
         self.has_no_objection(record)
@@ -82,7 +99,9 @@ impl<'a> VendorCheck<'a> {
             .filter(|_| record.has_incomplete_history());
         let is_neutral = |one: &DestinationSettings| one.capabilities().neutral.is_some();
         settings.destinations.iter().filter(move |other| {
-            own.is_some_and(|own| own.type_name == other.type_name || is_neutral(own) && is_neutral(other))
+            own.is_some_and(|own| {
+                own.type_name == other.type_name || is_neutral(own) && is_neutral(other)
+            })
         })
     }
 
@@ -90,10 +109,9 @@ impl<'a> VendorCheck<'a> {
     fn ask_for_corrections(&self, record: &Record) -> Result<(), String> {
         let read = || Ok(later_versions(&*self.operator.read()?, record)?);
         let versions = read().map_err(|refusal: Refusal| refusal.text)?;
-        for version in versions
-            .iter()
-            .filter(|one| record.has_incomplete_history() && one.has_incomplete_history() && !one.wiped)
-        {
+        for version in versions.iter().filter(|one| {
+            record.has_incomplete_history() && one.has_incomplete_history() && !one.wiped
+        }) {
             for name in route::possible_destinations(&self.operator.settings, &version.message) {
                 self.fetch_reports(name, version)?;
                 self.look_up_at(name, version)?;
@@ -102,7 +120,10 @@ impl<'a> VendorCheck<'a> {
         Ok(())
     }
 
-    fn possible_destinations<'r>(&'r self, record: &'r Record) -> Result<BTreeSet<&'r str>, Refusal> {
+    fn possible_destinations<'r>(
+        &'r self,
+        record: &'r Record,
+    ) -> Result<BTreeSet<&'r str>, Refusal> {
         let (settings, own) = (&self.operator.settings, record.message.destination.as_str());
         let is_certain = record.doubt.is_none()
             && settings.destination(own).is_some()
@@ -114,12 +135,17 @@ impl<'a> VendorCheck<'a> {
         })
     }
 
-    /// Stores the reports that are waiting at a destination's vendor, and those that other agents have received for this message.
+    /// Stores the reports that are waiting at a destination's vendor, and those that other agents
+    /// have received for this message.
     pub(super) fn fetch_reports(&self, name: &str, record: &Record) -> Result<(), String> {
         let settings = &self.operator.settings;
         let destination = settings.destination(name);
-        // A destination that is no longer in the settings may have been renamed to any of the others.
-        let pollers = settings.destinations.iter().filter(|one| one.polls_for(destination.unwrap_or(one)));
+        // A destination that is no longer in the settings may have been renamed to any of the
+        // others.
+        let pollers = settings
+            .destinations
+            .iter()
+            .filter(|one| one.polls_for(destination.unwrap_or(one)));
         for name in pollers.map(|poller| &poller.name) {
             let fetch = || {
                 self.fetch_all(name).map_err(|why| format!(
@@ -127,9 +153,15 @@ impl<'a> VendorCheck<'a> {
                  reports = \"off\" if this account has none"
             ))
             };
-            self.fetched.borrow_mut().entry(name.clone()).or_insert_with(fetch).clone()?;
+            self.fetched
+                .borrow_mut()
+                .entry(name.clone())
+                .or_insert_with(fetch)
+                .clone()?;
         }
-        if settings.sources.is_empty() || destination.is_some_and(|one| !one.capabilities().has_reports()) {
+        if settings.sources.is_empty()
+            || destination.is_some_and(|one| !one.capabilities().has_reports())
+        {
             return Ok(());
         }
         // After the poll: a report that the vendor no longer offers is in the shared outbox by now.
@@ -139,23 +171,27 @@ impl<'a> VendorCheck<'a> {
             let _ = self.exchange_failure.set(refusal.text);
         }
         match self.exchange_failure.get() {
-            Some(why) => {
-                Err(format!("another agent may have a delivery report for it: {why}. Try again later"))
-            }
+            Some(why) => Err(format!(
+                "another agent may have a delivery report for it: {why}. Try again later"
+            )),
             None => Ok(()),
         }
     }
 
     fn fetch_shared(&self, record: &Record) -> Result<(), Refusal> {
         let related = Lineage::of(&*self.operator.read()?, record)?.related_ids();
-        let mut ids: Vec<&str> =
-            related.iter().chain([&record.message.message_id]).map(|id| id.as_str()).collect();
+        let mut ids: Vec<&str> = related
+            .iter()
+            .chain([&record.message.message_id])
+            .map(|id| id.as_str())
+            .collect();
         ids.extend(record.vendor_ref.as_deref());
         let reports = self.exchange()?.about(&ids).map_err(Refusal::unavailable)?;
         if reports.is_empty() {
             return Ok(());
         }
-        self.operator.write(move |turn| turn.take_shared_reports(&reports))
+        self.operator
+            .write(move |turn| turn.take_shared_reports(&reports))
     }
 
     fn exchange(&self) -> Result<Arc<ReportExchange>, Refusal> {
@@ -172,7 +208,11 @@ impl<'a> VendorCheck<'a> {
         self.has_no_objection(record)?;
         self.look_up_at(name, record).map_err(unverified)?;
         self.has_no_objection(record)?;
-        if self.resemblances(record).map_err(|refusal| unverified(refusal.text))? > known {
+        if self
+            .resemblances(record)
+            .map_err(|refusal| unverified(refusal.text))?
+            > known
+        {
             return Err(remark!(
                 "RESEMBLANCE",
                 "the vendor has a similar message. Check it with `onceward show`, and repeat this command if it is a different one",
@@ -183,28 +223,40 @@ impl<'a> VendorCheck<'a> {
     }
 
     fn look_up_at(&self, name: &str, record: &Record) -> Result<(), String> {
-        let destination = self.operator.settings.destination(name).filter(|one| one.capabilities().lookup);
+        let destination = self
+            .operator
+            .settings
+            .destination(name)
+            .filter(|one| one.capabilities().lookup);
         destination
             .map_or(Ok(()), |destination| self.look_up(destination, record))
-            .map_err(|why| format!("{name} may have it, and the lookup failed: {why}. Try again later"))
+            .map_err(|why| {
+                format!("{name} may have it, and the lookup failed: {why}. Try again later")
+            })
     }
 
     fn has_no_objection(&self, record: &Record) -> Result<(), Remark> {
-        let reader = self.operator.read().map_err(|refusal| unverified(refusal.text))?;
-        let found =
-            objection(&reader, record.id, Grounds::Person).map_err(|error| unverified(error.to_string()))?;
+        let reader = self
+            .operator
+            .read()
+            .map_err(|refusal| unverified(refusal.text))?;
+        let found = objection(&reader, record.id, Grounds::Person)
+            .map_err(|error| unverified(error.to_string()))?;
         found.map_or(Ok(()), |objection| Err(objected(objection)))
     }
 
     fn resemblances(&self, record: &Record) -> Result<usize, Refusal> {
-        Ok(LookupFindings::read(&*self.operator.read()?, record.id)?.resemblances.len())
+        Ok(LookupFindings::read(&*self.operator.read()?, record.id)?
+            .resemblances
+            .len())
     }
 
     fn look_up(&self, destination: &DestinationSettings, record: &Record) -> Result<(), String> {
         let (id, message_id) = (record.id, record.message.message_id.clone());
         let (name, mut lookups) = (&destination.name, self.lookups.borrow_mut());
-        let client =
-            lookups.entry(name.clone()).or_insert_with(|| self.connect(name).map_err(|refusal| refusal.text));
+        let client = lookups
+            .entry(name.clone())
+            .or_insert_with(|| self.connect(name).map_err(|refusal| refusal.text));
         let Client { queries, fetcher } = client.as_ref()?;
         let dispatcher = self.operator.running().map_err(|refusal| refusal.text)?;
         let result = match fetcher.look_up(queries.as_ref(), id, dispatcher) {
@@ -219,9 +271,14 @@ impl<'a> VendorCheck<'a> {
 
     fn connect(&self, name: &str) -> Result<Client, Refusal> {
         let settings = self.operator.settings_with_secrets()?;
-        let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
+        let destination = settings
+            .destination(name)
+            .ok_or_else(|| self.operator.no_destination(name))?;
         let queries = adapters::build(destination).map_err(Refusal::unavailable)?;
-        Ok(Client { fetcher: Fetcher::with_queries(destination, queries.clone(), self.exchange()?), queries })
+        Ok(Client {
+            fetcher: Fetcher::with_queries(destination, queries.clone(), self.exchange()?),
+            queries,
+        })
     }
 
     fn fetch_all(&self, name: &str) -> Result<(), Refusal> {

@@ -25,13 +25,15 @@ const NAMED_MAX: usize = 3;
 pub(crate) enum VersionRule {
     /// Each message is released by itself.
     Independent,
-    /// Under `keep_first`, at most one version goes for each recipient. It is the newest of those that this lifts all holds of.
+    /// Under `keep_first`, at most one version goes for each recipient. It is the newest of those
+    /// that this lifts all holds of.
     Newest(Lift),
     /// The other versions are cancelled.
     Replace,
 }
 
-/// Applies a [`VersionRule`]. It reads each event only once, so that a release of many versions takes linear time.
+/// Applies a [`VersionRule`]. It reads each event only once, so that a release of many versions
+/// takes linear time.
 pub(crate) struct Versions {
     pub(super) rule: VersionRule,
     /// By source and key: the messages that may go.
@@ -43,12 +45,24 @@ pub(crate) struct Versions {
 
 impl Versions {
     pub(crate) fn new(rule: VersionRule) -> Self {
-        Self { rule, chosen: RefCell::default(), warnings: RefCell::default(), early: Cell::default() }
+        Self {
+            rule,
+            chosen: RefCell::default(),
+            warnings: RefCell::default(),
+            early: Cell::default(),
+        }
     }
 
     /// False if a bulk release must leave this message on hold, for the sake of another version.
-    pub(super) fn allow(&self, inbox: &Connection, record: &Record, settings: &Settings) -> Result<bool> {
-        let VersionRule::Newest(lift) = self.rule else { return Ok(true) };
+    pub(super) fn allow(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+        settings: &Settings,
+    ) -> Result<bool> {
+        let VersionRule::Newest(lift) = self.rule else {
+            return Ok(true);
+        };
         let is_contested = record.status != Status::Pending
             && route::keeps_first(settings, &record.message.kind)
             && versions::may_have_others(inbox, record)?;
@@ -56,13 +70,20 @@ impl Versions {
             return Ok(true);
         }
 
-        let event = (record.source.clone(), Lineage::of(inbox, record)?.event_key().to_owned());
+        let event = (
+            record.source.clone(),
+            Lineage::of(inbox, record)?.event_key().to_owned(),
+        );
         let mut chosen = self.chosen.borrow_mut();
         if !chosen.contains_key(&event) {
             let members = event_group::members(inbox, &event.0, &event.1)?;
             // An original that is unknown here may have been sent.
             let is_known = versions::has_original(&members, &event.1);
-            let allowed = if is_known { choose(inbox, &members, lift)? } else { HashSet::new() };
+            let allowed = if is_known {
+                choose(inbox, &members, lift)?
+            } else {
+                HashSet::new()
+            };
             chosen.insert(event.clone(), allowed);
         }
         Ok(chosen[&event].contains(&record.id))
@@ -86,7 +107,8 @@ impl Versions {
             has_lost_its_time || other.message.not_before_ms > due_ms
         };
 
-        self.early.set(self.early.get() + u32::from(others.waiting().any(is_later)));
+        self.early
+            .set(self.early.get() + u32::from(others.waiting().any(is_later)));
         Ok(others.waiting().count() as u32)
     }
 
@@ -94,7 +116,11 @@ impl Versions {
     pub(super) fn summarize(self, changed: &mut Changed, dry_run: bool) {
         if changed.replaced > 0 {
             let versions = words::count(changed.replaced, "other version", "other versions");
-            let verb = if dry_run { "would cancel" } else { "has cancelled" };
+            let verb = if dry_run {
+                "would cancel"
+            } else {
+                "has cancelled"
+            };
             changed.text += &format!(" The replacement {verb} {versions}.");
         }
         if self.early.get() > 0 {
@@ -116,8 +142,7 @@ impl Versions {
             changed.text += &format!(" Warning: {}", warnings.join(" "));
         }
         if changed.has_other_versions && dry_run {
-            changed.text +=
-                " To send a correction instead of an unsent version, use `onceward release --replace`.";
+            changed.text += " To send a correction instead of an unsent version, use `onceward release --replace`.";
         }
     }
 }
@@ -136,7 +161,11 @@ fn choose(inbox: &Connection, members: &[Record], lift: Lift) -> Result<HashSet<
 
     let mut chosen = HashSet::new();
     for versions in by_recipient.values() {
-        let Some(newest) = versions.iter().filter(|one| lift.frees(one)).max_by_key(|one| one.id) else {
+        let Some(newest) = versions
+            .iter()
+            .filter(|one| lift.frees(one))
+            .max_by_key(|one| one.id)
+        else {
             continue;
         };
         if !has_rival(inbox, newest, versions)? {
@@ -149,12 +178,17 @@ fn choose(inbox: &Connection, members: &[Record], lift: Lift) -> Result<HashSet<
 fn has_rival(inbox: &Connection, newest: &Record, versions: &[&Record]) -> Result<bool> {
     let lineage = Lineage::of(inbox, newest)?;
     for other in versions {
-        // After a restore, the release itself asks the vendor for a later version that stays on hold.
-        let is_checked = other.id > newest.id && other.is_held_conflict() && newest.has_incomplete_history();
+        // After a restore, the release itself asks the vendor for a later version that stays on
+        // hold.
+        let is_checked =
+            other.id > newest.id && other.is_held_conflict() && newest.has_incomplete_history();
         if is_checked || lineage.contains(other) {
             continue;
         }
-        if !matches!(Standing::of(inbox, other)?, Standing::OnHold | Standing::Failed) {
+        if !matches!(
+            Standing::of(inbox, other)?,
+            Standing::OnHold | Standing::Failed
+        ) {
             return Ok(true);
         }
     }
@@ -176,10 +210,14 @@ fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
         (Standing::OnHold, "is on hold"),
     ] {
         let versions = others.all.iter().filter(|(_, its)| *its == standing);
-        clauses.extend(versions.map(|(version, _)| format!("{} {words}", version.message.message_id)));
+        clauses
+            .extend(versions.map(|(version, _)| format!("{} {words}", version.message.message_id)));
     }
     if others.lacks_original {
-        clauses.insert(0, "the original is not in this inbox, and may have been sent".into());
+        clauses.insert(
+            0,
+            "the original is not in this inbox, and may have been sent".into(),
+        );
     }
     if clauses.is_empty() {
         return Ok(None);
@@ -190,5 +228,8 @@ fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
     }
 
     let id = &record.message.message_id;
-    Ok(Some(format!("{id} does not replace the other versions of its key: {}.", clauses.join("; "))))
+    Ok(Some(format!(
+        "{id} does not replace the other versions of its key: {}.",
+        clauses.join("; ")
+    )))
 }

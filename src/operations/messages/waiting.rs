@@ -20,9 +20,14 @@ impl Summary {
         self.waits_for = match self.reason_to_wait(inbox, obstacles, None)? {
             Some(_) if self.agent.is_some() => Some(WaitReason::OtherAgent),
             Some(WaitReason::Turn) if self.in_outbox => {
-                let is_unusable =
-                    inbox::sources(inbox)?.iter().any(|source| source.name == self.source && !source.is_ok());
-                Some(if is_unusable { WaitReason::Source } else { WaitReason::Ingest })
+                let is_unusable = inbox::sources(inbox)?
+                    .iter()
+                    .any(|source| source.name == self.source && !source.is_ok());
+                Some(if is_unusable {
+                    WaitReason::Source
+                } else {
+                    WaitReason::Ingest
+                })
             }
             reason => reason,
         };
@@ -36,9 +41,16 @@ impl Summary {
         inbox: &Connection,
         obstacles: &Obstacles<'_>,
     ) -> rusqlite::Result<Self> {
-        let released =
-            Self { status: Status::Pending, reason: None, due_ms: Some(not_before_ms), ..self.clone() };
-        Ok(Self { waits_for: released.reason_to_wait(inbox, obstacles, Some(not_before_ms))?, ..released })
+        let released = Self {
+            status: Status::Pending,
+            reason: None,
+            due_ms: Some(not_before_ms),
+            ..self.clone()
+        };
+        Ok(Self {
+            waits_for: released.reason_to_wait(inbox, obstacles, Some(not_before_ms))?,
+            ..released
+        })
     }
 
     fn reason_to_wait(

@@ -34,7 +34,8 @@ pub struct AddOptOuts {
     pub note: Option<String>,
 }
 
-/// Like [`AddOptOuts`], with a dry run. The time taken depends on the request, not on the length of the list.
+/// Like [`AddOptOuts`], with a dry run. The time taken depends on the request, not on the length of
+/// the list.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ImportOptOuts {
@@ -51,8 +52,18 @@ impl Request for AddOptOuts {
     type Answer = OptOutsChanged;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
-        let Self { recipients, covers, note } = self.clone();
-        ImportOptOuts { recipients, covers, note, dry_run: false }.answer(operator, who)
+        let Self {
+            recipients,
+            covers,
+            note,
+        } = self.clone();
+        ImportOptOuts {
+            recipients,
+            covers,
+            note,
+            dry_run: false,
+        }
+        .answer(operator, who)
     }
 }
 
@@ -83,7 +94,12 @@ impl Request for ImportOptOuts {
 
 impl ImportOptOuts {
     /// Returns the valid recipients in their stored form, and records the others in `result`.
-    fn validate(&self, scope: &Covers, settings: &Settings, result: &mut OptOutsChanged) -> Vec<String> {
+    fn validate(
+        &self,
+        scope: &Covers,
+        settings: &Settings,
+        result: &mut OptOutsChanged,
+    ) -> Vec<String> {
         let region = settings.agent.region;
         let (mut valid, mut has_doubtful, mut has_numeric_ids) = (Vec::new(), false, false);
         for (at, text) in self.recipients.iter().enumerate() {
@@ -110,7 +126,9 @@ impl ImportOptOuts {
                 .then(|| defect(RecipientKind::of(&stored, region), scope, settings))
                 .flatten()
             {
-                Some(_) => result.bad.push((at, RecipientError::NotAPhoneNumber.to_string())),
+                Some(_) => result
+                    .bad
+                    .push((at, RecipientError::NotAPhoneNumber.to_string())),
                 None => valid.push(stored),
             }
         }
@@ -140,8 +158,14 @@ impl ImportOptOuts {
         valid
     }
 
-    /// Writes one transaction. Returns the number of recipients that had no such opt-out in any spelling.
-    fn add(&self, recipients: &[String], scope: &Covers, operator: &Operator) -> Result<u32, Refusal> {
+    /// Writes one transaction. Returns the number of recipients that had no such opt-out in any
+    /// spelling.
+    fn add(
+        &self,
+        recipients: &[String],
+        scope: &Covers,
+        operator: &Operator,
+    ) -> Result<u32, Refusal> {
         let (at_ms, region) = (clock::wall_ms(), operator.settings.agent.region);
         let known = find(operator, recipients)?;
         let (mut new, mut spellings) = (HashSet::new(), recipients.to_vec());
@@ -149,7 +173,11 @@ impl ImportOptOuts {
             let keys = recipient::keys(text, region);
             if known.exact(text, scope).is_empty() {
                 new.insert(keys[0].clone());
-            } else if !known.scopes(&keys[..1]).iter().any(|known| known.is_same(scope)) {
+            } else if !known
+                .scopes(&keys[..1])
+                .iter()
+                .any(|known| known.is_same(scope))
+            {
                 // The same text was stored under another region, and keeps that meaning.
                 new.insert(keys[0].clone());
                 spellings.push(keys[0].clone());

@@ -1,4 +1,5 @@
-//! The `suppress` commands. They write the table `suppress` in `outbox.db` as any program does, and then wait for the index.
+//! The `suppress` commands. They write the table `suppress` in `outbox.db` as any program does, and
+//! then wait for the index.
 
 mod add;
 mod list;
@@ -42,13 +43,21 @@ pub struct OptOutsChanged {
 
 impl OptOutsChanged {
     fn summarize(mut self, changed: &str, unchanged: &str) -> Self {
-        self.text = format!("{} {changed}", words::count(self.changed, "opt-out", "opt-outs"));
-        for (count, what) in [(self.unchanged, unchanged), (self.bad.len() as u32, "rejected")] {
+        self.text = format!(
+            "{} {changed}",
+            words::count(self.changed, "opt-out", "opt-outs")
+        );
+        for (count, what) in [
+            (self.unchanged, unchanged),
+            (self.bad.len() as u32, "rejected"),
+        ] {
             if count > 0 {
                 self.text += &format!(", {} {what}", words::count(count, "was", "were"));
             }
         }
-        self.text = format!("{}. {}", self.text, self.warnings.join(" ")).trim_end().to_owned();
+        self.text = format!("{}. {}", self.text, self.warnings.join(" "))
+            .trim_end()
+            .to_owned();
         self
     }
 }
@@ -56,16 +65,25 @@ impl OptOutsChanged {
 fn find(operator: &Operator, recipients: &[impl AsRef<str>]) -> Result<Matches, Refusal> {
     let inbox = operator.read().ok();
     in_outbox(operator, Use::Reading, |outbox| {
-        Matches::of_recipients(outbox, inbox.as_deref(), operator.settings.agent.region, recipients)
+        Matches::of_recipients(
+            outbox,
+            inbox.as_deref(),
+            operator.settings.agent.region,
+            recipients,
+        )
     })
 }
 
 /// Waits until the change is in both databases. It is in effect even if that fails.
 fn sync(operator: &Operator, result: &mut OptOutsChanged) {
-    if let Some(Err(error)) = operator.dispatcher.as_ref().map(|dispatcher| dispatcher.sync_opt_outs()) {
-        result
-            .warnings
-            .push(format!("The change is in effect, but only stored in outbox.db so far: {error}."));
+    if let Some(Err(error)) = operator
+        .dispatcher
+        .as_ref()
+        .map(|dispatcher| dispatcher.sync_opt_outs())
+    {
+        result.warnings.push(format!(
+            "The change is in effect, but only stored in outbox.db so far: {error}."
+        ));
     }
 }
 
@@ -76,7 +94,9 @@ fn record(operator: &Operator, by: By, recipients: &[String], result: &mut OptOu
         many => format!("{} recipients", many.len()),
     };
     if let Err(error) = operator.write(move |turn| turn.audit(&by, &target, None, None)) {
-        result.warnings.push(format!("The change is missing from the audit log: {error}."));
+        result.warnings.push(format!(
+            "The change is missing from the audit log: {error}."
+        ));
     }
 }
 

@@ -42,10 +42,16 @@ impl Request for RemoveOptOuts {
         }
         if let Some(dispatcher) = &operator.dispatcher {
             // A merge that is still pending would undo the removal.
-            dispatcher.sync_opt_outs().map_err(|error| Refusal::try_again(error.to_string()))?;
+            dispatcher
+                .sync_opt_outs()
+                .map_err(|error| Refusal::try_again(error.to_string()))?;
         }
         let mut matches = find(operator, &valid)?;
-        let is_listed = |scope: &Covers| valid.iter().any(|text| !matches.exact(text, scope).is_empty());
+        let is_listed = |scope: &Covers| {
+            valid
+                .iter()
+                .any(|text| !matches.exact(text, scope).is_empty())
+        };
         // An existing row can be removed even if its scope is invalid.
         if !is_listed(&scope) {
             scope::validate(&scope, operator)?;
@@ -53,7 +59,10 @@ impl Request for RemoveOptOuts {
         // Rows keep the name that their destination had when they were added.
         let mut scopes: Vec<Covers> = Names::read(&*operator.read()?)?
             .aliases(&scope.destination)
-            .map(|name| Covers { destination: name.clone(), ..scope.clone() })
+            .map(|name| Covers {
+                destination: name.clone(),
+                ..scope.clone()
+            })
             .filter(is_listed)
             .collect();
         scopes.push(scope);
@@ -66,18 +75,31 @@ impl Request for RemoveOptOuts {
                     deleted.extend(matches.delete(&tx, text, scope, i64::MAX)?);
                 }
                 result.changed += u32::from(!deleted.is_empty());
-                spellings.extend(deleted.iter().map(|identity| identity.recipient.lossy().into_owned()));
+                spellings.extend(
+                    deleted
+                        .iter()
+                        .map(|identity| identity.recipient.lossy().into_owned()),
+                );
             }
             log::mark_audited(&tx, spellings.len() - valid.len())?;
             tx.commit()
         })?;
         result.unchanged = valid.len() as u32 - result.changed;
-        scopes.iter().for_each(|scope| replicate::removals(operator, &spellings, scope, &mut result));
+        scopes
+            .iter()
+            .for_each(|scope| replicate::removals(operator, &spellings, scope, &mut result));
         sync(operator, &mut result);
         if find(operator, &valid)?.rows().next().is_some() {
-            result.warnings.push("Other opt-outs still apply: see `onceward suppress list NUMBER`.".into());
+            result
+                .warnings
+                .push("Other opt-outs still apply: see `onceward suppress list NUMBER`.".into());
         }
-        record(operator, By::new(who, Did::OptIn, None), &valid, &mut result);
+        record(
+            operator,
+            By::new(who, Did::OptIn, None),
+            &valid,
+            &mut result,
+        );
         Ok(result.summarize("removed", "not there"))
     }
 }

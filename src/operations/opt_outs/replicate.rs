@@ -1,4 +1,5 @@
-//! Publishes changes to the agents that share a PostgreSQL outbox, in a form that release 0.1.0 understands too.
+//! Publishes changes to the agents that share a PostgreSQL outbox, in a form that release 0.1.0
+//! understands too.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -19,11 +20,15 @@ pub(super) fn additions(
     note: Option<&str>,
     result: &mut OptOutsChanged,
 ) -> Result<(), Refusal> {
-    let Some(at_ms) = publish(operator, recipients, scope, note, false, result) else { return Ok(()) };
+    let Some(at_ms) = publish(operator, recipients, scope, note, false, result) else {
+        return Ok(());
+    };
     // Removals are compared by time, so all agents use the server's clock.
     in_outbox(operator, Use::Own, |outbox| {
         let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        recipients.iter().try_for_each(|text| rows::set_time(&tx, &Identity::new(text, scope), at_ms))?;
+        recipients
+            .iter()
+            .try_for_each(|text| rows::set_time(&tx, &Identity::new(text, scope), at_ms))?;
         tx.commit()
     })
 }
@@ -50,11 +55,14 @@ fn publish(
         return None;
     }
     let region = operator.settings.agent.region;
-    let forms: Vec<String> =
-        recipients.iter().flat_map(|text| recipient::replicated_forms(text, region)).collect();
+    let forms: Vec<String> = recipients
+        .iter()
+        .flat_map(|text| recipient::replicated_forms(text, region))
+        .collect();
     let mut seen = HashSet::new();
-    let is_needed =
-        |form: &&str| !opt_in || seen.insert((number::canonical(form), recipient::keys(form, region)));
+    let is_needed = |form: &&str| {
+        !opt_in || seen.insert((number::canonical(form), recipient::keys(form, region)))
+    };
     let forms: Vec<&str> = forms.iter().map(String::as_str).filter(is_needed).collect();
     // Release 0.1.0 knows neither aliases nor groups of channels.
     let standard = channel::normalize(&scope.channel);
@@ -66,7 +74,10 @@ fn publish(
             channels.iter().try_fold(0, |_, &channel| {
                 server.tell_opt_outs(
                     &forms,
-                    &Covers { channel: channel.to_owned(), ..scope.clone() },
+                    &Covers {
+                        channel: channel.to_owned(),
+                        ..scope.clone()
+                    },
                     note,
                     opt_in,
                 )
@@ -75,11 +86,14 @@ fn publish(
         match published {
             Ok(at_ms) => first_ms = first_ms.or(Some(at_ms)),
             Err(error) => {
-                let remedy =
-                    if opt_in { "Run this command again later" } else { "The agent retries while it runs" };
-                result
-                    .warnings
-                    .push(format!("The change was not replicated to other servers: {error}. {remedy}."));
+                let remedy = if opt_in {
+                    "Run this command again later"
+                } else {
+                    "The agent retries while it runs"
+                };
+                result.warnings.push(format!(
+                    "The change was not replicated to other servers: {error}. {remedy}."
+                ));
             }
         }
     }

@@ -15,19 +15,32 @@ pub(super) fn normalize(scope: &Covers, operator: &Operator) -> Result<Covers, R
     let class = match scope.class.trim().to_ascii_uppercase().as_str() {
         "" | "ALL" => "",
         name => Class::parse(name)
-            .ok_or_else(|| Refusal::in_field(Kind::BadData, "class", "must be TRANSACTIONAL or ADVERTISING"))?
+            .ok_or_else(|| {
+                Refusal::in_field(
+                    Kind::BadData,
+                    "class",
+                    "must be TRANSACTIONAL or ADVERTISING",
+                )
+            })?
             .as_str(),
     };
     let channel = match channel::normalize(&scope.channel) {
         standard if standard.is_empty() || !scope.channel.is_ascii() => standard,
         _ => scope.channel.trim().to_ascii_lowercase(),
     };
-    Ok(Covers { destination, channel, class: class.to_owned() })
+    Ok(Covers {
+        destination,
+        channel,
+        class: class.to_owned(),
+    })
 }
 
 /// Refuses a scope that no message can match.
 pub(super) fn validate(scope: &Covers, operator: &Operator) -> Result<(), Refusal> {
-    let is_word = scope.channel.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    let is_word = scope
+        .channel
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric());
     let hint = match defect(RecipientKind::Phone, scope, &operator.settings) {
         None if is_word => return Ok(()),
         Some(Defect::Destination) => return Err(operator.no_destination(&scope.destination)),
@@ -36,5 +49,9 @@ pub(super) fn validate(scope: &Covers, operator: &Operator) -> Result<(), Refusa
         }
         _ => "",
     };
-    Err(Refusal::in_field(Kind::BadData, "channel", format!("must be {}{hint}", channel::NAMES)))
+    Err(Refusal::in_field(
+        Kind::BadData,
+        "channel",
+        format!("must be {}{hint}", channel::NAMES),
+    ))
 }

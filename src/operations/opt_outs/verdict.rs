@@ -10,19 +10,24 @@ use crate::store::db::Use;
 use crate::store::inbox::destinations::names::Names;
 use crate::store::outbox::suppress::search::Matches;
 
-/// For each message, whether an opt-out covers it now. Empty if the list is unreadable, which must not hide the messages themselves.
+/// For each message, whether an opt-out covers it now. Empty if the list is unreadable, which must
+/// not hide the messages themselves.
 pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool> {
     if messages.is_empty() {
         return Vec::new();
     }
     let (region, inbox) = (operator.settings.agent.region, operator.read().ok());
-    let keys = messages.iter().flat_map(|message| consent::keys(message, region));
-    let Ok(matches) =
-        in_outbox(operator, Use::Reading, |outbox| Matches::of_keys(outbox, inbox.as_deref(), region, keys))
-    else {
+    let keys = messages
+        .iter()
+        .flat_map(|message| consent::keys(message, region));
+    let Ok(matches) = in_outbox(operator, Use::Reading, |outbox| {
+        Matches::of_keys(outbox, inbox.as_deref(), region, keys)
+    }) else {
         return Vec::new();
     };
-    let names = inbox.and_then(|inbox| Names::under(&inbox, &operator.settings).ok()).unwrap_or_default();
+    let names = inbox
+        .and_then(|inbox| Names::under(&inbox, &operator.settings).ok())
+        .unwrap_or_default();
     let is_covered = |message: &Message| {
         let mut routed = message.clone();
         names.update(&mut routed);
@@ -30,7 +35,9 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
         let rendered = render::predict(&operator.settings, &mut routed);
         let mut scopes = matches.scopes(&consent::keys(message, region));
         names.extend_opt_outs(&mut scopes);
-        scopes.retain(|scope| rendered.message_type != MessageType::Invalid || scope.covers_all_channels());
+        scopes.retain(|scope| {
+            rendered.message_type != MessageType::Invalid || scope.covers_all_channels()
+        });
         consent::judge_at(&operator.settings, &scopes, &rendered.apply(routed)).is_some()
     };
     messages.iter().copied().map(is_covered).collect()

@@ -52,11 +52,16 @@ impl Request for FollowSource {
         let former_names = former_names(&*operator.read()?, &path)?;
         if !former_names.contains(name) {
             let has_mirror = |former: &String| files::of(state_dir, former).path.exists();
-            table.former_source = table.former_source.or(former_names.into_iter().find(has_mirror));
+            table.former_source = table
+                .former_source
+                .or(former_names.into_iter().find(has_mirror));
         }
         check_table(name, &path, &table)?;
 
-        let (agent, mirror) = (inbox::agent_id(&*operator.read()?)?, files::of(state_dir, name));
+        let (agent, mirror) = (
+            inbox::agent_id(&*operator.read()?)?,
+            files::of(state_dir, name),
+        );
         let named = with_its_links(&self.path).unwrap_or_else(|| path.clone());
         let mut lines = vec![format!(
             "The agent now follows the table {TABLE} in {named}, and never writes to that file."
@@ -87,23 +92,41 @@ impl Request for FollowSource {
             });
         } else {
             let last_id = self.last_id.unwrap_or(table.last_assigned_id);
-            let Some(choice) = self.existing.or((table.rows == 0).then_some(Existing::Send)) else {
-                let at_least = if table.rows == Description::ROWS_MAX { "at least " } else { "" };
+            let Some(choice) = self
+                .existing
+                .or((table.rows == 0).then_some(Existing::Send))
+            else {
+                let at_least = if table.rows == Description::ROWS_MAX {
+                    "at least "
+                } else {
+                    ""
+                };
                 let rows = format!("{at_least}{}", words::count(table.rows, "row", "rows"));
                 return Ok(Followed::NeedsChoice {
                     question: format!("{TABLE} in {path} already has {rows}"),
                     last_id,
                 });
             };
-            let copied =
-                create_mirror(operator, &mirror, &agent, &mut log, Review::of_existing(choice, last_id))?;
+            let copied = create_mirror(
+                operator,
+                &mirror,
+                &agent,
+                &mut log,
+                Review::of_existing(choice, last_id),
+            )?;
             lines.extend(describe(&copied));
         }
         let by = By::new(who, Did::AddSource, None);
         let (source, file) = (name.clone(), path.clone());
         operator.write(move |turn| {
             turn.follow_source(&source, &files::stored_path(&source), &named)?;
-            turn.remember_link_target(&source, &FollowedPath { named: named.clone(), target: file.clone() })?;
+            turn.remember_link_target(
+                &source,
+                &FollowedPath {
+                    named: named.clone(),
+                    target: file.clone(),
+                },
+            )?;
             turn.audit(&by, &source, None, Some(&file))
         })?;
         lines.push(format!(
@@ -116,15 +139,26 @@ impl Request for FollowSource {
                 table.unknown_columns.join(", ").escape_debug()
             ));
         }
-        let warnings = table.warnings.into_iter().chain(location::warnings(Path::new(&path)));
-        Ok(Followed::Added(with_warnings(lines.join("\n"), &path, warnings)))
+        let warnings = table
+            .warnings
+            .into_iter()
+            .chain(location::warnings(Path::new(&path)));
+        Ok(Followed::Added(with_warnings(
+            lines.join("\n"),
+            &path,
+            warnings,
+        )))
     }
 }
 
-/// The path to store, so that a deployment can move a link in it. It must not depend on the folder that a `..` has left.
+/// The path to store, so that a deployment can move a link in it. It must not depend on the folder
+/// that a `..` has left.
 fn with_its_links(path: &Path) -> Option<String> {
     let stored = match path.ancestors().find(|start| start.ends_with("..")) {
-        Some(start) => start.canonicalize().ok()?.join(path.strip_prefix(start).ok()?),
+        Some(start) => start
+            .canonicalize()
+            .ok()?
+            .join(path.strip_prefix(start).ok()?),
         None => std::path::absolute(path).ok()?,
     };
     stored.into_os_string().into_string().ok()
@@ -138,7 +172,11 @@ fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusa
             format!("{NO_AUTOINCREMENT}. `onceward schema --follow` prints the table"),
         );
     }
-    if let Some(former) = table.former_source.as_ref().filter(|former| *former != name) {
+    if let Some(former) = table
+        .former_source
+        .as_ref()
+        .filter(|former| *former != name)
+    {
         return refuse(
             Kind::Conflict,
             format!(
@@ -195,7 +233,10 @@ fn describe(copied: &Copied) -> Option<String> {
         (copied.too_old, "skipped as older than the retained keys"),
     ];
     let counts = Vec::from_iter(
-        counts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")),
+        counts
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, what)| format!("{count} {what}")),
     );
     (!counts.is_empty()).then(|| format!("Existing messages: {}.", counts.join(", ")))
 }
@@ -208,5 +249,8 @@ fn with_advice(error: DbError) -> Refusal {
         _ => "",
     };
     let refusal = Refusal::from(error);
-    Refusal { text: refusal.text + advice, ..refusal }
+    Refusal {
+        text: refusal.text + advice,
+        ..refusal
+    }
 }

@@ -1,4 +1,5 @@
-//! `source import-keys`: keys are per source, so an application that moves from SQLite to PostgreSQL has to take them along.
+//! `source import-keys`: keys are per source, so an application that moves from SQLite to
+//! PostgreSQL has to take them along.
 
 use serde::{Deserialize, Serialize};
 
@@ -35,27 +36,45 @@ impl Request for ImportKeys {
                 "{why}, so keys may be missing. Run `onceward adopt` first"
             )));
         }
-        let old = status::files(operator, &reader)?.into_iter().find(|old| old.name == *from);
+        let old = status::files(operator, &reader)?
+            .into_iter()
+            .find(|old| old.name == *from);
         if old.as_ref().is_some_and(|old| old.waiting != Some(0)) {
             return Err(Refusal::try_again(format!(
                 "the agent has not ingested all messages of {from} yet. Stop the application, check `onceward source list`, and try again"
             )));
         }
         let (mut counts, mut last) = (ImportCounts::default(), None);
-        while let ids @ [.., end] = &inbox::by_key_after(&reader, from, last, KEYS_PER_TRANSACTION)?[..] {
+        while let ids @ [.., end] =
+            &inbox::by_key_after(&reader, from, last, KEYS_PER_TRANSACTION)?[..]
+        {
             server.import_keys(&inbox::records(&reader, ids)?, &mut counts)?;
             last = Some(*end);
         }
-        let ImportCounts { total, added, held, claimed } = counts;
+        let ImportCounts {
+            total,
+            added,
+            held,
+            claimed,
+        } = counts;
         if total == 0 && old.is_none() {
-            return Err(Refusal::not_found(format!("this agent has no keys from a source {from:?}")));
+            return Err(Refusal::not_found(format!(
+                "this agent has no keys from a source {from:?}"
+            )));
         }
-        let (by, target) = (By::new(who, Did::ImportKeys, Some(from.clone())), source.clone());
+        let (by, target) = (
+            By::new(who, Did::ImportKeys, Some(from.clone())),
+            source.clone(),
+        );
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
-        let mut text =
-            format!("Keys from {from}: {added} added to {source}, {} already known.", total - added);
+        let mut text = format!(
+            "Keys from {from}: {added} added to {source}, {} already known.",
+            total - added
+        );
         if held > 0 {
-            text += &format!(" Repeated events that were waiting in {source} and will be HELD: {held}.");
+            text += &format!(
+                " Repeated events that were waiting in {source} and will be HELD: {held}."
+            );
         }
         if claimed > 0 {
             text += &format!(

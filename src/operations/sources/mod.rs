@@ -1,4 +1,5 @@
-//! `source`: outboxes in applications' SQLite files. A running agent picks up changes within a second.
+//! `source`: outboxes in applications' SQLite files. A running agent picks up changes within a
+//! second.
 
 pub(crate) mod follow;
 pub(crate) mod import_keys;
@@ -44,7 +45,8 @@ pub(crate) struct AddSourceTable {
     pub(crate) table: Option<String>,
 }
 
-/// Serves an outbox no more. Its file stays as it is, and what was taken over from it is still sent.
+/// Serves an outbox no more. Its file stays as it is, and what was taken over from it is still
+/// sent.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveSource {
@@ -64,7 +66,12 @@ impl Request for AddSource {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let Self { name, path } = self.clone();
-        AddSourceTable { name, path, table: None }.answer(operator, who)
+        AddSourceTable {
+            name,
+            path,
+            table: None,
+        }
+        .answer(operator, who)
     }
 }
 
@@ -76,7 +83,11 @@ impl Request for AddSourceTable {
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let name = &self.name;
         check_name(name)?;
-        let table = self.table.as_deref().map(str::parse::<TableName>).transpose();
+        let table = self
+            .table
+            .as_deref()
+            .map(str::parse::<TableName>)
+            .transpose();
         let table = table.map_err(|error| Refusal::new(Kind::Usage, error.to_string()))?;
         let path = real_path(&self.path, &operator.settings.agent.state_dir, with_advice)?;
         check_not_registered(operator, name, &path)?;
@@ -87,8 +98,8 @@ impl Request for AddSourceTable {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
-        let former_mirror =
-            Some(files::of(&operator.settings.agent.state_dir, name)).filter(|mirror| mirror.path.exists());
+        let former_mirror = Some(files::of(&operator.settings.agent.state_dir, name))
+            .filter(|mirror| mirror.path.exists());
         if let Some(mirror) = &former_mirror
             && waiting::count(&mirror.path, |key| inbox::has_key(&reader, name, key))?.0 > 0
         {
@@ -101,7 +112,10 @@ impl Request for AddSourceTable {
         // Two outboxes cannot share a name. The inbox keeps the keys.
         former_mirror.iter().try_for_each(Mirror::delete)?;
         // New tables in a registered file: the rows of its queued messages are gone.
-        let was_reset = installed.is_new && inbox::sources(&reader)?.iter().any(|known| known.name == *name);
+        let was_reset = installed.is_new
+            && inbox::sources(&reader)?
+                .iter()
+                .any(|known| known.name == *name);
         let by = By::new(who, Did::AddSource, None);
         let (source, file, table) = (name.clone(), path.clone(), installed.table.to_string());
         operator.write(move |turn| {
@@ -112,14 +126,24 @@ impl Request for AddSourceTable {
             }
             turn.audit(&by, &source, None, Some(&file))
         })?;
-        let warnings =
-            location::warnings(Path::new(&path)).into_iter().chain(location::group_warning(Path::new(&path)));
-        Ok(with_warnings(describe(&installed, name, &path, &agent), &path, warnings))
+        let warnings = location::warnings(Path::new(&path))
+            .into_iter()
+            .chain(location::group_warning(Path::new(&path)));
+        Ok(with_warnings(
+            describe(&installed, name, &path, &agent),
+            &path,
+            warnings,
+        ))
     }
 }
 
 fn describe(
-    Installed { owner, table, drift, .. }: &Installed,
+    Installed {
+        owner,
+        table,
+        drift,
+        ..
+    }: &Installed,
     name: &str,
     path: &str,
     agent: &str,
@@ -142,10 +166,16 @@ fn describe(
 }
 
 fn with_warnings(text: String, path: &str, warnings: impl IntoIterator<Item = String>) -> String {
-    warnings.into_iter().fold(text, |text, warning| format!("{text}\nWarning: {path} {warning}."))
+    warnings.into_iter().fold(text, |text, warning| {
+        format!("{text}\nWarning: {path} {warning}.")
+    })
 }
 
-fn real_path(path: &Path, state_dir: &Path, with_advice: fn(DbError) -> Refusal) -> Result<String, Refusal> {
+fn real_path(
+    path: &Path,
+    state_dir: &Path,
+    with_advice: fn(DbError) -> Refusal,
+) -> Result<String, Refusal> {
     let shown = path.display();
     let real = path.canonicalize().map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => Refusal::not_found(format!(
@@ -154,25 +184,33 @@ fn real_path(path: &Path, state_dir: &Path, with_advice: fn(DbError) -> Refusal)
         std::io::ErrorKind::PermissionDenied => with_advice(DbError::NotPermitted(path.to_owned())),
         _ => Refusal::new(Kind::Io, format!("{shown}: {error}")),
     })?;
-    if state_dir.canonicalize().is_ok_and(|own| real.starts_with(own)) || files::is_mirror(&real) {
+    if state_dir
+        .canonicalize()
+        .is_ok_and(|own| real.starts_with(own))
+        || files::is_mirror(&real)
+    {
         return Err(Refusal::new(
             Kind::Usage,
             format!("{shown} is the agent's own database and does not need `source add`"),
         ));
     }
-    real.into_os_string()
-        .into_string()
-        .map_err(|_| Refusal::new(Kind::Usage, format!("{shown}: the path must be valid UTF-8")))
+    real.into_os_string().into_string().map_err(|_| {
+        Refusal::new(
+            Kind::Usage,
+            format!("{shown}: the path must be valid UTF-8"),
+        )
+    })
 }
 
-/// Fails if the name has another file, or the file another name. A hard link or a bind mount is the same file.
+/// Fails if the name has another file, or the file another name. A hard link or a bind mount is the
+/// same file.
 fn check_not_registered(operator: &Operator, name: &str, path: &str) -> Result<(), Refusal> {
     let reader = operator.read()?;
     let id = db::place(Path::new(path));
     for other in inbox::sources(&reader)? {
         let file = followed_file(&reader, &other.name)?.unwrap_or(other.path);
-        let is_same_file =
-            leads_to(&file, path) || other.name != name && id.is_some() && db::place(Path::new(&file)) == id;
+        let is_same_file = leads_to(&file, path)
+            || other.name != name && id.is_some() && db::place(Path::new(&file)) == id;
         if (other.name == name) != is_same_file {
             let text = format!(
                 "the source {0} is already registered as {file}. To change its path, run `onceward source remove {0}` first",
@@ -195,7 +233,10 @@ fn with_advice(error: DbError) -> Refusal {
         _ => String::new(),
     };
     let refusal = Refusal::from(error);
-    Refusal { text: refusal.text + &advice, ..refusal }
+    Refusal {
+        text: refusal.text + &advice,
+        ..refusal
+    }
 }
 
 fn check_name(name: &str) -> Result<(), Refusal> {
@@ -216,12 +257,16 @@ impl Request for RemoveSource {
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let name = self.name.clone();
         if name == OWN {
-            return Err(Refusal::new(Kind::Usage, "outbox.db is the built-in outbox and cannot be removed"));
+            return Err(Refusal::new(
+                Kind::Usage,
+                "outbox.db is the built-in outbox and cannot be removed",
+            ));
         }
-        let is_it = |source: &inbox::SourceState| source.name == name && source.kind() == SourceKind::Shared;
+        let is_it = |source: &inbox::SourceState| {
+            source.name == name && source.kind() == SourceKind::Shared
+        };
         if inbox::sources(&*operator.read()?)?.iter().any(is_it) {
-            let text =
-                "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";
+            let text = "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";
             return Err(Refusal::new(Kind::Usage, text));
         }
         let requests = match followed_file(&*operator.read()?, &name)? {
@@ -242,7 +287,11 @@ impl Request for RemoveSource {
                 self.name
             )));
         }
-        let fate = if is_held { "are on hold, because its schema had drifted" } else { "will still be sent" };
+        let fate = if is_held {
+            "are on hold, because its schema had drifted"
+        } else {
+            "will still be sent"
+        };
         Ok(format!(
             "Removed the source {}. Messages that were already ingested {fate}. {requests} will no longer cancel or reschedule them. Its file is unchanged.",
             self.name
@@ -258,8 +307,9 @@ impl Request for ListSources {
         let mut sources = status::sources(operator, &*operator.read()?)?;
         for shared in &operator.settings.sources {
             if let Some(source) = sources.iter_mut().find(|source| source.name == shared.name) {
-                source.agents =
-                    operator.ask_shared(shared, |server, this| server.agents(this)).unwrap_or_default();
+                source.agents = operator
+                    .ask_shared(shared, |server, this| server.agents(this))
+                    .unwrap_or_default();
             }
         }
         Ok(sources)

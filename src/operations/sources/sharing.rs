@@ -12,7 +12,9 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::DbError;
 use crate::store::inbox::{self, By, Did};
-use crate::store::outbox::shared::{self, Reassigned, SharedRow, SharedStore, SharingAgent, name_there};
+use crate::store::outbox::shared::{
+    self, Reassigned, SharedRow, SharedStore, SharingAgent, name_there,
+};
 
 /// The timeout for queries that an operator waits for.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -59,15 +61,28 @@ impl Request for Reassign {
             }
         };
         if agent.is_this {
-            return Err(Refusal::new(Kind::Usage, "cannot reassign from this agent to itself"));
+            return Err(Refusal::new(
+                Kind::Usage,
+                "cannot reassign from this agent to itself",
+            ));
         }
         let settings = &operator.settings;
-        let longest = settings.destinations.iter().map(|one| one.timeout).max().unwrap_or_default();
+        let longest = settings
+            .destinations
+            .iter()
+            .map(|one| one.timeout)
+            .max()
+            .unwrap_or_default();
         let (from, last_seen) = (&agent.id, agent.seen_at_ms.unwrap_or_default());
-        let last_seen =
-            clock::local(last_seen, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M").to_string();
+        let last_seen = clock::local(last_seen, &settings.agent.timezone)
+            .strftime("%Y-%m-%d %H:%M")
+            .to_string();
         let (doubtful, held, free) = match server.reassign(from, &this, &last_seen, longest)? {
-            Reassigned::Done { doubtful, held, free } => (doubtful as u32, held as u32, free as u32),
+            Reassigned::Done {
+                doubtful,
+                held,
+                free,
+            } => (doubtful as u32, held as u32, free as u32),
             Reassigned::TooEarly(seen_s, silent_s) => {
                 let seen = words::span(seen_s * 1_000);
                 return Err(Refusal::new(
@@ -78,7 +93,10 @@ impl Request for Reassign {
                 ));
             }
         };
-        let (by, target) = (By::new(who, Did::Reassign, Some(from.clone())), self.source.clone());
+        let (by, target) = (
+            By::new(who, Did::Reassign, Some(from.clone())),
+            self.source.clone(),
+        );
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         let free = words::count(free, "message was", "messages were");
         let mut text = format!(
@@ -88,7 +106,11 @@ impl Request for Reassign {
             text += &format!(
                 " {} ERROR on this agent, even if previously on hold, because the other agent's last actions are unknown. \
                  Ask the vendor, then use `onceward settle`.",
-                words::count(doubtful, "may have been sent, and becomes", "may have been sent, and become")
+                words::count(
+                    doubtful,
+                    "may have been sent, and becomes",
+                    "may have been sent, and become"
+                )
             );
         }
         if held > 0 {
@@ -102,7 +124,8 @@ impl Request for Reassign {
 }
 
 impl Operator {
-    /// Queries a shared outbox with a short timeout. `ask` receives this agent's name in that outbox.
+    /// Queries a shared outbox with a short timeout. `ask` receives this agent's name in that
+    /// outbox.
     pub(in crate::operations) fn ask_shared<T>(
         &self,
         source: &SourceSettings,
@@ -130,22 +153,27 @@ impl Operator {
         &self,
         name: Option<&str>,
     ) -> impl Iterator<Item = &SourceSettings> {
-        self.settings.sources.iter().filter(move |one| name.is_none_or(|name| name == one.name))
+        self.settings
+            .sources
+            .iter()
+            .filter(move |one| name.is_none_or(|name| name == one.name))
     }
 
     /// Connects to a shared outbox. Also returns this agent's name in it.
     pub(crate) fn connect(&self, name: &str) -> Result<(Box<dyn SharedStore>, String), Refusal> {
         let settings = self.settings_with_secrets()?;
         let source = settings.sources.iter().find(|source| source.name == name);
-        let source =
-            source.ok_or_else(|| Refusal::not_found(format!("the settings have no [[source]] {name:?}")))?;
+        let source = source.ok_or_else(|| {
+            Refusal::not_found(format!("the settings have no [[source]] {name:?}"))
+        })?;
         Ok((
             shared::connect(source)?.in_region(settings.agent.region),
             name_there(&inbox::agent_id(&*self.read()?)?, name),
         ))
     }
 
-    /// Assigns the destination of a row that this agent does not own. All agents have the same routes.
+    /// Assigns the destination of a row that this agent does not own. All agents have the same
+    /// routes.
     pub(in crate::operations) fn routed(&self, mut row: SharedRow) -> SharedRow {
         route::assign(&mut row.record.message, &self.settings.routes);
         row

@@ -33,8 +33,8 @@ pub struct SourceStatus {
     pub reason_code: Option<ReasonCode>,
     /// When the state began, UTC milliseconds.
     pub since_ms: Option<i64>,
-    /// Messages that are not ingested yet; null if the outbox cannot be read. In PostgreSQL, any agent may claim them, and at most 10,000
-    /// of each kind are counted.
+    /// Messages that are not ingested yet; null if the outbox cannot be read. In PostgreSQL, any
+    /// agent may claim them, and at most 10,000 of each kind are counted.
     pub waiting: Option<u32>,
     /// When the oldest of them began to wait, UTC milliseconds.
     pub oldest_ms: Option<i64>,
@@ -50,8 +50,23 @@ pub struct SourceStatus {
 impl SourceStatus {
     /// The state as just observed, which can be newer than the relay's report.
     pub(crate) fn observed(&self) -> SourceState {
-        let Self { name, path, state, reason, reason_code, since_ms, .. } = self.clone();
-        SourceState { name, path, state, reason, reason_code, since_ms }
+        let Self {
+            name,
+            path,
+            state,
+            reason,
+            reason_code,
+            since_ms,
+            ..
+        } = self.clone();
+        SourceState {
+            name,
+            path,
+            state,
+            reason,
+            reason_code,
+            since_ms,
+        }
     }
 
     pub(crate) fn kind(&self) -> SourceKind {
@@ -66,18 +81,33 @@ impl SourceStatus {
     fn new(source: SourceState, waiting: Result<Load, String>) -> Self {
         let (load, failed) = match waiting {
             Ok(load) => (Some(load), None),
-            Err(_) if !source.is_ok() && source.reason_code == Some(ReasonCode::SourceDrift) => (None, None),
+            Err(_) if !source.is_ok() && source.reason_code == Some(ReasonCode::SourceDrift) => {
+                (None, None)
+            }
             Err(why) => (None, Some(why)),
         };
-        let (failure_code, failed) = failed.as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
+        let (failure_code, failed) = failed
+            .as_deref()
+            .map(Reason::parse)
+            .map(Reason::into_parts)
+            .unzip();
         let waiting = load.as_ref().map(|load| load.waiting);
-        let Load { oldest_ms, later, next_ms, .. } = load.unwrap_or_default();
+        let Load {
+            oldest_ms,
+            later,
+            next_ms,
+            ..
+        } = load.unwrap_or_default();
         let is_newly_failed = source.is_ok() && failed.is_some();
         Self {
             name: source.name,
             path: source.path,
             follows: None,
-            state: if is_newly_failed { SourceCondition::Trouble.as_str().into() } else { source.state },
+            state: if is_newly_failed {
+                SourceCondition::Trouble.as_str().into()
+            } else {
+                source.state
+            },
             reason: failed.or(source.reason),
             reason_code: failure_code.or(source.reason_code),
             since_ms: source.since_ms,
@@ -96,7 +126,10 @@ pub(in crate::operations) fn sources(
     reader: &Connection,
 ) -> Result<Vec<SourceStatus>, Refusal> {
     let sources = operator.known_sources(reader, Timeout::Short)?;
-    Ok(sources.into_iter().map(|source| status(operator, reader, source)).collect())
+    Ok(sources
+        .into_iter()
+        .map(|source| status(operator, reader, source))
+        .collect())
 }
 
 /// The status of the SQLite outboxes only, so that no database server is queried.
@@ -105,18 +138,25 @@ pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatu
         .known_sources(reader, Timeout::Short)?
         .into_iter()
         .filter(|one| one.state().kind() == SourceKind::File);
-    Ok(files.map(|source| status(operator, reader, source)).collect())
+    Ok(files
+        .map(|source| status(operator, reader, source))
+        .collect())
 }
 
 fn status(operator: &Operator, reader: &Connection, mut source: AnySource<'_>) -> SourceStatus {
     let (mut state, backlog) = (source.state().clone(), source.backlog(reader));
-    let may_have_drifted =
-        backlog.as_ref().map_or_else(|error| error.may_be_drift, |_| may_be_stale(operator, &state));
+    let may_have_drifted = backlog.as_ref().map_or_else(
+        |error| error.may_be_drift,
+        |_| may_be_stale(operator, &state),
+    );
     if may_have_drifted && let Ok(drift) = source.drift() {
         show_drift(&mut state, &drift);
     }
     let follows = followed_file(reader, &state.name).ok().flatten();
-    SourceStatus { follows, ..SourceStatus::new(state, backlog.map_err(|error| error.reason)) }
+    SourceStatus {
+        follows,
+        ..SourceStatus::new(state, backlog.map_err(|error| error.reason))
+    }
 }
 
 /// A running relay reports drift at once, but a repair only after a moment.
@@ -126,10 +166,22 @@ pub(super) fn may_be_stale(operator: &Operator, source: &SourceState) -> bool {
 
 /// Replaces what the relay last reported about the schema.
 fn show_drift(source: &mut SourceState, drift: &Drift) {
-    if drift.stops_sending() || source.reason_code.is_none_or(|code| code == ReasonCode::SourceDrift) {
-        (source.reason_code, source.reason) =
-            drift.reason(&source.name).as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
-        let condition = if drift.stops_sending() { SourceCondition::Trouble } else { SourceCondition::Ok };
+    if drift.stops_sending()
+        || source
+            .reason_code
+            .is_none_or(|code| code == ReasonCode::SourceDrift)
+    {
+        (source.reason_code, source.reason) = drift
+            .reason(&source.name)
+            .as_deref()
+            .map(Reason::parse)
+            .map(Reason::into_parts)
+            .unzip();
+        let condition = if drift.stops_sending() {
+            SourceCondition::Trouble
+        } else {
+            SourceCondition::Ok
+        };
         source.state = condition.as_str().into();
     }
 }

@@ -1,4 +1,5 @@
-//! The applications' databases that a restored agent cannot read. No backup of the agent has them, or its membership of their groups.
+//! The applications' databases that a restored agent cannot read. No backup of the agent has them,
+//! or its membership of their groups.
 
 use rusqlite::Connection;
 use rustix::fs::{Access, AtFlags, CWD, accessat};

@@ -33,6 +33,8 @@ impl Serialize for FileBytes {
 impl<'de> Deserialize<'de> for FileBytes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let bytes = BASE64_STANDARD.decode(String::deserialize(deserializer)?);
-        bytes.map(Self).map_err(|_| serde::de::Error::custom("must be base64"))
+        bytes
+            .map(Self)
+            .map_err(|_| serde::de::Error::custom("must be base64"))
     }
 }

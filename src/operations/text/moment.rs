@@ -13,7 +13,9 @@ use crate::policy::Policy;
 /// Parses a time into UTC milliseconds.
 pub fn moment(text: &str, towards: Towards, zone: &TimeZone) -> Result<i64, Refusal> {
     let moment = time::parse(text, towards, &clock::local(clock::wall_ms(), zone));
-    Ok(moment.map_err(|error| Refusal::new(Kind::Usage, format!("{text:?} {error}")))?.as_millisecond())
+    Ok(moment
+        .map_err(|error| Refusal::new(Kind::Usage, format!("{text:?} {error}")))?
+        .as_millisecond())
 }
 
 /// Parses a time, and refuses one in the past.
@@ -31,7 +33,15 @@ pub fn future(text: &str, zone: &TimeZone) -> Result<i64, Refusal> {
 
 /// Formats a send time with its zone, which may differ from the reader's.
 pub(crate) fn send_time(settings: &Settings, class: Class, ms: i64) -> String {
-    let waits = class == Class::Advertising && !Policy::new(settings).advertises(clock::Now::sure(ms));
-    let caveat = if waits { ", or when the advertising hours next begin" } else { "" };
-    format!("{}{caveat}", clock::local(ms, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M (%Q)"))
+    let waits =
+        class == Class::Advertising && !Policy::new(settings).advertises(clock::Now::sure(ms));
+    let caveat = if waits {
+        ", or when the advertising hours next begin"
+    } else {
+        ""
+    };
+    format!(
+        "{}{caveat}",
+        clock::local(ms, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M (%Q)")
+    )
 }

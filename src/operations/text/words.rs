@@ -14,14 +14,19 @@ pub fn any_of<T: ToString>(all: &[T]) -> String {
     }
 }
 
-/// A reason without its code: `WINDOW: advertising goes out from ...` becomes `advertising goes out from ...`.
+/// A reason without its code: `WINDOW: advertising goes out from ...` becomes
+/// `advertising goes out from ...`.
 pub fn reason(text: &str) -> &str {
     reason::detail(text).trim_end_matches('.')
 }
 
 /// An outbox: `outbox.db`, or `the outbox of shop`.
 pub fn outbox(source: &str) -> String {
-    if source == OWN { "outbox.db".into() } else { format!("the outbox of {source}") }
+    if source == OWN {
+        "outbox.db".into()
+    } else {
+        format!("the outbox of {source}")
+    }
 }
 
 /// The host name at the start of an agent's id.
@@ -32,18 +37,25 @@ pub fn host(agent: &str) -> &str {
 /// A whole sentence: `it is held` becomes `It is held.`
 pub fn sentence(text: &str) -> String {
     let mut rest = text.chars();
-    let first = rest.next().map(|first| first.to_uppercase().to_string()).unwrap_or_default();
+    let first = rest
+        .next()
+        .map(|first| first.to_uppercase().to_string())
+        .unwrap_or_default();
     format!("{first}{}.", rest.as_str())
 }
 
-/// `010****78`: enough to recognise a number, not to call it. Many shops ask customers for their last four digits as a proof of who
-/// they are, so these are not shown.
+/// `010****78`: enough to recognise a number, not to call it. Many shops ask customers for their
+/// last four digits as a proof of who they are, so these are not shown.
 pub fn masked(recipient: &str) -> String {
     let all: Vec<char> = recipient.chars().collect();
     match all.len() {
         0 => String::new(),
         1..9 => "****".into(),
-        length => all[..3].iter().chain(&['*'; 4]).chain(&all[length - 2..]).collect(),
+        length => all[..3]
+            .iter()
+            .chain(&['*'; 4])
+            .chain(&all[length - 2..])
+            .collect(),
     }
 }
 

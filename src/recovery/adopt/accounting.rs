@@ -1,4 +1,5 @@
-//! `adopt --accounted`: the operator states that no list of the missing period is left to upload again.
+//! `adopt --accounted`: the operator states that no list of the missing period is left to upload
+//! again.
 
 use std::sync::PoisonError;
 
@@ -28,7 +29,10 @@ impl Request for AccountForPeriod {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Option<String>, Refusal> {
         let _no_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
+            return Err(Refusal::new(
+                Kind::Conflict,
+                format!("{why}. Run `onceward adopt` first"),
+            ));
         }
         let period = MissingPeriod::read(&*operator.read()?)?
             .map(|period| period.in_words(&operator.settings.agent.timezone));
@@ -47,7 +51,8 @@ impl Request for AccountForPeriod {
         witness::accept_all(operator)?;
         let by = By::new(who, Did::AccountFor, period.clone());
         operator.write(move |turn| {
-            turn.set_missing_period(None).and_then(|()| turn.audit(&by, &inbox::agent_id(turn)?, None, None))
+            turn.set_missing_period(None)
+                .and_then(|()| turn.audit(&by, &inbox::agent_id(turn)?, None, None))
         })?;
         Ok(period)
     }
@@ -56,7 +61,9 @@ impl Request for AccountForPeriod {
 /// The next run of any other job would select the lost period's events, and send them again.
 fn check_jobs_have_run(operator: &Operator) -> Result<(), Refusal> {
     let names = jobs::not_run_since_restore(&*operator.read()?)?;
-    let Some(name) = names.first() else { return Ok(()) };
+    let Some(name) = names.first() else {
+        return Ok(());
+    };
 
     let text = format!(
         "the job {name} has not succeeded since the restore, and would send the missing period's messages again. \

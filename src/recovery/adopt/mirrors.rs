@@ -1,4 +1,5 @@
-//! Adopts a mirror. A log has no status, so any row that the mirror lacks may have been sent in the history that was lost.
+//! Adopts a mirror. A log has no status, so any row that the mirror lacks may have been sent in the
+//! history that was lost.
 
 use std::path::Path;
 
@@ -14,18 +15,26 @@ use crate::store::outbox::sqlite::adopt::{self, Position};
 /// Gives a followed source an empty mirror if the restore has brought none.
 pub(super) fn create_if_lost(source: &Source) -> Result<(), Refusal> {
     if files::is_mirror(&source.path) {
-        Mirror::create(source, "a lost agent", Review::of_lost_mirror(0), |_| Ok(()))?;
+        Mirror::create(
+            source,
+            "a lost agent",
+            Review::of_lost_mirror(0),
+            |_| Ok(()),
+        )?;
     }
     Ok(())
 }
 
-/// Copies the whole log, and puts its unknown rows in doubt. Fails if a row stays unread, because it may cancel a waiting message.
+/// Copies the whole log, and puts its unknown rows in doubt. Fails if a row stays unread, because
+/// it may cancel a waiting message.
 pub(super) fn doubt_unknown_rows(operator: &Operator, source: &Source) -> Result<(), Refusal> {
     let mirror = Mirror::open(source)?;
     mirror.hold_next_read(&Review::restored())?;
 
     let reader = operator.read()?;
-    let Some(file) = followed_file(&reader, &source.name)? else { return Ok(()) };
+    let Some(file) = followed_file(&reader, &source.name)? else {
+        return Ok(());
+    };
     let mut log = SqliteLog::new(Path::new(&file));
     if descriptors::is_marked_elsewhere(log.path()) {
         return Err(DbError::unusable(log.path(), "is followed by another agent").into());
@@ -39,7 +48,8 @@ pub(super) fn doubt_unknown_rows(operator: &Operator, source: &Source) -> Result
     Ok(())
 }
 
-/// Applies a mirror's cancellations and new times, so that no release depends on the relay. The relay later writes the stored answers.
+/// Applies a mirror's cancellations and new times, so that no release depends on the relay. The
+/// relay later writes the stored answers.
 pub(super) fn replay_requests(
     operator: &Operator,
     source: &Source,
@@ -48,7 +58,9 @@ pub(super) fn replay_requests(
     let mut after = 0;
     loop {
         let requests = adopt::requests_to_replay(&source.path, position, after, ROWS_PER_TURN)?;
-        let Some(last) = requests.last() else { return Ok(()) };
+        let Some(last) = requests.last() else {
+            return Ok(());
+        };
         after = last.row;
 
         let name = source.name.clone();

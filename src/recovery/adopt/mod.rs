@@ -1,5 +1,5 @@
-//! `adopt`: resumes from a restored or copied inbox, and takes over outboxes that belong to another agent. Waiting messages are put on
-//! hold, and only `release` sends them.
+//! `adopt`: resumes from a restored or copied inbox, and takes over outboxes that belong to another
+//! agent. Waiting messages are put on hold, and only `release` sends them.
 //!
 //! It can be interrupted at any point and repeated. Sending resumes only after its last step.
 
@@ -59,10 +59,16 @@ impl Request for Adopt {
         if is_copy {
             check_restore_is_complete(operator)?;
             let id = inbox::new_agent_id(&operator.settings.agent.state_dir);
-            let files =
-                Vec::from_iter(operator.sources(&*operator.read()?)?.into_iter().map(|source| source.name));
-            operator
-                .write(move |turn| turn.become_new_agent(&id).and_then(|()| turn.mark_unadopted(&files)))?;
+            let files = Vec::from_iter(
+                operator
+                    .sources(&*operator.read()?)?
+                    .into_iter()
+                    .map(|source| source.name),
+            );
+            operator.write(move |turn| {
+                turn.become_new_agent(&id)
+                    .and_then(|()| turn.mark_unadopted(&files))
+            })?;
         }
         let by = By::new(who, Did::Adopt, None);
         let mut adopted = take_all(operator, &by)?;
@@ -101,9 +107,12 @@ impl Request for Adopt {
     }
 }
 
-/// A restore replaces `inbox.db` first. Without its `outbox.db`, the rows that were not ingested yet would be lost.
+/// A restore replaces `inbox.db` first. Without its `outbox.db`, the rows that were not ingested
+/// yet would be lost.
 fn check_restore_is_complete(operator: &Operator) -> Result<(), Refusal> {
-    let Some(token) = inbox::restore_token(&*operator.read()?)? else { return Ok(()) };
+    let Some(token) = inbox::restore_token(&*operator.read()?)? else {
+        return Ok(());
+    };
     if adopt::restore_token(&own_path(&operator.settings.agent.state_dir))? == Some(token) {
         return Ok(());
     }
@@ -115,17 +124,28 @@ fn check_restore_is_complete(operator: &Operator) -> Result<(), Refusal> {
 fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
     let (agent, witnessed, sources) = {
         let reader = operator.read()?;
-        (inbox::agent_id(&reader)?, Witnessed::read(&reader)?, operator.sources(&reader)?)
+        (
+            inbox::agent_id(&reader)?,
+            Witnessed::read(&reader)?,
+            operator.sources(&reader)?,
+        )
     };
     let mut adopted = Adopted::default();
-    let removed = files::of_removed(&operator.settings.agent.state_dir, &inbox::sources(&*operator.read()?)?);
+    let removed = files::of_removed(
+        &operator.settings.agent.state_dir,
+        &inbox::sources(&*operator.read()?)?,
+    );
     for source in sources
         .into_iter()
-        .map(|source| Source { name: source.name, path: source.path.into() })
+        .map(|source| Source {
+            name: source.name,
+            path: source.path.into(),
+        })
         .chain(removed)
     {
-        let taken = mirrors::create_if_lost(&source).and_then(|()| Ok(adopt::served_by(&source)?)).and_then(
-            |owner| {
+        let taken = mirrors::create_if_lost(&source)
+            .and_then(|()| Ok(adopt::served_by(&source)?))
+            .and_then(|owner| {
                 if owner.as_ref() == Some(&agent) {
                     return resume(operator, &source).map(|()| false);
                 }
@@ -134,11 +154,20 @@ fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
                     .filter(|one| owner.as_ref() == Some(&one.agent))
                     .map(|one| one.complete_after_ms);
                 // `restore` has compared the messages of `outbox.db` already.
-                let is_current = complete_after_ms.is_some() || witnessed.is_some() && source.name == OWN;
-                take(operator, &source, &agent, Knowledge { is_current, complete_after_ms }, by)
-                    .map(|()| true)
-            },
-        );
+                let is_current =
+                    complete_after_ms.is_some() || witnessed.is_some() && source.name == OWN;
+                take(
+                    operator,
+                    &source,
+                    &agent,
+                    Knowledge {
+                        is_current,
+                        complete_after_ms,
+                    },
+                    by,
+                )
+                .map(|()| true)
+            });
         if taken.is_ok() && unadopted::contains(&*operator.read()?, &source.name)? {
             let name = source.name.clone();
             operator.write(move |turn| turn.mark_adopted(&name))?;
@@ -152,7 +181,8 @@ fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
     Ok(adopted)
 }
 
-/// After a move, an outbox belongs to this agent already, but its application may have made requests since the backup.
+/// After a move, an outbox belongs to this agent already, but its application may have made
+/// requests since the backup.
 fn resume(operator: &Operator, source: &Source) -> Result<(), Refusal> {
     if !unadopted::contains(&*operator.read()?, &source.name)? {
         return Ok(());
@@ -164,7 +194,10 @@ fn resume(operator: &Operator, source: &Source) -> Result<(), Refusal> {
 /// No message may overtake a cancellation that the relay has yet to apply.
 fn await_requests(operator: &Operator, source: &Source) -> Result<(), Refusal> {
     let last_row = inbox::last_row(&*operator.read()?)?;
-    operator.running()?.requests.report(&source.name, RequestProgress::CatchingUp { last_row });
+    operator
+        .running()?
+        .requests
+        .report(&source.name, RequestProgress::CatchingUp { last_row });
     Ok(())
 }
 
@@ -175,7 +208,8 @@ fn take(
     knowledge: Knowledge,
     by: &By,
 ) -> Result<(), Refusal> {
-    // Stop the other agent's claims first, or it could send messages that the scan below has already read.
+    // Stop the other agent's claims first, or it could send messages that the scan below has
+    // already read.
     adopt::take(source, &adopt::interim_owner(agent))?;
     let name = source.name.clone();
     operator.write(move |turn| turn.add_unadopted(&name))?;
@@ -187,11 +221,17 @@ fn take(
         mirrors::replay_requests(operator, source, Position::BeforeItsMessage)?;
     }
 
-    let backup_rows = if source.name == OWN { trace::backup_rows(&*operator.read()?)? } else { 0 };
+    let backup_rows = if source.name == OWN {
+        trace::backup_rows(&*operator.read()?)?
+    } else {
+        0
+    };
     let mut after = 0;
     loop {
         let (read, mut rows): (Vec<_>, Vec<_>) =
-            adopt::states_after(&source.path, after, ROWS_PER_TURN, backup_rows)?.into_iter().unzip();
+            adopt::states_after(&source.path, after, ROWS_PER_TURN, backup_rows)?
+                .into_iter()
+                .unzip();
         let Some(last) = read.last() else { break };
         after = last.place.id();
         for row in &mut rows {
@@ -199,7 +239,13 @@ fn take(
         }
         import(operator, source, rows, knowledge, by)?;
     }
-    import(operator, source, adopt::corrections(&source.path)?, knowledge, by)?;
+    import(
+        operator,
+        source,
+        adopt::corrections(&source.path)?,
+        knowledge,
+        by,
+    )?;
     // An inbox that was lost may have sent a row of a list before `outbox.db` heard of its return.
     if source.name == OWN && inbox::needs_adopt(&*operator.read()?)?.is_none() {
         operator.write(|turn| turn.note_missing_history())?;
@@ -248,7 +294,9 @@ fn replay_cancels(operator: &Operator, source: &Source) -> Result<(), Refusal> {
     let mut after = 0;
     loop {
         let cancels = adopt::answered_cancels(&source.path, after, ROWS_PER_TURN)?;
-        let Some(last) = cancels.last() else { return Ok(()) };
+        let Some(last) = cancels.last() else {
+            return Ok(());
+        };
         after = last.row;
         let name = source.name.clone();
         operator.write(move |turn| turn.replay_cancels(&name, &cancels))?;
@@ -260,9 +308,14 @@ fn hold(operator: &Operator, source: Option<&str>, adds_doubt: bool) -> Result<(
     let mut after = 0;
     loop {
         let ids = inbox::unfinished(&*operator.read()?, source, after, ROWS_PER_TURN)?;
-        let Some(last) = ids.last() else { return Ok(()) };
+        let Some(last) = ids.last() else {
+            return Ok(());
+        };
         after = *last;
-        operator.write(move |turn| ids.iter().try_for_each(|id| turn.hold_for_restore(*id, adds_doubt)))?;
+        operator.write(move |turn| {
+            ids.iter()
+                .try_for_each(|id| turn.hold_for_restore(*id, adds_doubt))
+        })?;
     }
 }
 
@@ -271,7 +324,8 @@ impl Adopted {
         let left = self.left.iter().map(|(name, why)| {
             format!("The outbox {name} could not be adopted: {why}. Run `onceward adopt` again when that is fixed. ")
         });
-        let mut missing = crate::operations::sources::unreadable::steps_for_all(&*operator.read()?)?;
+        let mut missing =
+            crate::operations::sources::unreadable::steps_for_all(&*operator.read()?)?;
         for source in &operator.settings.sources {
             if let Err(why) = operator.batch_source(&source.name).has_all_keys() {
                 missing.push(format!(
@@ -282,10 +336,17 @@ impl Adopted {
         }
 
         let has_all = self.left.is_empty() && missing.is_empty();
-        let outcome = if has_all { "are sent as usual" } else { "of the other sources are sent" };
+        let outcome = if has_all {
+            "are sent as usual"
+        } else {
+            "of the other sources are sent"
+        };
         Ok(format!(
             "{}{}{messages} {outcome}, unless sending is paused.{}{}",
-            missing.into_iter().map(|steps| steps + "\n").collect::<String>(),
+            missing
+                .into_iter()
+                .map(|steps| steps + "\n")
+                .collect::<String>(),
             left.collect::<String>(),
             mirrors::warn_of_missed_rows(operator),
             Review::of_all(operator)?

@@ -1,4 +1,5 @@
-//! `adopt --moved`: continues from a final backup as the same agent, so that nothing needs a review.
+//! `adopt --moved`: continues from a final backup as the same agent, so that nothing needs a
+//! review.
 
 use serde::{Deserialize, Serialize};
 
@@ -26,12 +27,17 @@ impl Request for AdoptMoved {
         }
         super::check_restore_is_complete(operator)?;
         let mark = FinalMark::read(&*operator.read()?)?;
-        let mark = mark.ok_or_else(|| refuse("this data is not from an unused `onceward backup --final`"))?;
+        let mark = mark
+            .ok_or_else(|| refuse("this data is not from an unused `onceward backup --final`"))?;
         check_unused(operator, &mark)?;
         let by = By::new(who, Did::Move, None);
 
-        let files =
-            Vec::from_iter(operator.sources(&*operator.read()?)?.into_iter().map(|source| source.name));
+        let files = Vec::from_iter(
+            operator
+                .sources(&*operator.read()?)?
+                .into_iter()
+                .map(|source| source.name),
+        );
         operator.write(move |turn| turn.mark_unadopted(&files))?;
         let mut adopted = take_all(operator, &by)?;
         // A file that is missing may have cancelled any of its messages.
@@ -54,7 +60,9 @@ impl Request for AdoptMoved {
 fn refuse(why: &str) -> Refusal {
     Refusal::new(
         Kind::Conflict,
-        format!("{why}. Run `onceward adopt` without --moved, which puts the waiting messages on hold"),
+        format!(
+            "{why}. Run `onceward adopt` without --moved, which puts the waiting messages on hold"
+        ),
     )
 }
 
@@ -68,11 +76,18 @@ fn check_unused(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
     if witness.saw_later_turn(&retired.agent, retired.turn) {
         return Err(refuse("this server has run since that backup was made"));
     }
-    for source in operator.sources(&reader)?.into_iter().filter(|source| mark.sources.contains(&source.name))
+    for source in operator
+        .sources(&reader)?
+        .into_iter()
+        .filter(|source| mark.sources.contains(&source.name))
     {
-        let source = Source { name: source.name, path: source.path.into() };
+        let source = Source {
+            name: source.name,
+            path: source.path.into(),
+        };
         // An outbox that cannot be read is reported afterwards.
-        let (Ok(owner), Ok(page)) = (adopt::served_by(&source), waiting::page(&source.path, 0, 0)) else {
+        let (Ok(owner), Ok(page)) = (adopt::served_by(&source), waiting::page(&source.path, 0, 0))
+        else {
             continue;
         };
         if owner.as_ref() != Some(&retired.agent) || page.last_change > mark.last_change {

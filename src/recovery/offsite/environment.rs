@@ -1,4 +1,5 @@
-//! restic's environment variables: those of this process if they name a repository, and otherwise those in `restic.env` beside the settings.
+//! restic's environment variables: those of this process if they name a repository, and otherwise
+//! those in `restic.env` beside the settings.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -12,7 +13,11 @@ use crate::operations::{Kind, Refusal};
 pub(super) const FILE: &str = "restic.env";
 const REPOSITORY: &str = "RESTIC_REPOSITORY";
 const REPOSITORY_FILE: &str = "RESTIC_REPOSITORY_FILE";
-const PASSWORDS: [&str; 3] = ["RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND"];
+const PASSWORDS: [&str; 3] = [
+    "RESTIC_PASSWORD",
+    "RESTIC_PASSWORD_FILE",
+    "RESTIC_PASSWORD_COMMAND",
+];
 /// The manual and the sample inventory have this password, with or without a number after it.
 const SAMPLE_PASSWORD: &str = "A-LONG-PASSWORD";
 const BLANKS: [char; 2] = [' ', '\t'];
@@ -31,20 +36,32 @@ impl Environment {
         let texts = std::env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
         let mut variables = BTreeMap::from_iter(texts.filter(|(_, value)| !value.is_empty()));
-        let file = (!variables.contains_key(REPOSITORY) && !variables.contains_key(REPOSITORY_FILE))
-            .then(|| settings_file.with_file_name(FILE));
+        let file = (!variables.contains_key(REPOSITORY)
+            && !variables.contains_key(REPOSITORY_FILE))
+        .then(|| settings_file.with_file_name(FILE));
         if let Some(file) = &file {
             variables.extend(read(file)?);
         }
         let missing = |name: &str| {
-            let place = file.as_ref().map_or("the environment".into(), |file| file.display().to_string());
+            let place = file
+                .as_ref()
+                .map_or("the environment".into(), |file| file.display().to_string());
             Refusal::new(Kind::Settings, format!("{place} has no {name}"))
         };
         // restic runs in another directory.
-        let folder = file.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
-        let absolute =
-            |path: &str| std::path::absolute(folder.join(path)).map(|path| path.display().to_string());
-        for name in [REPOSITORY_FILE, "RESTIC_PASSWORD_FILE", "RESTIC_CACHE_DIR", "RESTIC_CACERT"] {
+        let folder = file
+            .as_deref()
+            .and_then(Path::parent)
+            .unwrap_or(Path::new("."));
+        let absolute = |path: &str| {
+            std::path::absolute(folder.join(path)).map(|path| path.display().to_string())
+        };
+        for name in [
+            REPOSITORY_FILE,
+            "RESTIC_PASSWORD_FILE",
+            "RESTIC_CACHE_DIR",
+            "RESTIC_CACERT",
+        ] {
             if let Some(path) = variables.get_mut(name) {
                 *path = absolute(path)?;
             }
@@ -52,7 +69,10 @@ impl Environment {
         if let Some(file) = variables.get(REPOSITORY_FILE) {
             require_own(file.as_ref())?;
         }
-        let repository = match (variables.remove(REPOSITORY), variables.get(REPOSITORY_FILE).cloned()) {
+        let repository = match (
+            variables.remove(REPOSITORY),
+            variables.get(REPOSITORY_FILE).cloned(),
+        ) {
             (Some(repository), _) => repository,
             (None, Some(file)) => lines::read_file(file.as_ref())
                 .map_err(|error| Refusal::unreadable(file.as_ref(), &error))?
@@ -64,7 +84,11 @@ impl Environment {
             return Err(missing(PASSWORDS[0]));
         }
         let repository = folder_of(&repository).map_or_else(|| Ok(repository.clone()), absolute)?;
-        Ok(Self { repository, variables, file })
+        Ok(Self {
+            repository,
+            variables,
+            file,
+        })
     }
 
     /// The repository, if it is a folder.
@@ -73,44 +97,69 @@ impl Environment {
     }
 
     pub(super) fn has_sample_password(&self) -> bool {
-        let in_file = || lines::read_file(self.variables.get("RESTIC_PASSWORD_FILE")?.as_ref()).ok();
-        let password =
-            in_file().or_else(|| self.variables.get("RESTIC_PASSWORD").cloned()).unwrap_or_default();
+        let in_file =
+            || lines::read_file(self.variables.get("RESTIC_PASSWORD_FILE")?.as_ref()).ok();
+        let password = in_file()
+            .or_else(|| self.variables.get("RESTIC_PASSWORD").cloned())
+            .unwrap_or_default();
 
-        let stem = password.trim().trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
+        let stem = password
+            .trim()
+            .trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
         stem.eq_ignore_ascii_case(SAMPLE_PASSWORD)
     }
 
     /// What the owner must keep elsewhere, in words.
     pub(super) fn needed_for_restore(&self) -> String {
-        let mut all =
-            vec![self.file.as_ref().map_or("restic's variables".into(), |file| file.display().to_string())];
+        let mut all = vec![
+            self.file
+                .as_ref()
+                .map_or("restic's variables".into(), |file| {
+                    file.display().to_string()
+                }),
+        ];
         all.extend(
             [REPOSITORY_FILE, "RESTIC_PASSWORD_FILE"]
                 .iter()
                 .filter_map(|name| self.variables.get(*name).cloned()),
         );
         all.extend(
-            self.variables.contains_key("RESTIC_PASSWORD_COMMAND").then(|| "the password itself".into()),
+            self.variables
+                .contains_key("RESTIC_PASSWORD_COMMAND")
+                .then(|| "the password itself".into()),
         );
-        all.extend(self.repository.starts_with("sftp:").then(|| "the SSH key and known_hosts".into()));
+        all.extend(
+            self.repository
+                .starts_with("sftp:")
+                .then(|| "the SSH key and known_hosts".into()),
+        );
         all.join(" and ")
     }
 
     /// Removes the secrets from a text that may end up in an alert.
     pub(super) fn redact(&self, text: &str) -> String {
         let is_secret = |name: &str| {
-            ["PASSWORD", "SECRET", "KEY", "TOKEN", "SAS"].iter().any(|word| name.contains(word))
+            ["PASSWORD", "SECRET", "KEY", "TOKEN", "SAS"]
+                .iter()
+                .any(|word| name.contains(word))
                 && !name.ends_with("_FILE")
         };
-        let secrets =
-            self.variables.iter().filter(|(name, _)| is_secret(name)).map(|(_, value)| value.as_str());
-        let login =
-            self.repository.split_once("//").and_then(|(_, rest)| rest.rsplit_once('@')?.0.split_once(':'));
+        let secrets = self
+            .variables
+            .iter()
+            .filter(|(name, _)| is_secret(name))
+            .map(|(_, value)| value.as_str());
+        let login = self
+            .repository
+            .split_once("//")
+            .and_then(|(_, rest)| rest.rsplit_once('@')?.0.split_once(':'));
         // A very short one would garble the text, and show itself by that.
-        let secrets = secrets.chain(login.map(|(_, password)| password)).filter(|secret| secret.len() > 3);
+        let secrets = secrets
+            .chain(login.map(|(_, password)| password))
+            .filter(|secret| secret.len() > 3);
         let text = secrets.fold(text.to_owned(), |text, secret| text.replace(secret, "***"));
-        // restic takes these characters for the end of the host, and quotes what precedes them as an invalid port.
+        // restic takes these characters for the end of the host, and quotes what precedes them as
+        // an invalid port.
         match login.and_then(|(_, password)| password.split_once(['#', '/', '?'])) {
             Some((start, _)) if !start.is_empty() => text.replace(&format!(":{start}"), ":***"),
             _ => text,
@@ -120,7 +169,9 @@ impl Environment {
 
 fn folder_of(repository: &str) -> Option<&str> {
     let is_path = repository.starts_with(['/', '.']) || !repository.contains(':');
-    repository.strip_prefix("local:").or(is_path.then_some(repository))
+    repository
+        .strip_prefix("local:")
+        .or(is_path.then_some(repository))
 }
 
 /// Whoever can write such a file can make restic run a program as the caller.
@@ -129,7 +180,9 @@ fn require_own(file: &Path) -> Result<(), Refusal> {
     let name = |uid: u32| user::name(uid).unwrap_or_else(|| uid.to_string());
 
     for (found, option) in [(file.metadata(), ""), (file.symlink_metadata(), "-h ")] {
-        let Ok(owner) = found.map(|found| found.uid()) else { continue };
+        let Ok(owner) = found.map(|found| found.uid()) else {
+            continue;
+        };
         if owner != caller && owner != 0 {
             let text = format!(
                 "{0} belongs to {1}, who could make restic run any program. Check its contents, then run `sudo chown {option}{2} {0}`",
@@ -153,7 +206,10 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     };
     require_own(file)?;
     if std::fs::metadata(file).map_err(unreadable)?.mode() & 0o077 != 0 {
-        return Err(invalid(&format!(" is open to other users. Run `sudo chmod 600 {}`", file.display())));
+        return Err(invalid(&format!(
+            " is open to other users. Run `sudo chmod 600 {}`",
+            file.display()
+        )));
     }
     parse(&lines::read_file(file).map_err(unreadable)?).map_err(|line| {
         invalid(&format!(
@@ -162,27 +218,41 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     })
 }
 
-/// Accepts only what a shell reads in the same way, so that restic can be run by hand with the same password. The error is a line's number.
+/// Accepts only what a shell reads in the same way, so that restic can be run by hand with the same
+/// password. The error is a line's number.
 fn parse(text: &str) -> Result<Vec<(String, String)>, usize> {
     let lines = text
         .lines()
         .map(str::trim_ascii)
         .zip(1_usize..)
         .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
-    let all: Result<Vec<_>, _> = lines.map(|(line, number)| assignment(line).ok_or(number)).collect();
-    Ok(all?.into_iter().filter(|(_, value)| !value.is_empty()).collect())
+    let all: Result<Vec<_>, _> = lines
+        .map(|(line, number)| assignment(line).ok_or(number))
+        .collect();
+    Ok(all?
+        .into_iter()
+        .filter(|(_, value)| !value.is_empty())
+        .collect())
 }
 
 fn assignment(line: &str) -> Option<(String, String)> {
-    let (name, rest) = line.strip_prefix("export ").unwrap_or(line).split_once('=')?;
-    let is_name =
-        !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+    let (name, rest) = line
+        .strip_prefix("export ")
+        .unwrap_or(line)
+        .split_once('=')?;
+    let is_name = !name.is_empty()
+        && name
+            .chars()
+            .all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
 
     let quoted = |quote: char| rest.strip_prefix(quote)?.split_once(quote);
     let ((value, after), special) = match (quoted('\''), quoted('"')) {
         (Some(parts), _) => (parts, ""),
         (_, Some(parts)) => (parts, "$`\\"),
-        _ => (rest.split_at(rest.find(BLANKS).unwrap_or(rest.len())), "'\"$`\\;&|<>()~"),
+        _ => (
+            rest.split_at(rest.find(BLANKS).unwrap_or(rest.len())),
+            "'\"$`\\;&|<>()~",
+        ),
     };
     let is_literal = !value.contains(|letter| special.contains(letter) || letter == '\0');
     let is_comment = after.starts_with(BLANKS) && after.trim_start_matches(BLANKS).starts_with('#');
@@ -207,7 +277,10 @@ mod tests {
             ("A=b # it's a note", "b"),
             ("A='b # c'\t# 'd'", "b # c"),
         ] {
-            assert_eq!(parse(&format!("# note\n\n{line}\nB=")), Ok(vec![("A".into(), value.into())]));
+            assert_eq!(
+                parse(&format!("# note\n\n{line}\nB=")),
+                Ok(vec![("A".into(), value.into())])
+            );
         }
         for line in [
             "A",
@@ -228,14 +301,25 @@ mod tests {
 
     #[test]
     fn secrets_are_removed_from_errors() {
-        let variables = [("AWS_SECRET_ACCESS_KEY", "wJalr"), ("RESTIC_PASSWORD_FILE", "/root/pw")];
+        let variables = [
+            ("AWS_SECRET_ACCESS_KEY", "wJalr"),
+            ("RESTIC_PASSWORD_FILE", "/root/pw"),
+        ];
         let environment = Environment {
             repository: "rest:https://branch:hunter2@host.example/".into(),
-            variables: variables.map(|(name, value)| (name.into(), value.into())).into(),
+            variables: variables
+                .map(|(name, value)| (name.into(), value.into()))
+                .into(),
             file: None,
         };
-        assert_eq!(environment.redact("wJalr /root/pw branch:hunter2@"), "*** /root/pw branch:***@");
-        let environment = Environment { repository: "rest:http://u:hun#ter2@host/".into(), ..environment };
+        assert_eq!(
+            environment.redact("wJalr /root/pw branch:hunter2@"),
+            "*** /root/pw branch:***@"
+        );
+        let environment = Environment {
+            repository: "rest:http://u:hun#ter2@host/".into(),
+            ..environment
+        };
         assert_eq!(
             environment.redact(r#""http://u:hun": invalid port ":hun""#),
             r#""http://u:***": invalid port ":***""#

@@ -1,4 +1,5 @@
-//! `restore --offsite`: rebuilds a branch from its repository. It writes nothing there, so it also serves for a drill.
+//! `restore --offsite`: rebuilds a branch from its repository. It writes nothing there, so it also
+//! serves for a drill.
 
 use std::path::Path;
 
@@ -31,18 +32,23 @@ impl Repository {
         let restic = Restic(Environment::load(settings_file)?);
         let snapshots = restic.open(Cache::Bypass)?;
         if snapshots.newest_of_each().next().is_none() {
-            return Err(Refusal::not_found("the repository has no snapshot of Onceward"));
+            return Err(Refusal::not_found(
+                "the repository has no snapshot of Onceward",
+            ));
         }
         Ok(Self { restic, snapshots })
     }
 
     /// The name of each branch, and the time of its newest snapshot.
     pub(crate) fn branches(&self) -> Vec<(String, String)> {
-        self.snapshots.newest_of_each().map(|newest| (newest.branch.clone(), time(newest))).collect()
+        self.snapshots
+            .newest_of_each()
+            .map(|newest| (newest.branch.clone(), time(newest)))
+            .collect()
     }
 
-    /// `name` is a branch, or the id of a snapshot. `confirm` gets a warning, and fails unless the operator accepts it. Returns the
-    /// settings that are in place afterwards.
+    /// `name` is a branch, or the id of a snapshot. `confirm` gets a warning, and fails unless the
+    /// operator accepts it. Returns the settings that are in place afterwards.
     pub(crate) fn restore(
         &self,
         name: &str,
@@ -59,7 +65,8 @@ impl Repository {
         let mut is_sample = false;
         if let Some(state_dir) = &present {
             let usage = usage(state_dir)?;
-            // Only the samples of `init` give way. Settings without databases were written by a person, or have survived the data disk.
+            // Only the samples of `init` give way. Settings without databases were written by a
+            // person, or have survived the data disk.
             is_sample = usage == Usage::Initialised;
             if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
                 confirm(format!(
@@ -78,7 +85,10 @@ impl Repository {
             time(snapshot)
         ));
 
-        setup.put_back(settings_file, is_sample)?.into_iter().for_each(say);
+        setup
+            .put_back(settings_file, is_sample)?
+            .into_iter()
+            .for_each(say);
         if !setup.left_out.is_empty() {
             say(format!(
                 "The snapshot does not contain {}. Provide that before you start the agent.",
@@ -87,7 +97,9 @@ impl Repository {
         }
         let (settings, _) = Settings::load_despite_mistakes(settings_file)?;
         let state_dir = &settings.agent.state_dir;
-        if present.as_ref() != Some(state_dir) && matches!(usage(state_dir), Ok(Usage::HasHistory) | Err(_)) {
+        if present.as_ref() != Some(state_dir)
+            && matches!(usage(state_dir), Ok(Usage::HasHistory) | Err(_))
+        {
             let text = format!(
                 "the restored settings name {}, which has databases. For a drill, set another state_dir and socket in {}. Then repeat this command, which otherwise restores over them",
                 state_dir.display(),
@@ -105,10 +117,19 @@ impl Repository {
                 record.merged = record.continues(state_dir).map(str::to_owned);
             }
             record.namesakes = Vec::from_iter(
-                snapshot.label.lacks.clone().filter(|name| !self.snapshots.of(name).is_empty()),
+                snapshot
+                    .label
+                    .lacks
+                    .clone()
+                    .filter(|name| !self.snapshots.of(name).is_empty()),
             );
         }
-        record.continue_from(&newest.id, &newest.branch, store::location(&self.restic), state_dir);
+        record.continue_from(
+            &newest.id,
+            &newest.branch,
+            store::location(&self.restic),
+            state_dir,
+        );
         super::write_record(&record, state_dir)?;
         say(restored.in_words(&settings.agent.timezone));
         if let Some(name) = record.namesakes.first() {
@@ -121,14 +142,22 @@ impl Repository {
 
     /// Whether this server has stored the branch, or was restored from it.
     fn is_own(&self, branch: &str, state_dir: &Path) -> Result<bool, Refusal> {
-        let has_stored = |agent| self.snapshots.of(branch).iter().any(|one| one.label.agent == agent);
-        Ok(super::read_record(state_dir)?.branch.as_deref() == Some(branch)
-            || user::as_owner_of(state_dir, || state::agent(state_dir)).is_ok_and(has_stored))
+        let has_stored = |agent| {
+            self.snapshots
+                .of(branch)
+                .iter()
+                .any(|one| one.label.agent == agent)
+        };
+        Ok(
+            super::read_record(state_dir)?.branch.as_deref() == Some(branch)
+                || user::as_owner_of(state_dir, || state::agent(state_dir)).is_ok_and(has_stored),
+        )
     }
 
     fn choose(&self, name: &str) -> Result<&Snapshot, Refusal> {
         let Some(snapshot) = self.snapshots.find(name) else {
-            let branches = Vec::from_iter(self.branches().into_iter().map(|(name, _)| name)).join(", ");
+            let branches =
+                Vec::from_iter(self.branches().into_iter().map(|(name, _)| name)).join(", ");
             return Err(Refusal::not_found(format!(
                 "the repository has no branch or snapshot {name:?}. Its branches are: {branches}"
             )));
@@ -144,17 +173,28 @@ impl Repository {
         Ok(snapshot)
     }
 
-    /// Falling back by itself would take a broken link for damage, and lose what the newest snapshot has.
+    /// Falling back by itself would take a broken link for damage, and lose what the newest
+    /// snapshot has.
     fn with_earlier(&self, failed: &Snapshot, refusal: Refusal) -> Refusal {
-        let earlier = self.snapshots.of(&failed.branch).iter().skip_while(|one| one.id != failed.id).skip(1);
+        let earlier = self
+            .snapshots
+            .of(&failed.branch)
+            .iter()
+            .skip_while(|one| one.id != failed.id)
+            .skip(1);
         let earlier = Vec::from_iter(
-            earlier.take(EARLIER_SHOWN).map(|one| format!("  {}  {}", one.short_id(), time(one))),
+            earlier
+                .take(EARLIER_SHOWN)
+                .map(|one| format!("  {}  {}", one.short_id(), time(one))),
         );
         if earlier.is_empty() {
             return refusal;
         }
         let advice = "If that happens again, add the id of an earlier snapshot to the command";
-        Refusal { text: format!("{}.\n{advice}:\n{}", refusal.text, earlier.join("\n")), ..refusal }
+        Refusal {
+            text: format!("{}.\n{advice}:\n{}", refusal.text, earlier.join("\n")),
+            ..refusal
+        }
     }
 }
 
@@ -175,11 +215,17 @@ fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
         }
 
         let _lock = has_inbox.then(|| Lock::take(state_dir)).transpose()?;
-        Ok(if state::is_fresh(state_dir).unwrap_or(false) { Usage::Initialised } else { Usage::HasHistory })
+        Ok(if state::is_fresh(state_dir).unwrap_or(false) {
+            Usage::Initialised
+        } else {
+            Usage::HasHistory
+        })
     })
 }
 
 /// The settings, which have the time zone, are not restored yet.
 fn time(snapshot: &Snapshot) -> String {
-    clock::local(snapshot.at_ms, &TimeZone::UTC).strftime("%Y-%m-%d %H:%M UTC").to_string()
+    clock::local(snapshot.at_ms, &TimeZone::UTC)
+        .strftime("%Y-%m-%d %H:%M UTC")
+        .to_string()
 }

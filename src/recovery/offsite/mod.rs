@@ -1,6 +1,8 @@
-//! Off-site copies: snapshots of a whole branch in a restic repository. No other program touches the live files.
+//! Off-site copies: snapshots of a whole branch in a restic repository. No other program touches
+//! the live files.
 //!
-//! The repository says which snapshots exist and what they contain. [`crate::service::offsite`] records only what this server has done.
+//! The repository says which snapshots exist and what they contain. [`crate::service::offsite`]
+//! records only what this server has done.
 
 mod environment;
 pub(crate) mod fetch;
@@ -28,11 +30,19 @@ fn read_record(state_dir: &Path) -> Result<Record, Refusal> {
 }
 
 fn write_record(record: &Record, state_dir: &Path) -> Result<(), Refusal> {
-    user::as_owner_of(state_dir, || record.write(state_dir).map_err(|error| cannot(state_dir, &error)))
+    user::as_owner_of(state_dir, || {
+        record
+            .write(state_dir)
+            .map_err(|error| cannot(state_dir, &error))
+    })
 }
 
 /// Downloads a snapshot and checks it. A proof and a restore do the same.
-fn read_back(restic: &Restic, snapshot: &Snapshot, locking: Locking) -> Result<(Workspace, Setup), Refusal> {
+fn read_back(
+    restic: &Restic,
+    snapshot: &Snapshot,
+    locking: Locking,
+) -> Result<(Workspace, Setup), Refusal> {
     let workspace = Workspace::with_room_for(snapshot.label.bytes)?;
     let read = || {
         restic.fetch(snapshot, &workspace, locking)?;
@@ -46,7 +56,11 @@ fn read_back(restic: &Restic, snapshot: &Snapshot, locking: Locking) -> Result<(
         Setup::read(&workspace.contents())
     };
     let setup = read().map_err(|refusal| Refusal {
-        text: format!("snapshot {} cannot be read back: {}", snapshot.short_id(), refusal.text),
+        text: format!(
+            "snapshot {} cannot be read back: {}",
+            snapshot.short_id(),
+            refusal.text
+        ),
         ..refusal
     })?;
     Ok((workspace, setup))

@@ -22,7 +22,8 @@ const CONTACT_TIMEOUT: Duration = Duration::from_secs(45);
 
 pub(super) struct Restic(pub(super) Environment);
 
-/// Whether a read keeps other branches from pruning meanwhile. A restore must not wait for the lock of a dead server.
+/// Whether a read keeps other branches from pruning meanwhile. A restore must not wait for the lock
+/// of a dead server.
 #[derive(Clone, Copy)]
 pub(super) enum Locking {
     Shared,
@@ -40,7 +41,9 @@ impl Restic {
     /// The first call of a run. [`Kind::NotFound`] means that there may be no repository.
     pub(super) fn open(&self, cache: Cache) -> Result<Snapshots, Refusal> {
         let (text, _) = self.run(&["version"], None)?;
-        if let Some((major, minor)) = output::version(&text).filter(|version| *version < VERSION_MIN) {
+        if let Some((major, minor)) =
+            output::version(&text).filter(|version| *version < VERSION_MIN)
+        {
             return Err(Refusal::unavailable(format!(
                 "restic {major}.{minor} is too old. Install 0.14 or later"
             )));
@@ -55,11 +58,17 @@ impl Restic {
     /// Reads the repository's smallest file, so that the time limit can be short.
     fn make_contact(&self) -> Result<(), Refusal> {
         let mut command = self.command(&["cat", "config", "--no-lock", "--no-cache"]);
-        let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().map_err(cannot_start)?;
+        let mut child = command
+            .stdout(Stdio::null())
+            .stderr(Stdio::piped())
+            .spawn()
+            .map_err(cannot_start)?;
         let pipe = BufReader::new(child.stderr.take().expect("it is piped"));
         let (sender, lines) = crossbeam_channel::unbounded();
         std::thread::spawn(move || {
-            pipe.split(b'\n').map_while(Result::ok).try_for_each(|line| sender.send(line))
+            pipe.split(b'\n')
+                .map_while(Result::ok)
+                .try_for_each(|line| sender.send(line))
         });
 
         let deadline = Instant::now() + CONTACT_TIMEOUT;
@@ -98,9 +107,13 @@ impl Restic {
         self.require_one_creator()
     }
 
-    /// Servers that create one repository at the same time each leave a key, and only one of those opens it.
+    /// Servers that create one repository at the same time each leave a key, and only one of those
+    /// opens it.
     pub(super) fn require_one_creator(&self) -> Result<(), Refusal> {
-        let (keys, _) = self.run(&["list", "keys", "--quiet", "--no-lock", "--no-cache"], None)?;
+        let (keys, _) = self.run(
+            &["list", "keys", "--quiet", "--no-lock", "--no-cache"],
+            None,
+        )?;
         if keys.lines().count() > 1 {
             return Err(Refusal::unavailable(format!(
                 "the new repository has several keys. {}",
@@ -110,13 +123,19 @@ impl Restic {
         Ok(())
     }
 
-    /// Whether the repository is a folder on the file system of the state or of the operating system, as it is when a mount is missing.
-    /// Removable disks are mounted below `/run`, which is in memory.
+    /// Whether the repository is a folder on the file system of the state or of the operating
+    /// system, as it is when a mount is missing. Removable disks are mounted below `/run`, which is
+    /// in memory.
     pub(super) fn is_on_local_disk(&self, state_dir: &Path) -> bool {
-        let device =
-            |path: &Path| path.ancestors().find_map(|path| path.metadata().ok()).map(|found| found.dev());
+        let device = |path: &Path| {
+            path.ancestors()
+                .find_map(|path| path.metadata().ok())
+                .map(|found| found.dev())
+        };
         self.0.folder().is_some_and(|folder| {
-            [state_dir, Path::new("/"), Path::new("/run")].map(device).contains(&device(folder))
+            [state_dir, Path::new("/"), Path::new("/run")]
+                .map(device)
+                .contains(&device(folder))
         })
     }
 
@@ -127,10 +146,22 @@ impl Restic {
         label: &Label,
         now_ms: i64,
     ) -> Result<(), Refusal> {
-        let time =
-            Timestamp::from_millisecond(now_ms).unwrap_or_default().strftime("%Y-%m-%d %H:%M:%S").to_string();
-        let arguments =
-            ["backup", "--quiet", "--force", "--host", branch, "--time", &time, "--tag", &label.tags(), "."];
+        let time = Timestamp::from_millisecond(now_ms)
+            .unwrap_or_default()
+            .strftime("%Y-%m-%d %H:%M:%S")
+            .to_string();
+        let arguments = [
+            "backup",
+            "--quiet",
+            "--force",
+            "--host",
+            branch,
+            "--time",
+            &time,
+            "--tag",
+            &label.tags(),
+            ".",
+        ];
         self.run_unlocking(&arguments, Some(workspace))
     }
 
@@ -148,11 +179,17 @@ impl Restic {
 
     pub(super) fn forget(&self, snapshots: &[&Snapshot]) -> Result<(), Refusal> {
         let ids = snapshots.iter().map(|snapshot| snapshot.id.as_str());
-        self.run_unlocking(&Vec::from_iter(["forget", "--quiet"].into_iter().chain(ids)), None)?;
+        self.run_unlocking(
+            &Vec::from_iter(["forget", "--quiet"].into_iter().chain(ids)),
+            None,
+        )?;
 
         // Some releases exit with 0 although they could not delete.
         let listed = self.snapshots(Cache::Bypass)?;
-        match snapshots.iter().find(|snapshot| listed.find(&snapshot.id).is_some()) {
+        match snapshots
+            .iter()
+            .find(|snapshot| listed.find(&snapshot.id).is_some())
+        {
             Some(kept) => Err(Refusal::unavailable(format!(
                 "the repository still lists the expired snapshot {}. Give this server the right to delete",
                 kept.short_id()
@@ -166,8 +203,13 @@ impl Restic {
         self.run_unlocking(&["prune", "--quiet", "--max-unused", "0"], None)
     }
 
-    /// `unlock` removes only the locks of dead processes, and those that nobody has refreshed for half an hour.
-    fn run_unlocking(&self, arguments: &[&str], workspace: Option<&Workspace>) -> Result<(), Refusal> {
+    /// `unlock` removes only the locks of dead processes, and those that nobody has refreshed for
+    /// half an hour.
+    fn run_unlocking(
+        &self,
+        arguments: &[&str],
+        workspace: Option<&Workspace>,
+    ) -> Result<(), Refusal> {
         match self.run(arguments, workspace) {
             Err(refusal) if refusal.kind == Kind::TryAgain => {
                 self.run(&["unlock"], None)?;
@@ -178,10 +220,16 @@ impl Restic {
     }
 
     /// Returns the output and the warnings. [`Kind::TryAgain`] means that the repository is locked.
-    fn run(&self, arguments: &[&str], workspace: Option<&Workspace>) -> Result<(String, String), Refusal> {
+    fn run(
+        &self,
+        arguments: &[&str],
+        workspace: Option<&Workspace>,
+    ) -> Result<(String, String), Refusal> {
         let mut command = self.command(arguments);
         if let Some(workspace) = workspace {
-            command.current_dir(workspace.contents()).env("TMPDIR", workspace.root());
+            command
+                .current_dir(workspace.contents())
+                .env("TMPDIR", workspace.root());
         }
 
         let done = command.output().map_err(cannot_start)?;
@@ -191,14 +239,25 @@ impl Restic {
         }
 
         let what = format!("restic {} failed", arguments[0]);
-        Err(output::refusal(&what, &self.0.redact(&errors), &done.status.to_string()))
+        Err(output::refusal(
+            &what,
+            &self.0.redact(&errors),
+            &done.status.to_string(),
+        ))
     }
 
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new("restic");
-        command.args(arguments).env_clear().envs(&self.0.variables).stdin(Stdio::null());
+        command
+            .args(arguments)
+            .env_clear()
+            .envs(&self.0.variables)
+            .stdin(Stdio::null());
         command.env_remove("RESTIC_REPOSITORY_FILE");
-        command.envs([("RESTIC_REPOSITORY", self.0.repository.as_str()), ("TZ", "UTC")]);
+        command.envs([
+            ("RESTIC_REPOSITORY", self.0.repository.as_str()),
+            ("TZ", "UTC"),
+        ]);
         command
     }
 }

@@ -8,19 +8,21 @@ const ERROR_CHARS_MAX: usize = 400;
 
 /// `restic init` creates the bucket.
 pub(super) const NO_BUCKET: &str = "bucket does not exist";
-pub(super) const RACE: &str =
-    "Several servers may have created it at once. Name a new repository in restic.env, one for each branch";
+pub(super) const RACE: &str = "Several servers may have created it at once. Name a new repository in restic.env, one for each branch";
 
 pub(super) fn version(text: &str) -> Option<(u32, u32)> {
-    let mut numbers = text.strip_prefix("restic ")?.split('.').map(|number| number.parse().ok());
+    let mut numbers = text
+        .strip_prefix("restic ")?
+        .split('.')
+        .map(|number| number.parse().ok());
     numbers.next()?.zip(numbers.next()?)
 }
 
 pub(super) fn cannot_start(error: io::Error) -> Refusal {
     match error.kind() {
-        io::ErrorKind::NotFound => {
-            Refusal::unavailable("restic is not installed. Install it, as with `sudo apt install restic`")
-        }
+        io::ErrorKind::NotFound => Refusal::unavailable(
+            "restic is not installed. Install it, as with `sudo apt install restic`",
+        ),
         _ => Refusal::unavailable(format!("restic cannot be started: {error}")),
     }
 }
@@ -42,34 +44,75 @@ pub(super) fn refusal(what: &str, errors: &str, otherwise: &str) -> Refusal {
         );
     }
 
-    let mut text = format!("{what}: {}", summary(errors).as_deref().unwrap_or(otherwise));
+    let mut text = format!(
+        "{what}: {}",
+        summary(errors).as_deref().unwrap_or(otherwise)
+    );
     if errors.contains("config or key") {
         text += &format!(". {RACE}");
     }
 
     let may_be_missing = errors.contains("Is there a repository at") || errors.contains(NO_BUCKET);
-    Refusal::new(if may_be_missing { Kind::NotFound } else { Kind::Unavailable }, text)
+    Refusal::new(
+        if may_be_missing {
+            Kind::NotFound
+        } else {
+            Kind::Unavailable
+        },
+        text,
+    )
 }
 
-/// The id of each snapshot that a listing has skipped. One that another branch has expired meanwhile does not count.
+/// The id of each snapshot that a listing has skipped. One that another branch has expired
+/// meanwhile does not count.
 pub(super) fn unreadable(warnings: &str) -> Vec<String> {
     let id = |line: &str| {
-        let id = line.split(|letter: char| !letter.is_ascii_hexdigit()).find(|word| word.len() >= 8);
+        let id = line
+            .split(|letter: char| !letter.is_ascii_hexdigit())
+            .find(|word| word.len() >= 8);
         id.unwrap_or("?").to_owned()
     };
-    let is_skip = |line: &&str| line.contains("could not load snapshot") || line.contains("Ignoring");
+    let is_skip =
+        |line: &&str| line.contains("could not load snapshot") || line.contains("Ignoring");
     let exists = |line: &&str| !line.contains("does not exist") && !line.contains("no such file");
-    warnings.lines().filter(is_skip).filter(exists).map(id).collect()
+    warnings
+        .lines()
+        .filter(is_skip)
+        .filter(exists)
+        .map(id)
+        .collect()
 }
 
-/// The first error, which is usually the cause, and the fatal one. Without either, the last one that restic has retried.
+/// The first error, which is usually the cause, and the fatal one. Without either, the last one
+/// that restic has retried.
 fn summary(errors: &str) -> Option<String> {
-    let lines = errors.lines().map(str::trim).filter(|line| !line.is_empty());
-    let (retried, others): (Vec<_>, Vec<_>) = lines.partition(|line| line.contains("retrying after"));
+    let lines = errors
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty());
+    let (retried, others): (Vec<_>, Vec<_>) =
+        lines.partition(|line| line.contains("retrying after"));
 
-    let first = others.first().copied().or_else(|| Some(retried.last()?.split_once(": ")?.1))?;
-    let fatal = others.into_iter().skip(1).find(|line| line.starts_with("Fatal:"));
-    let parts =
-        Vec::from_iter([first].into_iter().chain(fatal).map(|line| line.trim_start_matches("Fatal: ")));
-    Some(parts.join(". ").chars().filter(|letter| !letter.is_control()).take(ERROR_CHARS_MAX).collect())
+    let first = others
+        .first()
+        .copied()
+        .or_else(|| Some(retried.last()?.split_once(": ")?.1))?;
+    let fatal = others
+        .into_iter()
+        .skip(1)
+        .find(|line| line.starts_with("Fatal:"));
+    let parts = Vec::from_iter(
+        [first]
+            .into_iter()
+            .chain(fatal)
+            .map(|line| line.trim_start_matches("Fatal: ")),
+    );
+    Some(
+        parts
+            .join(". ")
+            .chars()
+            .filter(|letter| !letter.is_control())
+            .take(ERROR_CHARS_MAX)
+            .collect(),
+    )
 }

@@ -1,4 +1,5 @@
-//! The files besides the databases that a branch needs: its settings, its jobs, their secrets and its units' drop-ins.
+//! The files besides the databases that a branch needs: its settings, its jobs, their secrets and
+//! its units' drop-ins.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, Permissions};
@@ -54,22 +55,33 @@ struct SetupFile {
 impl Setup {
     pub(super) fn collect(settings: &Settings) -> Result<Self, Refusal> {
         let folder = settings.file.parent().unwrap_or(Path::new("/"));
-        let (drop_ins, is_default) =
-            (DropIns::read(&settings.file), settings.file == Path::new(DEFAULT_PATH));
-        let mut paths = BTreeSet::from_iter(drop_ins.files.iter().cloned().chain(drop_ins.named_files()));
-        let is_current_file = |path: &PathBuf| path.is_file() && !path.to_string_lossy().contains(".old-");
+        let (drop_ins, is_default) = (
+            DropIns::read(&settings.file),
+            settings.file == Path::new(DEFAULT_PATH),
+        );
+        let mut paths =
+            BTreeSet::from_iter(drop_ins.files.iter().cloned().chain(drop_ins.named_files()));
+        let is_current_file =
+            |path: &PathBuf| path.is_file() && !path.to_string_lossy().contains(".old-");
         if is_default {
             paths.extend(entries(folder).filter(is_current_file));
         }
         // A query that somebody has to write again may give the old events new keys.
-        let is_job =
-            |path: &PathBuf| is_default || path.extension().is_some_and(|extension| extension == "sql");
-        paths.extend(entries(&folder.join(JOBS_FOLDER)).filter(is_current_file).filter(is_job));
+        let is_job = |path: &PathBuf| {
+            is_default || path.extension().is_some_and(|extension| extension == "sql")
+        };
+        paths.extend(
+            entries(&folder.join(JOBS_FOLDER))
+                .filter(is_current_file)
+                .filter(is_job),
+        );
 
         let mut left_out = Vec::new();
         for reference in settings.references() {
             match reference {
-                Reference::SecretFile(path) | Reference::Certificate(path) => drop(paths.insert(path)),
+                Reference::SecretFile(path) | Reference::Certificate(path) => {
+                    drop(paths.insert(path))
+                }
                 Reference::Credential(name) if !drop_ins.has_credential(&name) => {
                     left_out.push(format!("the secret credential:{name}"))
                 }
@@ -93,12 +105,19 @@ impl Setup {
                 Err(error) => left_out.push(format!("{} ({error})", path.display())),
             }
         }
-        Ok(Self { format: FORMAT, files, left_out })
+        Ok(Self {
+            format: FORMAT,
+            files,
+            left_out,
+        })
     }
 
     /// Everything that is stored, for a digest.
     pub(super) fn parts(&self) -> impl Iterator<Item = Vec<u8>> {
-        self.files.iter().map(|file| file.bytes.clone()).chain([self.manifest()])
+        self.files
+            .iter()
+            .map(|file| file.bytes.clone())
+            .chain([self.manifest()])
     }
 
     fn manifest(&self) -> Vec<u8> {
@@ -109,10 +128,17 @@ impl Setup {
         let folder = contents.join(FOLDER);
         make_folder(&folder, 0o700)?;
         let write = |path: PathBuf, bytes: &[u8]| {
-            let file = File::options().write(true).create_new(true).mode(0o600).open(&path);
-            file.and_then(|mut file| file.write_all(bytes)).map_err(|error| cannot(&path, &error))
+            let file = File::options()
+                .write(true)
+                .create_new(true)
+                .mode(0o600)
+                .open(&path);
+            file.and_then(|mut file| file.write_all(bytes))
+                .map_err(|error| cannot(&path, &error))
         };
-        self.files.iter().try_for_each(|file| write(folder.join(&file.name), &file.bytes))?;
+        self.files
+            .iter()
+            .try_for_each(|file| write(folder.join(&file.name), &file.bytes))?;
         write(contents.join(MANIFEST), &self.manifest())
     }
 
@@ -126,20 +152,30 @@ impl Setup {
             return Err(damaged(&"a later release of Onceward has stored them"));
         }
         for file in &mut setup.files {
-            file.bytes = fs::read(contents.join(FOLDER).join(&file.name)).map_err(|error| damaged(&error))?;
+            file.bytes = fs::read(contents.join(FOLDER).join(&file.name))
+                .map_err(|error| damaged(&error))?;
         }
         Ok(setup)
     }
 
-    /// Writes the missing files, and returns a line for each that was missing or differs. With `replaces`, those in the settings' folder
-    /// take the place of differing ones, such as the samples of `init`.
-    pub(super) fn put_back(&self, settings_file: &Path, replaces: bool) -> Result<Vec<String>, Refusal> {
+    /// Writes the missing files, and returns a line for each that was missing or differs. With
+    /// `replaces`, those in the settings' folder take the place of differing ones, such as the
+    /// samples of `init`.
+    pub(super) fn put_back(
+        &self,
+        settings_file: &Path,
+        replaces: bool,
+    ) -> Result<Vec<String>, Refusal> {
         let folder = settings_file.parent().unwrap_or(Path::new("/"));
         let service = user::service().filter(|_| user::is_root());
         let mut lines = Vec::new();
         // The settings come last, so that a restore that is interrupted can be repeated.
         for (at, file) in self.files.iter().enumerate().rev() {
-            let path = if at == 0 { settings_file.to_owned() } else { folder.join(&file.path) };
+            let path = if at == 0 {
+                settings_file.to_owned()
+            } else {
+                folder.join(&file.path)
+            };
             let shown = path.display();
             match fs::read(&path) {
                 Ok(bytes) if bytes == file.bytes => continue,
@@ -150,7 +186,10 @@ impl Setup {
                 Ok(_) => {
                     let aside = db::beside(&path, &format!(".old-{}", clock::wall_ms() / 1_000));
                     fs::rename(&path, &aside).map_err(|error| cannot(&path, &error))?;
-                    lines.push(format!("Restored {shown}. The previous file is {}.", aside.display()));
+                    lines.push(format!(
+                        "Restored {shown}. The previous file is {}.",
+                        aside.display()
+                    ));
                 }
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
                     lines.push(format!("Restored {shown}."))
@@ -158,7 +197,8 @@ impl Setup {
                 Err(error) => return Err(Refusal::unreadable(&path, &error)),
             }
             file.make_folders(path.parent().unwrap_or(folder), service)?;
-            file.write(&path, service).map_err(|error| cannot(&path, &error))?;
+            file.write(&path, service)
+                .map_err(|error| cannot(&path, &error))?;
         }
         lines.reverse();
         Ok(lines)
@@ -169,15 +209,24 @@ impl SetupFile {
     fn read(path: &Path, settings_folder: &Path, number: usize) -> io::Result<Self> {
         let found = fs::metadata(path)?;
         if !found.is_file() || found.len() > FILE_BYTES_MAX || path.to_str().is_none() {
-            return Err(io::Error::other("not an ordinary file of at most 4 MiB with a UTF-8 name"));
+            return Err(io::Error::other(
+                "not an ordinary file of at most 4 MiB with a UTF-8 name",
+            ));
         }
         let folder = fs::metadata(path.parent().unwrap_or(path))?;
-        let is_service_group = |id: u32| id != 0 && user::service().is_some_and(|(_, gid)| gid == id);
+        let is_service_group =
+            |id: u32| id != 0 && user::service().is_some_and(|(_, gid)| gid == id);
         let mut bytes = Vec::new();
         File::open(path)?.read_to_end(&mut bytes)?;
         Ok(Self {
-            name: format!("{number}-{}", path.file_name().unwrap_or_default().display()),
-            path: path.strip_prefix(settings_folder).unwrap_or(path).to_owned(),
+            name: format!(
+                "{number}-{}",
+                path.file_name().unwrap_or_default().display()
+            ),
+            path: path
+                .strip_prefix(settings_folder)
+                .unwrap_or(path)
+                .to_owned(),
             mode: found.mode() & 0o777,
             belongs_to_root: found.uid() == 0,
             belongs_to_job_user: user::name(found.uid()).as_deref() == Some(user::JOB_USER),
@@ -197,18 +246,39 @@ impl SetupFile {
             .into_iter()
             .rev()
             .try_for_each(|above| make_folder(above, 0o755))?;
-        make_folder(parent, if self.belongs_to_root { self.folder_mode } else { 0o755 })?;
-        let group = service.filter(|_| self.folder_has_service_group).map(|(_, gid)| gid);
+        make_folder(
+            parent,
+            if self.belongs_to_root {
+                self.folder_mode
+            } else {
+                0o755
+            },
+        )?;
+        let group = service
+            .filter(|_| self.folder_has_service_group)
+            .map(|(_, gid)| gid);
         lchown(parent, None, group).map_err(|error| cannot(parent, &error))
     }
 
     fn write(&self, path: &Path, service: Option<(u32, u32)>) -> io::Result<()> {
         let new = db::beside(path, ".restoring");
         let _ = fs::remove_file(&new);
-        let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;
+        let mut file = File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&new)?;
         if let Some((uid, gid)) = service {
-            let uid = self.belongs_to_job_user.then(user::job_user).flatten().unwrap_or(uid);
-            fchown(&file, (!self.belongs_to_root).then_some(uid), self.has_service_group.then_some(gid))?;
+            let uid = self
+                .belongs_to_job_user
+                .then(user::job_user)
+                .flatten()
+                .unwrap_or(uid);
+            fchown(
+                &file,
+                (!self.belongs_to_root).then_some(uid),
+                self.has_service_group.then_some(gid),
+            )?;
         }
         file.write_all(&self.bytes)?;
         file.set_permissions(Permissions::from_mode(self.mode & 0o777))?;
@@ -219,7 +289,11 @@ impl SetupFile {
 }
 
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+    fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path())
 }
 
 /// What `systemctl edit` has written for our units.
@@ -232,16 +306,27 @@ struct DropIns {
 impl DropIns {
     /// None unless the units use these settings.
     fn read(settings_file: &Path) -> Self {
-        let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let name = |path: &Path| {
+            path.file_name()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned()
+        };
         let folders = entries(Path::new(UNITS))
             .filter(|path| name(path).starts_with("onceward") && name(path).ends_with(".d"));
         let files = Vec::from_iter(
-            folders.flat_map(|folder| entries(&folder)).filter(|path| name(path).ends_with(".conf")),
+            folders
+                .flat_map(|folder| entries(&folder))
+                .filter(|path| name(path).ends_with(".conf")),
         );
         let text = Vec::from_iter(files.iter().flat_map(fs::read_to_string)).join("\n");
-        let is_used =
-            settings_file == Path::new(DEFAULT_PATH) || text.contains(&*settings_file.to_string_lossy());
-        if is_used { Self { files, text } } else { Self::default() }
+        let is_used = settings_file == Path::new(DEFAULT_PATH)
+            || text.contains(&*settings_file.to_string_lossy());
+        if is_used {
+            Self { files, text }
+        } else {
+            Self::default()
+        }
     }
 
     fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
@@ -251,7 +336,8 @@ impl DropIns {
             .map(|(_, value)| value.trim())
     }
 
-    /// The name and the file of each credential. An encrypted one is left out, because only its server can decrypt it.
+    /// The name and the file of each credential. An encrypted one is left out, because only its
+    /// server can decrypt it.
     fn credentials(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values("LoadCredential")
             .filter_map(|value| value.split_once(':'))
@@ -265,12 +351,19 @@ impl DropIns {
     }
 
     fn named_files(&self) -> impl Iterator<Item = PathBuf> {
-        self.credentials().map(|(_, path)| path).chain(self.environment_files()).map(PathBuf::from)
+        self.credentials()
+            .map(|(_, path)| path)
+            .chain(self.environment_files())
+            .map(PathBuf::from)
     }
 
     fn has_credential(&self, name: &str) -> bool {
-        let set = self.values("SetCredential").filter_map(|value| value.split_once(':'));
-        self.credentials().chain(set).any(|(known, _)| known == name)
+        let set = self
+            .values("SetCredential")
+            .filter_map(|value| value.split_once(':'));
+        self.credentials()
+            .chain(set)
+            .any(|(known, _)| known == name)
     }
 
     fn has_variable(&self, name: &str) -> bool {
@@ -279,9 +372,13 @@ impl DropIns {
             .map(str::to_owned)
             .chain(self.environment_files().flat_map(fs::read_to_string));
         let assigns = |word: &str| {
-            word.trim_start_matches(['"', '\'']).split_once('=').is_some_and(|(known, _)| known == name)
+            word.trim_start_matches(['"', '\''])
+                .split_once('=')
+                .is_some_and(|(known, _)| known == name)
         };
-        texts.into_iter().any(|text| text.split_whitespace().any(assigns))
+        texts
+            .into_iter()
+            .any(|text| text.split_whitespace().any(assigns))
     }
 }
 
@@ -292,9 +389,15 @@ mod tests {
     /// Root gives the files to a made-up service user, and any other user to itself.
     #[test]
     fn a_file_and_its_missing_folder_get_their_modes_and_the_new_group() {
-        let (root, own) =
-            (tempfile::tempdir().expect("a folder"), fs::metadata("/proc/self").expect("it exists"));
-        let (uid, gid) = if user::is_root() { (4_241, 4_242) } else { (own.uid(), own.gid()) };
+        let (root, own) = (
+            tempfile::tempdir().expect("a folder"),
+            fs::metadata("/proc/self").expect("it exists"),
+        );
+        let (uid, gid) = if user::is_root() {
+            (4_241, 4_242)
+        } else {
+            (own.uid(), own.gid())
+        };
         let file = SetupFile {
             name: "0-key".into(),
             path: root.path().join("above/private/key"),
@@ -306,22 +409,42 @@ mod tests {
             folder_has_service_group: true,
             bytes: b"secret".into(),
         };
-        file.make_folders(&root.path().join("above/private"), Some((uid, gid))).expect("made");
+        file.make_folders(&root.path().join("above/private"), Some((uid, gid)))
+            .expect("made");
         file.write(&file.path, Some((uid, gid))).expect("written");
         let found = ["above", "above/private", "above/private/key"].map(|name| {
             let found = fs::metadata(root.path().join(name)).expect("it exists");
             (found.mode() & 0o777, found.uid(), found.gid())
         });
-        assert_eq!(found, [(0o755, own.uid(), own.gid()), (0o750, own.uid(), gid), (0o640, own.uid(), gid)]);
+        assert_eq!(
+            found,
+            [
+                (0o755, own.uid(), own.gid()),
+                (0o750, own.uid(), gid),
+                (0o640, own.uid(), gid)
+            ]
+        );
     }
 
     #[test]
     fn drop_ins_say_which_secrets_are_in_files() {
         let text = "[Service]\nLoadCredential=a:/etc/a\n#LoadCredential=b:/etc/b\nLoadCredentialEncrypted=c:/etc/c\n\
                     Environment=D=1 \"E=2\"\nEnvironmentFile=-/missing";
-        let drop_ins = DropIns { files: Vec::new(), text: text.into() };
-        assert_eq!(Vec::from_iter(drop_ins.named_files()), ["/etc/a", "/missing"].map(PathBuf::from));
-        assert_eq!(["a", "b", "c"].map(|name| drop_ins.has_credential(name)), [true, false, false]);
-        assert_eq!(["D", "E", "F"].map(|name| drop_ins.has_variable(name)), [true, true, false]);
+        let drop_ins = DropIns {
+            files: Vec::new(),
+            text: text.into(),
+        };
+        assert_eq!(
+            Vec::from_iter(drop_ins.named_files()),
+            ["/etc/a", "/missing"].map(PathBuf::from)
+        );
+        assert_eq!(
+            ["a", "b", "c"].map(|name| drop_ins.has_credential(name)),
+            [true, false, false]
+        );
+        assert_eq!(
+            ["D", "E", "F"].map(|name| drop_ins.has_variable(name)),
+            [true, true, false]
+        );
     }
 }

@@ -1,6 +1,8 @@
-//! What a repository says about its snapshots: whose they are, which is the newest, and which have expired.
+//! What a repository says about its snapshots: whose they are, which is the newest, and which have
+//! expired.
 //!
-//! A branch is restic's host name. Its snapshots are ordered by a counter and age by its running time, so their dates decide nothing.
+//! A branch is restic's host name. Its snapshots are ordered by a counter and age by its running
+//! time, so their dates decide nothing.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -33,15 +35,29 @@ pub(super) struct Label {
 
 impl Label {
     pub(super) fn tags(&self) -> String {
-        let Self { number, agent, state, turn, bytes, running_ms, lacks } = self;
-        let lacks = lacks.as_ref().map(|branch| format!(",lacks:{branch}")).unwrap_or_default();
+        let Self {
+            number,
+            agent,
+            state,
+            turn,
+            bytes,
+            running_ms,
+            lacks,
+        } = self;
+        let lacks = lacks
+            .as_ref()
+            .map(|branch| format!(",lacks:{branch}"))
+            .unwrap_or_default();
         format!(
             "{TAG},number:{number},agent:{agent},state:{state},turn:{turn},bytes:{bytes},running:{running_ms}{lacks}"
         )
     }
 
     fn parse(tags: &[String]) -> Option<Self> {
-        let tag = |name: &str| tags.iter().find_map(|tag| tag.strip_prefix(name)?.strip_prefix(':'));
+        let tag = |name: &str| {
+            tags.iter()
+                .find_map(|tag| tag.strip_prefix(name)?.strip_prefix(':'))
+        };
         Some(Self {
             number: tag("number")?.parse().ok()?,
             agent: tag("agent")?.to_owned(),
@@ -87,24 +103,47 @@ impl Snapshots {
             tags: Vec<String>,
         }
         let invalid = |why: &dyn std::fmt::Display| {
-            Refusal::new(Kind::BadData, format!("restic's list of snapshots is unreadable: {why}"))
+            Refusal::new(
+                Kind::BadData,
+                format!("restic's list of snapshots is unreadable: {why}"),
+            )
         };
-        let listed: Option<Vec<Listed>> = serde_json::from_str(json).map_err(|error| invalid(&error))?;
+        let listed: Option<Vec<Listed>> =
+            serde_json::from_str(json).map_err(|error| invalid(&error))?;
         let mut branches = BTreeMap::<_, Vec<_>>::new();
-        for Listed { id, hostname, time, tags } in listed.unwrap_or_default() {
-            let Some(label) = Label::parse(&tags) else { continue };
-            let at_ms = time.parse::<Timestamp>().map_err(|error| invalid(&error))?.as_millisecond();
-            branches.entry(hostname.clone()).or_default().push(Snapshot {
-                id,
-                branch: hostname,
-                at_ms,
-                label,
-            });
+        for Listed {
+            id,
+            hostname,
+            time,
+            tags,
+        } in listed.unwrap_or_default()
+        {
+            let Some(label) = Label::parse(&tags) else {
+                continue;
+            };
+            let at_ms = time
+                .parse::<Timestamp>()
+                .map_err(|error| invalid(&error))?
+                .as_millisecond();
+            branches
+                .entry(hostname.clone())
+                .or_default()
+                .push(Snapshot {
+                    id,
+                    branch: hostname,
+                    at_ms,
+                    label,
+                });
         }
         for snapshots in branches.values_mut() {
-            snapshots.sort_by(|one, other| (other.label.number, &other.id).cmp(&(one.label.number, &one.id)));
+            snapshots.sort_by(|one, other| {
+                (other.label.number, &other.id).cmp(&(one.label.number, &one.id))
+            });
         }
-        Ok(Self { branches, unreadable })
+        Ok(Self {
+            branches,
+            unreadable,
+        })
     }
 
     /// The newest first.
@@ -113,20 +152,30 @@ impl Snapshots {
     }
 
     pub(super) fn newest_of_each(&self) -> impl Iterator<Item = &Snapshot> {
-        self.branches.values().filter_map(|snapshots| snapshots.first())
+        self.branches
+            .values()
+            .filter_map(|snapshots| snapshots.first())
     }
 
     /// The newest snapshot of the branch with this name, or the snapshot with this id.
     pub(super) fn find(&self, name: &str) -> Option<&Snapshot> {
         let has_id = |snapshot: &&Snapshot| name.len() >= 8 && snapshot.id.starts_with(name);
-        self.of(name).first().or_else(|| self.branches.values().flatten().find(has_id))
+        self.of(name)
+            .first()
+            .or_else(|| self.branches.values().flatten().find(has_id))
     }
 
-    /// The branch whose newest snapshot is this agent's, or is the one that its server last stored or was restored from. Any other state
-    /// begins a branch of its own, so that it neither hides nor expires another's snapshots.
+    /// The branch whose newest snapshot is this agent's, or is the one that its server last stored
+    /// or was restored from. Any other state begins a branch of its own, so that it neither hides
+    /// nor expires another's snapshots.
     pub(super) fn branch_for(&self, agent: &str, continues: Option<&str>, host: &str) -> String {
-        let continued = self.newest_of_each().find(|newest| Some(newest.id.as_str()) == continues);
-        let own = continued.or_else(|| self.newest_of_each().find(|newest| newest.label.agent == agent));
+        let continued = self
+            .newest_of_each()
+            .find(|newest| Some(newest.id.as_str()) == continues);
+        let own = continued.or_else(|| {
+            self.newest_of_each()
+                .find(|newest| newest.label.agent == agent)
+        });
         own.map(|newest| newest.branch.clone()).unwrap_or_else(|| {
             std::iter::once(host.to_owned())
                 .chain((2_u32..).map(|count| format!("{host}-{count}")))
@@ -138,21 +187,38 @@ impl Snapshots {
     /// The branches that have begun on a host with this name.
     pub(super) fn namesakes(&self, host: &str) -> Vec<String> {
         let is_numbered = |name: &str| {
-            name.rsplit_once('-').is_some_and(|(start, end)| start == host && end.parse::<u32>().is_ok())
+            name.rsplit_once('-')
+                .is_some_and(|(start, end)| start == host && end.parse::<u32>().is_ok())
         };
 
-        self.branches.keys().filter(|name| *name == host || is_numbered(name)).cloned().collect()
+        self.branches
+            .keys()
+            .filter(|name| *name == host || is_numbered(name))
+            .cloned()
+            .collect()
     }
 
-    /// All stay for a day, and the last of each day for [`KEPT_DAYS`]. The newest and the proven one stay whatever their age.
+    /// All stay for a day, and the last of each day for [`KEPT_DAYS`]. The newest and the proven
+    /// one stay whatever their age.
     pub(super) fn expired(&self, branch: &str, proven: &str, running_ms: i64) -> Vec<&Snapshot> {
         let mut days = HashSet::new();
         let has_expired = |(at, snapshot): &(usize, &Snapshot)| {
             let stored_ms = snapshot.label.running_ms;
-            let kept_days = if days.insert(stored_ms / DAY_MS) { KEPT_DAYS } else { 1 };
-            *at > 0 && snapshot.id != proven && running_ms.saturating_sub(stored_ms) >= kept_days * DAY_MS
+            let kept_days = if days.insert(stored_ms / DAY_MS) {
+                KEPT_DAYS
+            } else {
+                1
+            };
+            *at > 0
+                && snapshot.id != proven
+                && running_ms.saturating_sub(stored_ms) >= kept_days * DAY_MS
         };
-        self.of(branch).iter().enumerate().filter(has_expired).map(|(_, snapshot)| snapshot).collect()
+        self.of(branch)
+            .iter()
+            .enumerate()
+            .filter(has_expired)
+            .map(|(_, snapshot)| snapshot)
+            .collect()
     }
 }
 
@@ -162,7 +228,8 @@ mod tests {
 
     const NOW_MS: i64 = 20_000 * DAY_MS + 12 * 3_600_000;
 
-    /// The branch, the agent and the age in hours of each snapshot, in the order in which they were stored.
+    /// The branch, the agent and the age in hours of each snapshot, in the order in which they were
+    /// stored.
     fn listed(all: &[(&str, &str, i64)]) -> Snapshots {
         let one = |((branch, agent, hours), number): (&(&str, &str, i64), u64)| {
             let running_ms = NOW_MS - hours * 3_600_000;
@@ -178,8 +245,11 @@ mod tests {
             let time = "2001-01-01T00:00:00Z";
             serde_json::json!({ "id": format!("{number}"), "hostname": branch, "time": time, "tags": Vec::from_iter(label.tags().split(',')) })
         };
-        Snapshots::parse(&serde_json::Value::from_iter(all.iter().zip(1..).map(one)).to_string(), Vec::new())
-            .expect("valid")
+        Snapshots::parse(
+            &serde_json::Value::from_iter(all.iter().zip(1..).map(one)).to_string(),
+            Vec::new(),
+        )
+        .expect("valid")
     }
 
     #[test]
@@ -193,11 +263,17 @@ mod tests {
 
     #[test]
     fn old_snapshots_expire_except_the_newest_and_the_proven_one() {
-        let mut all = Vec::from_iter([900, 800, 340, 50, 49, 20, 19].map(|hours| ("shop", "a", hours)));
+        let mut all =
+            Vec::from_iter([900, 800, 340, 50, 49, 20, 19].map(|hours| ("shop", "a", hours)));
         all.push(("till", "b", 900));
         let all = listed(&all);
-        let expired =
-            |now_ms| Vec::from_iter(all.expired("shop", "2", now_ms).iter().map(|one| one.id.as_str()));
+        let expired = |now_ms| {
+            Vec::from_iter(
+                all.expired("shop", "2", now_ms)
+                    .iter()
+                    .map(|one| one.id.as_str()),
+            )
+        };
         assert_eq!(expired(NOW_MS), ["4", "3", "1"]);
         assert_eq!(expired(NOW_MS + 99 * DAY_MS), ["6", "5", "4", "3", "1"]);
     }

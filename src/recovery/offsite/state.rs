@@ -1,4 +1,5 @@
-//! Whether a state directory may be stored, and whether it has changed. Only reads, and takes the same time for any history.
+//! Whether a state directory may be stored, and whether it has changed. Only reads, and takes the
+//! same time for any history.
 //!
 //! Root must call whatever reads the state directory within [`crate::base::user::as_owner_of`].
 
@@ -53,33 +54,63 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
 
 /// A digest of the agent's id.
 pub(super) fn agent(state_dir: &Path) -> Result<String, Refusal> {
-    Ok(digest(&[inbox::agent_id(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)?.into()]))
+    Ok(digest(&[inbox::agent_id(
+        &INBOX.open(&inbox::path(state_dir), Use::Reading)?,
+    )?
+    .into()]))
 }
 
 pub(super) fn is_fresh(state_dir: &Path) -> Result<bool, Refusal> {
-    Ok(progress::is_fresh(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)?
-        && sqlite::progress::is_fresh(&OUTBOX.open(&sqlite::own_path(state_dir), Use::Reading)?)?)
+    Ok(
+        progress::is_fresh(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)?
+            && sqlite::progress::is_fresh(
+                &OUTBOX.open(&sqlite::own_path(state_dir), Use::Reading)?,
+            )?,
+    )
 }
 
 impl State {
     /// Read this before copying, so that a change during the copy causes another snapshot.
     pub(super) fn read(state_dir: &Path, setup: &Setup) -> Result<Self, Refusal> {
         let [outbox, inbox] = databases(state_dir);
-        let outboxes =
-            Vec::from_iter(mirrors(state_dir, &files::folder(state_dir))?.into_iter().chain([outbox]));
+        let outboxes = Vec::from_iter(
+            mirrors(state_dir, &files::folder(state_dir))?
+                .into_iter()
+                .chain([outbox]),
+        );
         let reader = INBOX.open(&inbox.path, Use::Reading)?;
         let mut parts = Vec::from_iter(setup.parts());
-        parts.push(progress::summary(&reader).map_err(|error| DbError::new(&inbox.path, error))?.into());
-        for Database { path, name, store, .. } in &outboxes {
+        parts.push(
+            progress::summary(&reader)
+                .map_err(|error| DbError::new(&inbox.path, error))?
+                .into(),
+        );
+        for Database {
+            path, name, store, ..
+        } in &outboxes
+        {
             let summary = sqlite::progress::summary(&store.open(path, Use::Reading)?);
-            parts.push(format!("{name} {}", summary.map_err(|error| DbError::new(path, error))?).into());
+            parts.push(
+                format!(
+                    "{name} {}",
+                    summary.map_err(|error| DbError::new(path, error))?
+                )
+                .into(),
+            );
         }
         let files = outboxes
             .iter()
             .chain([&inbox])
             .flat_map(|database| ["", "-wal"].map(|end| db::beside(&database.path, end)));
-        let bytes = files.flat_map(|file| file.metadata()).map(|found| found.len()).sum();
-        Ok(Self { agent: agent(state_dir)?, digest: digest(&parts), bytes })
+        let bytes = files
+            .flat_map(|file| file.metadata())
+            .map(|found| found.len())
+            .sum();
+        Ok(Self {
+            agent: agent(state_dir)?,
+            digest: digest(&parts),
+            bytes,
+        })
     }
 }
 
@@ -94,10 +125,15 @@ pub(super) fn digest(parts: &[Vec<u8>]) -> String {
 
 /// Checks every database of a working copy, and returns the last turn of its inbox.
 pub(super) fn verify(folder: &Path) -> Result<i64, Refusal> {
-    for Database { name, store, .. } in mirrors(folder, folder)?.into_iter().chain(databases(folder)) {
+    for Database { name, store, .. } in mirrors(folder, folder)?
+        .into_iter()
+        .chain(databases(folder))
+    {
         let path = folder.join(&name);
         db::check_integrity(&store.open(&path, Use::Reading)?)
             .map_err(|error| DbError::new(Path::new(&name), error))?;
     }
-    Ok(progress::last_turn(&INBOX.open(&folder.join("inbox.db"), Use::Reading)?)?)
+    Ok(progress::last_turn(
+        &INBOX.open(&folder.join("inbox.db"), Use::Reading)?,
+    )?)
 }

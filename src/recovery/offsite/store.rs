@@ -1,4 +1,5 @@
-//! `backup --offsite`: stores a snapshot if anything has changed, and proves and expires snapshots when that is due.
+//! `backup --offsite`: stores a snapshot if anything has changed, and proves and expires snapshots
+//! when that is due.
 
 use std::fs::File;
 use std::path::Path;
@@ -16,7 +17,9 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::backup;
 use crate::recovery::original::Original;
-use crate::service::offsite::{NOT_RESTORED, Record, RunningTime, SAMPLE_PASSWORD, Step, TWO_SERVERS};
+use crate::service::offsite::{
+    NOT_RESTORED, Record, RunningTime, SAMPLE_PASSWORD, Step, TWO_SERVERS,
+};
 use crate::store::inbox;
 
 struct Run<'a> {
@@ -39,14 +42,20 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
         has_created_repository: false,
         say,
     };
-    let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else { return Ok(()) };
-    let has_proven =
-        snapshots.of(&newest.branch).iter().any(|one| Some(&one.id) == run.record.proven.as_ref());
+    let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else {
+        return Ok(());
+    };
+    let has_proven = snapshots
+        .of(&newest.branch)
+        .iter()
+        .any(|one| Some(&one.id) == run.record.proven.as_ref());
     if !has_proven || run.record.is_due(Step::Proof) {
         run.step(Step::Proof, |run| run.prove(&restic, &newest).map(Some))?;
     }
     if run.record.is_due(Step::Expiry) {
-        run.step(Step::Expiry, |run| run.expire(&restic, &snapshots, &newest.branch).map(Some))?;
+        run.step(Step::Expiry, |run| {
+            run.expire(&restic, &snapshots, &newest.branch).map(Some)
+        })?;
     }
     Ok(())
 }
@@ -55,8 +64,11 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
 fn lock(state_dir: &Path, say: &dyn Fn(String)) -> Result<Option<File>, Refusal> {
     let path = inbox::witness_dir(state_dir);
     // A state without a witness stores nothing.
-    let Some(folder) =
-        path.exists().then(|| File::open(&path)).transpose().map_err(|error| cannot(&path, &error))?
+    let Some(folder) = path
+        .exists()
+        .then(|| File::open(&path))
+        .transpose()
+        .map_err(|error| cannot(&path, &error))?
     else {
         return Ok(None);
     };
@@ -68,7 +80,8 @@ fn lock(state_dir: &Path, say: &dyn Fn(String)) -> Result<Option<File>, Refusal>
 }
 
 impl Run<'_> {
-    /// `work` returns `None` if it has nothing to do yet. A locked repository is no failure, but leaves the step due.
+    /// `work` returns `None` if it has nothing to do yet. A locked repository is no failure, but
+    /// leaves the step due.
     fn step<T>(
         &mut self,
         step: Step,
@@ -96,7 +109,8 @@ impl Run<'_> {
     }
 
     fn copy(&mut self) -> Result<Option<(Restic, Snapshots, Snapshot)>, Refusal> {
-        // Also if the repository is out of reach, because each boot's time counts up to its last reading.
+        // Also if the repository is out of reach, because each boot's time counts up to its last
+        // reading.
         let running_ms = self.record.time.read();
         let restic = Restic(Environment::load(&self.settings.file)?);
         self.record.has_sample_password = restic.0.has_sample_password();
@@ -109,7 +123,10 @@ impl Run<'_> {
         let snapshots = self.open(&restic)?;
         self.record.unreadable.clone_from(&snapshots.unreadable);
 
-        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let host = rustix::system::uname()
+            .nodename()
+            .to_string_lossy()
+            .into_owned();
         if objection.is_none_or(|why| why == state::FRESH) {
             self.look_for_namesakes(&snapshots, &host)?;
         }
@@ -122,19 +139,28 @@ impl Run<'_> {
 
         let continues = self.record.continues(self.state_dir);
         let branch = snapshots.branch_for(&state.agent, continues, &host);
-        if let Some(former) =
-            continues.and_then(|id| snapshots.find(id)).filter(|former| former.branch != branch)
+        if let Some(former) = continues
+            .and_then(|id| snapshots.find(id))
+            .filter(|former| former.branch != branch)
         {
-            (self.say)(format!("Another server has continued the branch {}. {TWO_SERVERS}.", former.branch));
+            (self.say)(format!(
+                "Another server has continued the branch {}. {TWO_SERVERS}.",
+                former.branch
+            ));
             self.record.fork_from(&former.branch);
         }
         // After a move, or a loss of the record.
-        if let Some(newest) = snapshots.of(&branch).first().filter(|one| one.label.running_ms > running_ms) {
+        if let Some(newest) = snapshots
+            .of(&branch)
+            .first()
+            .filter(|one| one.label.running_ms > running_ms)
+        {
             self.record.time = RunningTime::from_ms(newest.label.running_ms);
         }
         // After a failed proof, a new snapshot may avoid the damage.
-        let is_current =
-            |newest: &&Snapshot| newest.label.state == state.digest && !self.record.has_failed(Step::Proof);
+        let is_current = |newest: &&Snapshot| {
+            newest.label.state == state.digest && !self.record.has_failed(Step::Proof)
+        };
         let (newest, snapshots) = match snapshots.of(&branch).first().filter(is_current).cloned() {
             Some(newest) => {
                 (self.say)(format!(
@@ -144,33 +170,47 @@ impl Run<'_> {
                 (newest, snapshots)
             }
             None => {
-                let number =
-                    snapshots.of(&branch).first().map_or(1, |newest| newest.label.number.saturating_add(1));
+                let number = snapshots
+                    .of(&branch)
+                    .first()
+                    .map_or(1, |newest| newest.label.number.saturating_add(1));
                 self.store(&restic, &setup, state, &branch, number)?
             }
         };
         if !setup.left_out.is_empty() {
-            (self.say)(format!("It does not contain {}. Keep a copy elsewhere.", setup.left_out.join(", ")));
+            (self.say)(format!(
+                "It does not contain {}. Keep a copy elsewhere.",
+                setup.left_out.join(", ")
+            ));
         }
-        self.record.continue_from(&newest.id, &branch, location(&restic), self.state_dir);
+        self.record
+            .continue_from(&newest.id, &branch, location(&restic), self.state_dir);
         self.record.is_on_local_disk = restic.is_on_local_disk(self.state_dir);
         if self.record.is_on_local_disk {
-            (self.say)("The repository is on this server's own disk, and would be lost with it.".into());
+            (self.say)(
+                "The repository is on this server's own disk, and would be lost with it.".into(),
+            );
         }
         Ok(Some((restic, snapshots, newest)))
     }
 
-    /// A server that begins a branch under a name that is taken probably replaces a lost one, and lacks its opt-outs and keys.
+    /// A server that begins a branch under a name that is taken probably replaces a lost one, and
+    /// lacks its opt-outs and keys.
     fn look_for_namesakes(&mut self, snapshots: &Snapshots, host: &str) -> Result<(), Refusal> {
         let agent = user::as_owner_of(self.state_dir, || state::agent(self.state_dir))?;
-        let continues = self.record.continues(self.state_dir).filter(|id| snapshots.find(id).is_some());
+        let continues = self
+            .record
+            .continues(self.state_dir)
+            .filter(|id| snapshots.find(id).is_some());
         let branch = snapshots.branch_for(&agent, continues, host);
 
         let namesakes = snapshots.namesakes(host);
         if snapshots.of(&branch).is_empty() && continues.is_none() {
             self.record.namesakes = namesakes;
         } else {
-            self.record.namesakes.retain(|name| namesakes.contains(name) && *name != branch);
+            self.record
+                .namesakes
+                .retain(|name| namesakes.contains(name) && *name != branch);
         }
 
         if let Some(advice) = self.record.advice_on_namesakes() {
@@ -179,15 +219,18 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Creates a repository only where this server has never had one. Otherwise it is a mount that is missing.
+    /// Creates a repository only where this server has never had one. Otherwise it is a mount that
+    /// is missing.
     fn open(&mut self, restic: &Restic) -> Result<Snapshots, Refusal> {
         let missing = match restic.open(self.cache()) {
             Err(refusal) if refusal.kind == Kind::NotFound => Refusal::unavailable(refusal.text),
             snapshots => return snapshots,
         };
         let is_known = self.record.may_have_used(&location(restic));
-        if let Some(folder) =
-            restic.0.folder().filter(|_| is_known || restic.is_on_local_disk(self.state_dir))
+        if let Some(folder) = restic
+            .0
+            .folder()
+            .filter(|_| is_known || restic.is_on_local_disk(self.state_dir))
         {
             let why = if is_known {
                 "no longer has the repository"
@@ -216,7 +259,11 @@ impl Run<'_> {
         branch: &str,
         number: u64,
     ) -> Result<(Snapshot, Snapshots), Refusal> {
-        let State { agent, digest, bytes } = state;
+        let State {
+            agent,
+            digest,
+            bytes,
+        } = state;
         let workspace = Workspace::with_room_for(bytes)?;
         backup::copy_all(
             self.state_dir,
@@ -240,11 +287,18 @@ impl Run<'_> {
         restic.store(&workspace, branch, &label, clock::wall_ms())?;
         drop(workspace);
         let snapshots = restic.snapshots(self.cache())?;
-        let stored = snapshots.of(branch).iter().find(|snapshot| snapshot.label == label).cloned();
+        let stored = snapshots
+            .of(branch)
+            .iter()
+            .find(|snapshot| snapshot.label == label)
+            .cloned();
         let stored = stored.ok_or_else(|| {
             Refusal::unavailable("the repository does not list the snapshot that was just stored")
         })?;
-        (self.say)(format!("Stored snapshot {} of the branch {branch}.", stored.short_id()));
+        (self.say)(format!(
+            "Stored snapshot {} of the branch {branch}.",
+            stored.short_id()
+        ));
         Ok((stored, snapshots))
     }
 
@@ -254,7 +308,10 @@ impl Run<'_> {
             restic.require_one_creator()?;
         }
 
-        (self.say)(format!("Read snapshot {} back. It is intact.", newest.short_id()));
+        (self.say)(format!(
+            "Read snapshot {} back. It is intact.",
+            newest.short_id()
+        ));
         if self.record.proven.replace(newest.id.clone()).is_none() {
             let secrets = restic.0.needed_for_restore();
             (self.say)(format!(
@@ -264,15 +321,27 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn expire(&mut self, restic: &Restic, snapshots: &Snapshots, branch: &str) -> Result<(), Refusal> {
+    fn expire(
+        &mut self,
+        restic: &Restic,
+        snapshots: &Snapshots,
+        branch: &str,
+    ) -> Result<(), Refusal> {
         let running_ms = self.record.time.read();
-        let mut expired =
-            snapshots.expired(branch, self.record.proven.as_deref().unwrap_or_default(), running_ms);
+        let mut expired = snapshots.expired(
+            branch,
+            self.record.proven.as_deref().unwrap_or_default(),
+            running_ms,
+        );
         // Unless another server has continued it since.
-        let merged = snapshots
-            .newest_of_each()
-            .find(|newest| Some(&newest.id) == self.record.merged.as_ref() && newest.branch != branch);
-        expired.extend(merged.into_iter().flat_map(|newest| snapshots.of(&newest.branch)));
+        let merged = snapshots.newest_of_each().find(|newest| {
+            Some(&newest.id) == self.record.merged.as_ref() && newest.branch != branch
+        });
+        expired.extend(
+            merged
+                .into_iter()
+                .flat_map(|newest| snapshots.of(&newest.branch)),
+        );
 
         if !expired.is_empty() {
             self.record.must_prune = true;

@@ -1,4 +1,5 @@
-//! A private folder for working copies, in memory if there is room. A run removes the folders that crashed runs have left.
+//! A private folder for working copies, in memory if there is room. A run removes the folders that
+//! crashed runs have left.
 
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -27,7 +28,11 @@ pub(super) struct Workspace {
 
 /// systemd empties the unit's runtime directory even after a kill.
 fn in_memory() -> Vec<PathBuf> {
-    std::env::var_os("RUNTIME_DIRECTORY").into_iter().map(PathBuf::from).chain(["/dev/shm".into()]).collect()
+    std::env::var_os("RUNTIME_DIRECTORY")
+        .into_iter()
+        .map(PathBuf::from)
+        .chain(["/dev/shm".into()])
+        .collect()
 }
 
 fn on_disk() -> PathBuf {
@@ -68,7 +73,9 @@ impl Workspace {
             // Another run can take it for abandoned until it is locked.
             let workspace =
                 File::open(&root).and_then(|lock| lock.lock().map(|()| Self { root, _lock: lock }));
-            match workspace.and_then(|workspace| fs::create_dir(workspace.contents()).map(|()| workspace)) {
+            match workspace
+                .and_then(|workspace| fs::create_dir(workspace.contents()).map(|()| workspace))
+            {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 workspace => return workspace,
             }
@@ -78,9 +85,9 @@ impl Workspace {
     pub(super) fn remove_abandoned() {
         let is_ours = |entry: &fs::DirEntry| {
             entry.file_name().to_string_lossy().starts_with(PREFIX)
-                && entry
-                    .metadata()
-                    .is_ok_and(|found| found.is_dir() && found.uid() == rustix::process::geteuid().as_raw())
+                && entry.metadata().is_ok_and(|found| {
+                    found.is_dir() && found.uid() == rustix::process::geteuid().as_raw()
+                })
         };
         for entry in in_memory()
             .into_iter()
@@ -93,7 +100,10 @@ impl Workspace {
             if let Ok(lock) = File::open(entry.path())
                 && lock.try_lock().is_ok()
             {
-                drop(Self { root: entry.path(), _lock: lock });
+                drop(Self {
+                    root: entry.path(),
+                    _lock: lock,
+                });
             }
         }
     }
@@ -125,8 +135,12 @@ impl Drop for Workspace {
 
 fn available_memory() -> u64 {
     let text = fs::read_to_string("/proc/meminfo").unwrap_or_default();
-    let kib = text
-        .lines()
-        .find_map(|line| line.strip_prefix("MemAvailable:")?.trim().strip_suffix(" kB")?.parse::<u64>().ok());
+    let kib = text.lines().find_map(|line| {
+        line.strip_prefix("MemAvailable:")?
+            .trim()
+            .strip_suffix(" kB")?
+            .parse::<u64>()
+            .ok()
+    });
     kib.unwrap_or(0) << 10
 }

@@ -1,4 +1,5 @@
-//! Applies the [`rules`] to the two restored files, before they take the place of the replaced ones.
+//! Applies the [`rules`] to the two restored files, before they take the place of the replaced
+//! ones.
 
 use std::path::{Path, PathBuf};
 
@@ -18,7 +19,8 @@ use crate::store::outbox::{OWN, suppress};
 use crate::store::restore::rules::{self, Rule, Table};
 use crate::store::restore::{attach_replaced, count_rows, drop_triggers, is_later_state, salvage};
 
-/// A sound copy of what is readable in a file that is being replaced. It is deleted when it is dropped.
+/// A sound copy of what is readable in a file that is being replaced. It is deleted when it is
+/// dropped.
 pub(super) struct Replaced {
     path: PathBuf,
     name: String,
@@ -40,14 +42,24 @@ impl Replaced {
         restored: &Path,
         report: &mut Restored,
     ) -> Result<Option<Self>, Refusal> {
-        let (name, path) = (database.name.as_str(), db::beside(&database.path, ".replaced"));
+        let (name, path) = (
+            database.name.as_str(),
+            db::beside(&database.path, ".replaced"),
+        );
         remove(&path)?;
-        let mut replaced = Self { path, name: name.to_owned(), is_intact: true, is_current: true };
+        let mut replaced = Self {
+            path,
+            name: name.to_owned(),
+            is_intact: true,
+            is_current: true,
+        };
         let copied = db::check_file(&database.path).and_then(|()| {
             salvage::copy_readable(&database.path, &replaced.path)
                 .map_err(|error| DbError::new(&database.path, error))
         });
-        let Some(damage) = report.unless_unreadable(name, copied)? else { return Ok(None) };
+        let Some(damage) = report.unless_unreadable(name, copied)? else {
+            return Ok(None);
+        };
         if let Some(tables) = damage {
             replaced.is_intact = false;
             // The format version may be among the lost rows.
@@ -57,11 +69,16 @@ impl Replaced {
             }
             report.unread.push(match tables.is_empty() {
                 true => format!("{name} is damaged, but all of its rows were read"),
-                false => format!("{name} is damaged, and rows may be missing from: {}", tables.join(", ")),
+                false => format!(
+                    "{name} is damaged, and rows may be missing from: {}",
+                    tables.join(", ")
+                ),
             });
         }
-        let migrated =
-            database.store.migrate(&mut db::open(&replaced.path, Use::Application)?, &database.path);
+        let migrated = database.store.migrate(
+            &mut db::open(&replaced.path, Use::Application)?,
+            &database.path,
+        );
         replaced.is_current = report.unless_unreadable(name, migrated)?.is_some();
         Ok(Some(replaced))
     }
@@ -72,12 +89,19 @@ impl Replaced {
 }
 
 impl Restored {
-    /// Notes that something could not be read. A full disk or a missing permission, however, is no reason to go on without it.
-    fn unless_unreadable<T>(&mut self, what: &str, result: Result<T, DbError>) -> Result<Option<T>, DbError> {
+    /// Notes that something could not be read. A full disk or a missing permission, however, is no
+    /// reason to go on without it.
+    fn unless_unreadable<T>(
+        &mut self,
+        what: &str,
+        result: Result<T, DbError>,
+    ) -> Result<Option<T>, DbError> {
         let why = match result {
             Ok(value) => return Ok(Some(value)),
             Err(DbError::Missing(_)) => "it does not exist".to_owned(),
-            Err(DbError::Unusable { reason, .. }) => reason.split(". ").next().unwrap_or_default().to_owned(),
+            Err(DbError::Unusable { reason, .. }) => {
+                reason.split(". ").next().unwrap_or_default().to_owned()
+            }
             Err(DbError::Sqlite { source, .. })
                 if source.sqlite_error_code() != Some(ErrorCode::DiskFull) =>
             {
@@ -106,7 +130,9 @@ pub(super) fn opt_outs(
     }
     if let Some(old) = from_inbox {
         let copied = suppress::rows::merge_index(&restored, &old.open()?).map_err(failed);
-        report.opt_outs += report.unless_unreadable("the opt-outs in inbox.db", copied)?.unwrap_or(0);
+        report.opt_outs += report
+            .unless_unreadable("the opt-outs in inbox.db", copied)?
+            .unwrap_or(0);
     }
     Ok(())
 }
@@ -159,10 +185,13 @@ pub(super) fn inbox(
         return Ok(false);
     }
     let ours = Identity::read(path)?;
-    let theirs = report.unless_unreadable("the identity of inbox.db", Identity::read(&replaced.path))?;
+    let theirs =
+        report.unless_unreadable("the identity of inbox.db", Identity::read(&replaced.path))?;
     let failed = |error| DbError::new(path, error);
     let mut restored = Inbox::open(path)?;
-    restored.attach_for_merge(&replaced.path, outbox).map_err(failed)?;
+    restored
+        .attach_for_merge(&replaced.path, outbox)
+        .map_err(failed)?;
     let witness = Witness::open_to_read(state_dir).ok();
     let confirmed = theirs.as_ref().filter(|theirs| {
         replaced.is_intact
@@ -173,10 +202,14 @@ pub(super) fn inbox(
     });
     let trust = Trust {
         is_confirmed: confirmed.is_some(),
-        is_same_agent: theirs.as_ref().is_some_and(|theirs| theirs.agent == ours.agent),
+        is_same_agent: theirs
+            .as_ref()
+            .is_some_and(|theirs| theirs.agent == ours.agent),
         continues_backup: confirmed.is_some_and(|theirs| theirs.agent == ours.agent),
         is_same_move: ours.moved_from.is_some()
-            && theirs.as_ref().is_some_and(|theirs| theirs.moved_from == ours.moved_from),
+            && theirs
+                .as_ref()
+                .is_some_and(|theirs| theirs.moved_from == ours.moved_from),
     };
     let is_newer = theirs.as_ref().is_some_and(|theirs| {
         // Damage can take the highest row ids, from which messages are counted.
@@ -185,7 +218,9 @@ pub(super) fn inbox(
     });
 
     let has_followed = trust.continues_backup
-        || Fact::FormerAgent.is_true_of(&replaced.open()?, &ours.agent).unwrap_or(false);
+        || Fact::FormerAgent
+            .is_true_of(&replaced.open()?, &ours.agent)
+            .unwrap_or(false);
 
     let turn = restored.begin(clock::wall_ms(), "").map_err(failed)?;
     let sources_before = inbox::sources(&turn).map_err(failed)?;
@@ -207,20 +242,33 @@ pub(super) fn inbox(
         report.messages += merged.unwrap_or(0);
         is_complete &= merged.is_some();
     }
-    let sources = inbox::sources(&turn).map_err(failed)?.into_iter().map(|source| source.name);
-    report.sources = sources.filter(|name| sources_before.iter().all(|known| known.name != *name)).collect();
+    let sources = inbox::sources(&turn)
+        .map_err(failed)?
+        .into_iter()
+        .map(|source| source.name);
+    report.sources = sources
+        .filter(|name| sources_before.iter().all(|known| known.name != *name))
+        .collect();
     report.is_confirmed = trust.continues_backup && is_complete;
     let covers_backup = confirmed.is_some() && is_complete && has_followed;
     if let Some(theirs) = &theirs {
-        let own = MissingPeriod::read(&turn).map_err(failed)?.filter(|_| !covers_backup);
-        turn.set_missing_period(MissingPeriod::union(own, theirs.missing)).map_err(failed)?;
+        let own = MissingPeriod::read(&turn)
+            .map_err(failed)?
+            .filter(|_| !covers_backup);
+        turn.set_missing_period(MissingPeriod::union(own, theirs.missing))
+            .map_err(failed)?;
         // The merged messages have other row ids.
         if theirs.adopted_up_to > ours.adopted_up_to {
             turn.note_lost_history().map_err(failed)?;
         }
     }
     match confirmed.filter(|_| is_complete) {
-        Some(Identity { agent, turn: number, complete_after_ms, .. }) => {
+        Some(Identity {
+            agent,
+            turn: number,
+            complete_after_ms,
+            ..
+        }) => {
             let (agent, continues_backup) = (agent.clone(), trust.continues_backup);
             Witnessed {
                 agent,
@@ -254,15 +302,25 @@ pub(super) fn outbox(
     attach_replaced(&restored, &replaced.path).map_err(failed)?;
     let mut tx = restored.transaction().map_err(failed)?;
     let triggers = drop_triggers(&tx).map_err(failed)?;
-    let (is_newer, rows_before) = (is_later_state(&tx).unwrap_or(false), count_rows(&tx).map_err(failed)?);
+    let (is_newer, rows_before) = (
+        is_later_state(&tx).unwrap_or(false),
+        count_rows(&tx).map_err(failed)?,
+    );
     for table in tables {
-        let merged =
-            tx.savepoint().and_then(|step| table.rule.apply(&step, is_newer).and_then(|()| step.commit()));
+        let merged = tx.savepoint().and_then(|step| {
+            table
+                .rule
+                .apply(&step, is_newer)
+                .and_then(|()| step.commit())
+        });
         report.unless_unreadable(
             &format!("the table {} of {}", table.name, replaced.name),
             merged.map_err(failed),
         )?;
     }
     report.outbox_rows += count_rows(&tx).map_err(failed)? - rows_before;
-    triggers.create_again(&tx).and_then(|()| tx.commit()).map_err(failed)
+    triggers
+        .create_again(&tx)
+        .and_then(|()| tx.commit())
+        .map_err(failed)
 }

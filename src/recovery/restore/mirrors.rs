@@ -1,4 +1,5 @@
-//! Restores the mirrors of a backup. A mirror that the backup lacks stays as it is, and `adopt` takes it over.
+//! Restores the mirrors of a backup. A mirror that the backup lacks stays as it is, and `adopt`
+//! takes it over.
 
 use std::path::{Path, PathBuf};
 
@@ -30,7 +31,13 @@ pub(super) fn merge(mirror: &Database, new: &Path, report: &mut Restored) -> Res
     if !mirror.path.exists() {
         return Ok(());
     }
-    let Some(old) = Replaced::read(mirror, new, report)? else { return Ok(()) };
-    let tables = Vec::from_iter(rules::OUTBOX.iter().chain(rules::MIRROR.iter().filter(|_| old.is_intact)));
+    let Some(old) = Replaced::read(mirror, new, report)? else {
+        return Ok(());
+    };
+    let tables = Vec::from_iter(
+        rules::OUTBOX
+            .iter()
+            .chain(rules::MIRROR.iter().filter(|_| old.is_intact)),
+    );
     Ok(merge::outbox(new, &old, &tables, report)?)
 }

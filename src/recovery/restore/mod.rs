@@ -1,6 +1,8 @@
-//! `restore`: puts the databases of a backup in place, merged with all that is still readable in the files that they replace.
+//! `restore`: puts the databases of a backup in place, merged with all that is still readable in
+//! the files that they replace.
 //!
-//! Everything happens in copies beside the databases. Only the last step replaces a file, so an interrupted restore can be repeated.
+//! Everything happens in copies beside the databases. Only the last step replaces a file, so an
+//! interrupted restore can be repeated.
 
 mod merge;
 mod mirrors;
@@ -35,21 +37,35 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     let contents = user::as_caller(|| Contents::check(state_dir, folder, databases))?;
     let [new_outbox, new_inbox] = &copy_backup(folder, databases, &contents)?;
     let mirrors = mirrors::copy_backup(state_dir, folder, contents.mirrors)?;
-    for Database { path, .. } in databases.iter().chain(mirrors.iter().map(|(mirror, _)| mirror)) {
+    for Database { path, .. } in databases
+        .iter()
+        .chain(mirrors.iter().map(|(mirror, _)| mirror))
+    {
         check_unused(path)?;
     }
 
-    let mut report =
-        Restored { is_new_server: databases.iter().all(|one| !one.path.exists()), ..Restored::default() };
+    let mut report = Restored {
+        is_new_server: databases.iter().all(|one| !one.path.exists()),
+        ..Restored::default()
+    };
     report.lacks_outbox = !contents.has_outbox;
-    let (old_outbox, old_inbox) =
-        (Replaced::read(outbox, new_outbox, &mut report)?, Replaced::read(inbox, new_inbox, &mut report)?);
+    let (old_outbox, old_inbox) = (
+        Replaced::read(outbox, new_outbox, &mut report)?,
+        Replaced::read(inbox, new_inbox, &mut report)?,
+    );
     let mark = FinalMark::read(&db::open(new_inbox, Use::Reading)?)?;
-    let retirement = old_inbox.as_ref().and_then(|old| Retirement::read(&old.open().ok()?).ok()?);
-    merge::opt_outs(new_outbox, [old_outbox.as_ref(), old_inbox.as_ref()], &mut report)?;
+    let retirement = old_inbox
+        .as_ref()
+        .and_then(|old| Retirement::read(&old.open().ok()?).ok()?);
+    merge::opt_outs(
+        new_outbox,
+        [old_outbox.as_ref(), old_inbox.as_ref()],
+        &mut report,
+    )?;
     report.is_final = mark.is_some();
     match mark.zip(retirement) {
-        // A final backup has all that the retired files know, also when the agent moves back from the server that it had moved to.
+        // A final backup has all that the retired files know, also when the agent moves back from
+        // the server that it had moved to.
         Some((mark, retired))
             if mark.retirement.agent == retired.agent && mark.retirement.turn >= retired.turn =>
         {
@@ -62,7 +78,9 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
             old_outbox.as_ref().map_or(Ok(()), |old| {
                 merge::outbox(new_outbox, old, &Vec::from_iter(rules::OUTBOX), &mut report)
             })?;
-            mirrors.iter().try_for_each(|(mirror, new)| mirrors::merge(mirror, new, &mut report))?;
+            mirrors
+                .iter()
+                .try_for_each(|(mirror, new)| mirrors::merge(mirror, new, &mut report))?;
             // Only a plain `adopt` reads the statuses of these rows.
             if report.outbox_rows > 0 && !is_complete {
                 FinalMark::remove(&db::open(new_inbox, Use::Application)?)?;
@@ -72,14 +90,18 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     }
 
     // A read-only connection would leave its `-wal` and `-shm` behind.
-    report.missing = MissingPeriod::after_adopt(&db::open(new_inbox, Use::Application)?, clock::wall_ms())?;
+    report.missing =
+        MissingPeriod::after_adopt(&db::open(new_inbox, Use::Application)?, clock::wall_ms())?;
 
     report.missing_sources = unreadable::steps_for_all(&db::open(new_inbox, Use::Application)?)?;
 
-    // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last, because it shows `adopt` that all are.
+    // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last,
+    // because it shows `adopt` that all are.
     let mirrors = mirrors.iter().map(|(mirror, new)| (mirror, new));
-    for (Database { path, mode, .. }, new) in
-        [(inbox, new_inbox)].into_iter().chain(mirrors).chain([(outbox, new_outbox)])
+    for (Database { path, mode, .. }, new) in [(inbox, new_inbox)]
+        .into_iter()
+        .chain(mirrors)
+        .chain([(outbox, new_outbox)])
     {
         put_in_place(new, path, *mode)?;
         let _ = kill::point("restore-one-in-place");
@@ -95,9 +117,16 @@ struct Contents {
 
 impl Contents {
     /// Fails unless this release can open each of the backup's files.
-    fn check(state_dir: &Path, folder: &Path, [outbox, inbox]: &[Database; 2]) -> Result<Self, Refusal> {
+    fn check(
+        state_dir: &Path,
+        folder: &Path,
+        [outbox, inbox]: &[Database; 2],
+    ) -> Result<Self, Refusal> {
         if !folder.join(&inbox.name).exists()
-            && let Some(latest) = rotation::with_manifest(folder).unwrap_or_default().into_iter().max()
+            && let Some(latest) = rotation::with_manifest(folder)
+                .unwrap_or_default()
+                .into_iter()
+                .max()
         {
             let text = format!(
                 "{} contains dated backups. Name one of them, such as {}",
@@ -107,7 +136,11 @@ impl Contents {
             return Err(Refusal::new(Kind::NotFound, text));
         }
 
-        let open = |one: &Database| one.store.open(&folder.join(&one.name), Use::Reading).map(drop);
+        let open = |one: &Database| {
+            one.store
+                .open(&folder.join(&one.name), Use::Reading)
+                .map(drop)
+        };
         open(inbox)?;
         let has_outbox = folder.join(&outbox.name).exists();
         if has_outbox {
@@ -115,7 +148,10 @@ impl Contents {
         }
         let mirrors = backup::mirrors(state_dir, folder)?;
         mirrors.iter().try_for_each(open)?;
-        Ok(Self { has_outbox, mirrors })
+        Ok(Self {
+            has_outbox,
+            mirrors,
+        })
     }
 }
 
@@ -124,7 +160,9 @@ fn copy_file(folder: &Path, database: &Database, new: &Path) -> Result<(), Refus
     remove(new)?;
     let original = user::as_caller(|| Original::open(&folder.join(&database.name)))?;
     original.copy_rows(new)?;
-    database.store.migrate(&mut db::open(new, Use::Application)?, new)?;
+    database
+        .store
+        .migrate(&mut db::open(new, Use::Application)?, new)?;
     Ok(())
 }
 
@@ -135,7 +173,9 @@ fn copy_backup(
     contents: &Contents,
 ) -> Result<[PathBuf; 2], Refusal> {
     let [outbox, inbox] = databases;
-    let copies = databases.each_ref().map(|database| db::beside(&database.path, ".new"));
+    let copies = databases
+        .each_ref()
+        .map(|database| db::beside(&database.path, ".new"));
     copy_file(folder, inbox, &copies[1])?;
     if contents.has_outbox {
         copy_file(folder, outbox, &copies[0])?;
@@ -144,9 +184,16 @@ fn copy_backup(
     }
 
     // A replica has not been marked by `backup`.
-    mark_as_backup(&copies[0], &copies[1], "inbox.db was restored from a backup")?;
-    pair(&db::open(&copies[0], Use::Application)?, &db::open(&copies[1], Use::Application)?)
-        .map_err(|error| DbError::new(&copies[1], error))?;
+    mark_as_backup(
+        &copies[0],
+        &copies[1],
+        "inbox.db was restored from a backup",
+    )?;
+    pair(
+        &db::open(&copies[0], Use::Application)?,
+        &db::open(&copies[1], Use::Application)?,
+    )
+    .map_err(|error| DbError::new(&copies[1], error))?;
     Ok(copies)
 }
 
@@ -165,9 +212,12 @@ fn make_outbox(path: &Path, inbox: &Path) -> Result<(), Refusal> {
     Ok(FinalMark::remove(&inbox)?)
 }
 
-/// Fails while a program has the database open, because its later writes would be lost. A damaged database counts as unused.
+/// Fails while a program has the database open, because its later writes would be lost. A damaged
+/// database counts as unused.
 fn check_unused(path: &Path) -> Result<(), Refusal> {
-    let Ok(database) = db::open(path, Use::Application) else { return Ok(()) };
+    let Ok(database) = db::open(path, Use::Application) else {
+        return Ok(());
+    };
     match db::whole_file::leave_wal_mode(&database).map_err(|error| DbError::new(path, error)) {
         Err(DbError::Locked { holder, .. }) => Err(Refusal::try_again(format!(
             "{} is in use{holder}. Stop the programs that have it open, Litestream too, then try again",

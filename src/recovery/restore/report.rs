@@ -34,7 +34,9 @@ impl Restored {
     pub(crate) fn in_words(&self, zone: &TimeZone) -> String {
         let mut lines = vec![match self.is_new_server {
             true => "Restored the databases.".to_owned(),
-            false => "Restored. The previous databases were kept, with .old- in their names.".to_owned(),
+            false => {
+                "Restored. The previous databases were kept, with .old- in their names.".to_owned()
+            }
         }];
         lines.extend(self.kept());
         if self.is_confirmed {
@@ -44,13 +46,18 @@ impl Restored {
             );
         }
         let unread = self.unread.iter().filter(|_| !self.is_new_server);
-        lines.extend(unread.map(|what| format!("Could not read all of the previous files: {what}.")));
+        lines.extend(
+            unread.map(|what| format!("Could not read all of the previous files: {what}.")),
+        );
         if self.lacks_outbox {
             lines.push(
-                "The backup has no outbox.db, so it lacks the messages that had not been ingested.".into(),
+                "The backup has no outbox.db, so it lacks the messages that had not been ingested."
+                    .into(),
             );
         }
-        let missing = self.missing.filter(|_| !self.is_final && !self.is_confirmed);
+        let missing = self
+            .missing
+            .filter(|_| !self.is_final && !self.is_confirmed);
         if missing.is_none() && !self.has_all_opt_outs {
             lines.push("Opt-outs newer than the backup may be missing. Check `onceward suppress list` before you continue.".into());
         }
@@ -93,8 +100,14 @@ impl Restored {
             .into_iter()
             .filter(|(count, ..)| *count > 0)
             .map(|(count, one, many)| words::count(count, one, many));
-        let kept = Vec::from_iter(counts.chain(self.sources.iter().map(|name| format!("the source {name}"))));
-        (!kept.is_empty())
-            .then(|| format!("Kept from them what is newer than the backup: {}.", kept.join(", ")))
+        let kept = Vec::from_iter(
+            counts.chain(self.sources.iter().map(|name| format!("the source {name}"))),
+        );
+        (!kept.is_empty()).then(|| {
+            format!(
+                "Kept from them what is newer than the backup: {}.",
+                kept.join(", ")
+            )
+        })
     }
 }

@@ -65,10 +65,13 @@ pub enum StartError {
 }
 
 impl Agent {
-    /// Starts all threads. Without `sends` there are no workers: messages are ingested but not sent.
+    /// Starts all threads. Without `sends` there are no workers: messages are ingested but not
+    /// sent.
     pub fn start(settings: &Settings, sends: bool) -> Result<Self, StartError> {
         if sends && !settings.with_secrets {
-            return Err(StartError::Settings("the settings were loaded without their secrets".into()));
+            return Err(StartError::Settings(
+                "the settings were loaded without their secrets".into(),
+            ));
         }
         let mut parts = Parts::new(settings, sends).map_err(StartError::Settings)?;
         let state_dir = &settings.agent.state_dir;
@@ -97,8 +100,11 @@ impl Agent {
         let opt_outs = Arc::new(OptOutList::new(&sqlite::own_path(state_dir)));
         opt_outs.head()?;
         let wakers = Wakers::default();
-        let rules =
-            Rules { policy: parts.policy.clone(), opt_outs: opt_outs.clone(), retry: settings.retry.clone() };
+        let rules = Rules {
+            policy: parts.policy.clone(),
+            opt_outs: opt_outs.clone(),
+            retry: settings.retry.clone(),
+        };
         let queues = std::mem::take(&mut parts.queues);
         let (dispatcher, to_dispatcher) =
             Dispatcher::start(inbox, settings, rules, queues, sends, wakers.clone())?;
@@ -117,7 +123,8 @@ impl Agent {
             services: Arc::new(Mutex::new(services)),
         };
 
-        // The agent owns each thread from its start, so an error below stops them all before the lock is released.
+        // The agent owns each thread from its start, so an error below stops them all before the
+        // lock is released.
         let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
         let (background_runs, stop) = bounded(0);
         let mut agent = Self {
@@ -137,10 +144,15 @@ impl Agent {
             agent.start_services(parts, &opt_outs, stop.clone())?;
         }
         let stop_relays = stop.clone();
-        agent.background.push(spawn("maintenance", move || maintenance.run(&stop))?);
-        agent.background.push(spawn("relays", move || relays.run(&stop_relays))?);
+        agent
+            .background
+            .push(spawn("maintenance", move || maintenance.run(&stop))?);
+        agent
+            .background
+            .push(spawn("relays", move || relays.run(&stop_relays))?);
         if sends {
-            let alerts = Alerts::start(settings, &agent.to_dispatcher).map_err(StartError::Settings)?;
+            let alerts =
+                Alerts::start(settings, &agent.to_dispatcher).map_err(StartError::Settings)?;
             agent.reloader.services().alerts = Some(alerts);
         }
         Ok(agent)
@@ -158,7 +170,9 @@ impl Agent {
 
         if let Some(readers) = self.readers.clone() {
             let reloader = self.reloader.clone();
-            self.background.push(spawn("secrets", move || reloader.watch_secrets(&readers, &stop))?);
+            self.background.push(spawn("secrets", move || {
+                reloader.watch_secrets(&readers, &stop)
+            })?);
         }
         Ok(())
     }
@@ -188,7 +202,10 @@ impl Drop for Agent {
         // From here on every reload is refused, so the lock below is soon free.
         self.to_dispatcher.send(Event::Stop);
         let mut services = self.reloader.services();
-        let (settings, workers) = (services.settings.clone(), std::mem::take(&mut services.workers));
+        let (settings, workers) = (
+            services.settings.clone(),
+            std::mem::take(&mut services.workers),
+        );
         let (mut alerts, event_webhook) = (services.alerts.take(), services.event_webhook.take());
         drop(services);
         alerts.iter_mut().for_each(Alerts::stop);
@@ -196,7 +213,9 @@ impl Drop for Agent {
         // Commits the last outcomes before the relays' final write-back.
         let _ = self.to_dispatcher.write(|_| Ok(()));
         self.background_runs = None;
-        self.background.drain(..).for_each(|thread| drop(thread.join()));
+        self.background
+            .drain(..)
+            .for_each(|thread| drop(thread.join()));
         drop(alerts);
         if let Some(webhook) = event_webhook {
             webhook.stop();
@@ -218,12 +237,14 @@ impl Drop for Agent {
 fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     let outbox_path = sqlite::own_path(state_dir);
     let mut outbox = OUTBOX.open(&outbox_path, Use::Application)?;
-    let inbox =
-        Inbox::open(&inbox::path(state_dir)).inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
-    // The relay repeats this and reports errors. Litestream starts after us, and makes a full copy if it finds the WAL truncated.
+    let inbox = Inbox::open(&inbox::path(state_dir))
+        .inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
+    // The relay repeats this and reports errors. Litestream starts after us, and makes a full copy
+    // if it finds the WAL truncated.
     let _ = db::wal::try_make_durable(&mut outbox);
     match OUTBOX.migrate(&mut outbox, &outbox_path) {
-        // The relay works with every version, so a producer's long transaction need not keep the agent down.
+        // The relay works with every version, so a producer's long transaction need not keep the
+        // agent down.
         Err(error @ DbError::Locked { .. }) => {
             log::warn!("{error}. It is migrated when the lock is released")
         }
@@ -233,16 +254,21 @@ fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     Ok(inbox)
 }
 
-/// The dispatcher would otherwise send queued messages before a relay has seen the drift. Shared outboxes wait for their relay anyway.
+/// The dispatcher would otherwise send queued messages before a relay has seen the drift. Shared
+/// outboxes wait for their relay anyway.
 fn suspend_drifted_sources(inbox: &Inbox, state_dir: &Path) -> Result<(), DbError> {
     let has_drifted = |path: &str| {
         SourceKind::of(path) == SourceKind::File
             && sqlite::drift::inspect(&state_dir.join(path))
                 .is_ok_and(|drift| drift.stops_sending() || drift.was_repaired)
     };
-    inbox.suspend_drifted(has_drifted).map_err(|error| DbError::new(inbox.path(), error))
+    inbox
+        .suspend_drifted(has_drifted)
+        .map_err(|error| DbError::new(inbox.path(), error))
 }
 
 fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {
-    std::thread::Builder::new().name(name.chars().take(15).collect()).spawn(work)
+    std::thread::Builder::new()
+        .name(name.chars().take(15).collect())
+        .spawn(work)
 }

@@ -1,4 +1,5 @@
-//! Builds all that depends on the settings and can fail, before a start or a reload changes anything.
+//! Builds all that depends on the settings and can fail, before a start or a reload changes
+//! anything.
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -41,28 +42,53 @@ impl Parts {
         for destination in &settings.destinations {
             let queries = adapters::build(destination)
                 .map_err(|why| format!("[[destination]] {}: {why}", destination.name))?;
-            let fetcher = Arc::new(Fetcher::with_queries(destination, queries.clone(), exchange.clone()));
+            let fetcher = Arc::new(Fetcher::with_queries(
+                destination,
+                queries.clone(),
+                exchange.clone(),
+            ));
             let (sender, jobs) = unbounded();
-            queues.push(Workers { vendor: queries.clone(), jobs: Some(sender) });
-            destinations.push(DestinationParts { vendor: queries, fetcher, jobs });
+            queues.push(Workers {
+                vendor: queries.clone(),
+                jobs: Some(sender),
+            });
+            destinations.push(DestinationParts {
+                vendor: queries,
+                fetcher,
+                jobs,
+            });
         }
         if sends {
             Alerts::validate(&settings.alert)?;
         }
         let webhook = settings.events.webhook.as_ref().filter(|_| sends);
-        let endpoint = webhook.map(Endpoint::new).transpose().map_err(|why| format!("[events]: {why}"))?;
-        Ok(Self { policy: Arc::new(Policy::new(settings)), queues, endpoint, destinations })
+        let endpoint = webhook
+            .map(Endpoint::new)
+            .transpose()
+            .map_err(|why| format!("[events]: {why}"))?;
+        Ok(Self {
+            policy: Arc::new(Policy::new(settings)),
+            queues,
+            endpoint,
+            destinations,
+        })
     }
 
-    /// The workers run until their queue is dropped. Those that have started are in `threads` even after an error.
+    /// The workers run until their queue is dropped. Those that have started are in `threads` even
+    /// after an error.
     pub(super) fn start_workers(
         &self,
         dispatcher: &ToDispatcher,
         opt_outs: &Arc<OptOutList>,
         threads: &mut Vec<JoinHandle<()>>,
     ) -> Result<(), StartError> {
-        for (at, (settings, parts)) in
-            self.policy.settings().destinations.iter().zip(&self.destinations).enumerate()
+        for (at, (settings, parts)) in self
+            .policy
+            .settings()
+            .destinations
+            .iter()
+            .zip(&self.destinations)
+            .enumerate()
         {
             for _ in 0..settings.threads {
                 let worker = Worker {
@@ -87,7 +113,9 @@ impl Parts {
     ) -> Arc<RelayContext> {
         let settings = self.policy.settings();
         let named = settings.destinations.iter().zip(&self.destinations);
-        let vendors = named.map(|(settings, parts)| (settings.name.clone(), parts.vendor.clone())).collect();
+        let vendors = named
+            .map(|(settings, parts)| (settings.name.clone(), parts.vendor.clone()))
+            .collect();
         Arc::new(RelayContext {
             intake: Intake {
                 routes: settings.routes.clone(),
@@ -99,7 +127,11 @@ impl Parts {
             state_dir: settings.agent.state_dir.clone(),
             wiped_after: settings.retention.bodies,
             poll: settings.relay.poll,
-            enough: settings.destinations.iter().map(|one| (one.name.clone(), one.soon())).collect(),
+            enough: settings
+                .destinations
+                .iter()
+                .map(|one| (one.name.clone(), one.soon()))
+                .collect(),
         })
     }
 }

@@ -1,5 +1,6 @@
-//! Runs one relay per row of the table `source` and per mirror of a removed source, and none while the inbox waits for `adopt`. The table is polled, so a command's changes
-//! take effect without a restart.
+//! Runs one relay per row of the table `source` and per mirror of a removed source, and none while
+//! the inbox waits for `adopt`. The table is polled, so a command's changes take effect without a
+//! restart.
 
 use std::path::PathBuf;
 use std::thread::JoinHandle;
@@ -66,7 +67,10 @@ impl Relays {
         let health = self.dispatcher.health.clone();
         loop {
             if let Some(Err(error)) = health.guard(Thread::Relay, || self.follow()) {
-                health.report(Thread::Relay, format!("cannot start or stop relays: {error}"));
+                health.report(
+                    Thread::Relay,
+                    format!("cannot start or stop relays: {error}"),
+                );
             }
             if channel::stops_within(stop, POLL_EVERY) {
                 return end(self.running);
@@ -74,16 +78,22 @@ impl Relays {
         }
     }
 
-    /// The names of the outbox files to serve. If the table cannot be read, [`Self::run`] reports that.
+    /// The names of the outbox files to serve. If the table cannot be read, [`Self::run`] reports
+    /// that.
     pub(super) fn files(&self) -> Vec<String> {
         let (sources, _) = self.read().unwrap_or_default();
-        let files = sources.into_iter().filter(|source| source.kind() == SourceKind::File);
+        let files = sources
+            .into_iter()
+            .filter(|source| source.kind() == SourceKind::File);
         files.map(|source| source.name).collect()
     }
 
     fn follow(&mut self) -> Result<(), StartError> {
         let (listed, agent) = self.read().map_err(|error| {
-            StartError::Db(crate::store::db::DbError::new(&inbox::path(&self.state_dir), error))
+            StartError::Db(crate::store::db::DbError::new(
+                &inbox::path(&self.state_dir),
+                error,
+            ))
         })?;
         let (stay, go) = std::mem::take(&mut self.running)
             .into_iter()
@@ -118,11 +128,21 @@ impl Relays {
         let rows = inbox::sources(&self.inbox)?;
         let removed = files::of_removed(&self.state_dir, &rows);
         let source = |row: inbox::SourceState| match row.kind() {
-            SourceKind::Shared => Source { path: row.path.into(), name: row.name },
-            SourceKind::File => Source { path: self.state_dir.join(row.path), name: row.name },
+            SourceKind::Shared => Source {
+                path: row.path.into(),
+                name: row.name,
+            },
+            SourceKind::File => Source {
+                path: self.state_dir.join(row.path),
+                name: row.name,
+            },
         };
         Ok((
-            rows.into_iter().map(source).chain(removed).filter(|source| self.can_serve(source)).collect(),
+            rows.into_iter()
+                .map(source)
+                .chain(removed)
+                .filter(|source| self.can_serve(source))
+                .collect(),
             agent,
         ))
     }
@@ -131,7 +151,10 @@ impl Relays {
     fn can_serve(&self, source: &Source) -> bool {
         let context = self.context.get();
         let settings = context.intake.policy.settings();
-        let is_listed = settings.sources.iter().any(|listed| listed.name == source.name);
+        let is_listed = settings
+            .sources
+            .iter()
+            .any(|listed| listed.name == source.name);
         source.kind() == SourceKind::File || settings.with_secrets && is_listed
     }
 
@@ -141,10 +164,22 @@ impl Relays {
         agent: &str,
         waker: &Waker,
     ) -> Result<Box<dyn Outbox>, StartError> {
-        if let Some(shared) = settings.sources.iter().find(|shared| shared.name == source.name) {
-            return Ok(outbox::shared::connect(shared)?.into_outbox(agent, settings, waker.clone()));
+        if let Some(shared) = settings
+            .sources
+            .iter()
+            .find(|shared| shared.name == source.name)
+        {
+            return Ok(outbox::shared::connect(shared)?.into_outbox(
+                agent,
+                settings,
+                waker.clone(),
+            ));
         }
-        Ok(Box::new(SqliteOutbox::new(source.clone(), agent, waker.clone())))
+        Ok(Box::new(SqliteOutbox::new(
+            source.clone(),
+            agent,
+            waker.clone(),
+        )))
     }
 
     fn start(&self, source: Source, agent: &str) -> Result<Running, StartError> {
@@ -152,26 +187,37 @@ impl Relays {
         let context = self.context.get();
         let outbox = Self::open(context.intake.policy.settings(), &source, agent, &waker)?;
         let inbox = Inbox::reopen_reader(&inbox::path(&self.state_dir), &self.inbox_place)?;
-        let relay =
-            Relay::new(source.clone(), outbox, waker.clone(), inbox, context).following(self.context.clone());
+        let relay = Relay::new(source.clone(), outbox, waker.clone(), inbox, context)
+            .following(self.context.clone());
         let (dispatcher, name) = (self.dispatcher.clone(), source.name.clone());
         let thread = spawn("relay", move || {
-            if dispatcher.health.guard(Thread::Relay, || relay.run()).is_none() {
+            if dispatcher
+                .health
+                .guard(Thread::Relay, || relay.run())
+                .is_none()
+            {
                 show_failure(&dispatcher, name, CRASHED);
             }
         })?;
-        Ok(Running { source, waker, thread })
+        Ok(Running {
+            source,
+            waker,
+            thread,
+        })
     }
 }
 
 /// Marks a source as TROUBLE until a new relay has completed a round.
 fn show_failure(dispatcher: &ToDispatcher, source: String, cause: &str) {
     let reason = ReasonCode::Internal.with(format_args!("its relay failed: {cause}"));
-    let _ = dispatcher
-        .write(move |turn| turn.show_source(&source, SourceCondition::Trouble.as_str(), Some(&reason)));
+    let _ = dispatcher.write(move |turn| {
+        turn.show_source(&source, SourceCondition::Trouble.as_str(), Some(&reason))
+    });
 }
 
 fn end(relays: Vec<Running>) {
     relays.iter().for_each(|relay| relay.waker.stop());
-    relays.into_iter().for_each(|relay| drop(relay.thread.join()));
+    relays
+        .into_iter()
+        .for_each(|relay| drop(relay.thread.join()));
 }

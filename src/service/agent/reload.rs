@@ -1,4 +1,5 @@
-//! Applies new settings to a running agent. The lock, the dispatcher, the relays and the listeners stay; workers and alerts are replaced.
+//! Applies new settings to a running agent. The lock, the dispatcher, the relays and the listeners
+//! stay; workers and alerts are replaced.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -34,7 +35,8 @@ pub(super) struct Services {
 }
 
 impl Services {
-    /// Starts, redirects or stops the event webhook. One that stays keeps its thread, so that it repeats no event.
+    /// Starts, redirects or stops the event webhook. One that stays keeps its thread, so that it
+    /// repeats no event.
     pub(super) fn set_event_endpoint(
         &mut self,
         endpoint: Option<Endpoint>,
@@ -44,9 +46,14 @@ impl Services {
             (Some(endpoint), Some(webhook)) => webhook.endpoint.set(Arc::new(endpoint)),
             (Some(endpoint), None) => {
                 let inbox = Inbox::open_reader(&inbox::path(&self.settings.agent.state_dir))?;
-                self.event_webhook = Some(EventWebhook::start(endpoint, inbox, dispatcher.clone())?);
+                self.event_webhook =
+                    Some(EventWebhook::start(endpoint, inbox, dispatcher.clone())?);
             }
-            (None, _) => self.event_webhook.take().into_iter().for_each(EventWebhook::stop),
+            (None, _) => self
+                .event_webhook
+                .take()
+                .into_iter()
+                .for_each(EventWebhook::stop),
         }
         Ok(())
     }
@@ -80,21 +87,26 @@ impl Reloader {
         self.services.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reads the settings file and all secrets, and applies them. Returns the changed keys that need a restart.
+    /// Reads the settings file and all secrets, and applies them. Returns the changed keys that
+    /// need a restart.
     pub(crate) fn reload(&self) -> Result<Vec<&'static str>, ReloadError> {
         let mut services = self.services();
         let running = services.settings.clone();
-        let result = Settings::load_with_secrets(&running.file_as_named).map_err(ReloadError::from).and_then(
-            |mut settings| {
+        let result = Settings::load_with_secrets(&running.file_as_named)
+            .map_err(ReloadError::from)
+            .and_then(|mut settings| {
                 let need_restart = settings.keep_fixed_keys_of(&running);
                 self.apply(&mut services, settings).map(|()| need_restart)
-            },
-        );
+            });
         match &result {
-            Err(ReloadError::Invalid(error)) => {
-                self.dispatcher.reloads.set_settings_error(Some(error.outline()))
-            }
-            Err(ReloadError::Unusable(why)) => self.dispatcher.reloads.set_settings_error(Some(why.clone())),
+            Err(ReloadError::Invalid(error)) => self
+                .dispatcher
+                .reloads
+                .set_settings_error(Some(error.outline())),
+            Err(ReloadError::Unusable(why)) => self
+                .dispatcher
+                .reloads
+                .set_settings_error(Some(why.clone())),
             Err(ReloadError::NotNow(_)) => {}
             Ok(_) | Err(ReloadError::Incomplete(_)) => {
                 self.dispatcher.reloads.set_settings_error(None);
@@ -104,7 +116,8 @@ impl Reloader {
         result
     }
 
-    /// Applies the secrets of closed destinations if they have changed, as after a password was corrected.
+    /// Applies the secrets of closed destinations if they have changed, as after a password was
+    /// corrected.
     pub(crate) fn reread_secrets(&self, inbox: &Connection) {
         let rows = inbox::destinations(inbox).unwrap_or_default().into_iter();
         let closed: Vec<String> = rows
@@ -117,7 +130,9 @@ impl Reloader {
         let mut services = self.services();
         if let Some(settings) = services.settings.with_current_secrets(&closed) {
             match self.apply(&mut services, settings) {
-                Ok(()) => log::info!("a secret of a closed destination has changed, and is now in use"),
+                Ok(()) => {
+                    log::info!("a secret of a closed destination has changed, and is now in use")
+                }
                 Err(error) => log::debug!("a changed secret is not in use yet: {error}"),
             }
         }
@@ -126,9 +141,9 @@ impl Reloader {
     /// Runs until the sender of `stop` is dropped.
     pub(super) fn watch_secrets(&self, readers: &Pool, stop: &Receiver<()>) {
         while !channel::stops_within(stop, REREAD_SECRETS_EVERY) {
-            self.dispatcher
-                .health
-                .guard(Thread::Maintenance, || readers.get().map(|inbox| self.reread_secrets(&inbox)));
+            self.dispatcher.health.guard(Thread::Maintenance, || {
+                readers.get().map(|inbox| self.reread_secrets(&inbox))
+            });
         }
     }
 
@@ -140,15 +155,27 @@ impl Reloader {
         parts
             .start_workers(dispatcher, &opt_outs, &mut workers)
             .map_err(|error| ReloadError::NotNow(error.to_string()))?;
-        let (current, context) = (self.relay_context.clone(), parts.relay_context(dispatcher, &opt_outs));
+        let (current, context) = (
+            self.relay_context.clone(),
+            parts.relay_context(dispatcher, &opt_outs),
+        );
         let on_switch = Box::new(move || current.set(context));
-        let reload =
-            Reload { settings: settings.clone(), policy: parts.policy, workers: parts.queues, on_switch };
-        dispatcher.reload(reload).map_err(|why| ReloadError::NotNow(why.to_string()))?;
+        let reload = Reload {
+            settings: settings.clone(),
+            policy: parts.policy,
+            workers: parts.queues,
+            on_switch,
+        };
+        dispatcher
+            .reload(reload)
+            .map_err(|why| ReloadError::NotNow(why.to_string()))?;
 
         services.settings = settings;
-        std::mem::replace(&mut services.workers, workers).into_iter().for_each(|worker| drop(worker.join()));
-        // Waits for the turn that records the new settings, which the alerts and the event webhook read.
+        std::mem::replace(&mut services.workers, workers)
+            .into_iter()
+            .for_each(|worker| drop(worker.join()));
+        // Waits for the turn that records the new settings, which the alerts and the event webhook
+        // read.
         let _ = dispatcher.write(|_| Ok(()));
         services.alerts = None; // first, so that the new threads load the final history
         let alerts = Alerts::start(&services.settings, dispatcher).map_err(StartError::Settings);

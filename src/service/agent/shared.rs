@@ -22,11 +22,15 @@ pub(super) fn prepare(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbEr
     apply_pauses(inbox, settings)
 }
 
-/// Applies `pause --all-servers`. Messages from local outboxes need no lease, and would be sent before a relay has read the pause.
+/// Applies `pause --all-servers`. Messages from local outboxes need no lease, and would be sent
+/// before a relay has read the pause.
 fn apply_pauses(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbError> {
     for source in &settings.sources {
         // The relay reports a failure, and tries again.
-        let Ok(Some(found)) = shared::connect(source)?.with_patience(TIMEOUT).pause_orders("") else {
+        let Ok(Some(found)) = shared::connect(source)?
+            .with_patience(TIMEOUT)
+            .pause_orders("")
+        else {
             continue;
         };
         if found.orders.iter().any(|order| order.is_paused) {

@@ -1,4 +1,5 @@
-//! The alert about a start that has failed. It uses the last settings that worked, because the current ones may be the cause.
+//! The alert about a start that has failed. It uses the last settings that worked, because the
+//! current ones may be the cause.
 
 use std::path::Path;
 use std::time::Duration;
@@ -18,11 +19,13 @@ pub(super) const HEADLINE: &str = "The agent cannot start";
 /// At boot, the network may come up after the agent.
 const RETRY_FOR: Duration = Duration::from_secs(30);
 
-/// `why` must quote no value from the settings. `is_retried` means that systemd will start the agent again within seconds.
+/// `why` must quote no value from the settings. `is_retried` means that systemd will start the
+/// agent again within seconds.
 pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     let current = Settings::salvage(path);
     let state_dir = &current.agent.state_dir;
-    // The service's user can write the copy of the settings, so root must not run its command or read its secrets.
+    // The service's user can write the copy of the settings, so root must not run its command or
+    // read its secrets.
     if user::become_owner_of(state_dir).is_err()
         || matches!(Lock::take(state_dir), Err(LockError::InUse { .. }))
     {
@@ -30,11 +33,18 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     }
     let now_ms = clock::wall_ms();
     let is_recent = |told_ms: i64| (now_ms - told_ms).abs() < clock::ms(REPEAT_EVERY);
-    if Failure::read(state_dir).is_some_and(|known| known.why == why && known.told_ms.is_some_and(is_recent))
+    if Failure::read(state_dir)
+        .is_some_and(|known| known.why == why && known.told_ms.is_some_and(is_recent))
     {
         return;
     }
-    let record = |told_ms| Failure { why: why.to_owned(), told_ms }.write(state_dir);
+    let record = |told_ms| {
+        Failure {
+            why: why.to_owned(),
+            told_ms,
+        }
+        .write(state_dir)
+    };
     if record(None).is_err() && is_retried {
         return; // without a record, every attempt would raise an alert
     }
@@ -50,12 +60,21 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
 fn tell(alert: &AlertSettings, line: &str) -> bool {
     // A webhook with an unreadable CA file must not silence the command.
     let mut hooks = Hook::all(alert)
-        .or_else(|_| Hook::all(&AlertSettings { webhook: None, ..alert.clone() }))
+        .or_else(|_| {
+            Hook::all(&AlertSettings {
+                webhook: None,
+                ..alert.clone()
+            })
+        })
         .unwrap_or_default();
     hooks.retain(|hook| !matches!(hook, Hook::Log));
     let ((_running, stop), mut is_told) = (bounded(0), false);
-    let end =
-        clock::mono() + if std::env::var_os("NOTIFY_SOCKET").is_some() { RETRY_FOR } else { Duration::ZERO };
+    let end = clock::mono()
+        + if std::env::var_os("NOTIFY_SOCKET").is_some() {
+            RETRY_FOR
+        } else {
+            Duration::ZERO
+        };
     loop {
         hooks.retain(|hook| match hook.tell(&[line], &stop) {
             Ok(()) => {

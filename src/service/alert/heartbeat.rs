@@ -1,5 +1,5 @@
-//! Calls `[alert] heartbeat` as long as the agent can send messages and deliver alerts, so that a monitor elsewhere notices a dead or
-//! cut-off server.
+//! Calls `[alert] heartbeat` as long as the agent can send messages and deliver alerts, so that a
+//! monitor elsewhere notices a dead or cut-off server.
 
 use std::sync::Arc;
 
@@ -29,13 +29,25 @@ pub(super) struct Monitor {
 impl Monitor {
     /// `None` without a heartbeat in the settings.
     pub(super) fn new(alert: &AlertSettings) -> Result<Option<Self>, String> {
-        alert.heartbeat.clone().map(|url| Ok(Self { client: hook::client(alert)?, url })).transpose()
+        alert
+            .heartbeat
+            .clone()
+            .map(|url| {
+                Ok(Self {
+                    client: hook::client(alert)?,
+                    url,
+                })
+            })
+            .transpose()
     }
 
-    /// Makes one GET request, which is what both Healthchecks and Uptime Kuma accept. An error never quotes the URL.
+    /// Makes one GET request, which is what both Healthchecks and Uptime Kuma accept. An error
+    /// never quotes the URL.
     pub(super) fn call(&self) -> Result<(), String> {
         if self.url.reveal().is_empty() {
-            return Err("its URL is a secret that only a running agent can read. Start the agent".into());
+            return Err(
+                "its URL is a secret that only a running agent can read. Start the agent".into(),
+            );
         }
         let answer = match self.client.get_once(self.url.reveal(), &[]).0 {
             Exchange::Answered(answer) => answer,
@@ -72,11 +84,19 @@ impl Heartbeat {
         loop {
             let now = clock::mono();
             if next <= now {
-                // While calls are withheld, look again soon, so that the monitor learns of the recovery.
+                // While calls are withheld, look again soon, so that the monitor learns of the
+                // recovery.
                 let has_called = self.dispatcher.health.guard(Thread::Alert, || self.beat());
-                next = now + if has_called == Some(true) { interval } else { interval.min(POLL_EVERY) };
+                next = now
+                    + if has_called == Some(true) {
+                        interval
+                    } else {
+                        interval.min(POLL_EVERY)
+                    };
             }
-            let wait = next.saturating_duration_since(clock::mono()).min(POLL_EVERY);
+            let wait = next
+                .saturating_duration_since(clock::mono())
+                .min(POLL_EVERY);
             if channel::stops_within(&self.stop, wait) {
                 return;
             }
@@ -87,9 +107,12 @@ impl Heartbeat {
         if !self.is_well() {
             return false;
         }
-        // The call has its own thread, so that a monitor that hangs delays neither a stop nor a reload.
+        // The call has its own thread, so that a monitor that hangs delays neither a stop nor a
+        // reload.
         let ((done, result), monitor) = (bounded(1), self.monitor.clone());
-        let _ = std::thread::Builder::new().name(NAME.into()).spawn(move || done.send(monitor.call()));
+        let _ = std::thread::Builder::new()
+            .name(NAME.into())
+            .spawn(move || done.send(monitor.call()));
         select! {
             recv(result) -> result => self.record(result.unwrap_or_else(|_| Err("the call could not be made".into()))),
             recv(self.stop) -> _ => {}
@@ -114,9 +137,16 @@ impl Heartbeat {
     /// Stores a failure, or its end, for the list of problems.
     fn record(&self, result: Result<(), String>) {
         let history = serde_json::json!({ "failure": result.as_ref().err() }).to_string();
-        let stored = self.inbox.get().ok().and_then(|inbox| inbox::heard(&inbox, NAME).ok()).flatten();
+        let stored = self
+            .inbox
+            .get()
+            .ok()
+            .and_then(|inbox| inbox::heard(&inbox, NAME).ok())
+            .flatten();
         if stored.as_ref() != Some(&history) && (stored.is_some() || result.is_err()) {
-            let _ = self.dispatcher.write(move |turn| turn.note_heard(NAME, &history));
+            let _ = self
+                .dispatcher
+                .write(move |turn| turn.note_heard(NAME, &history));
         }
     }
 }
@@ -124,20 +154,31 @@ impl Heartbeat {
 fn allow_sending(problems: &[Problem], settings: &Settings) -> bool {
     use ProblemKind::{FailingOver, OffsiteFailing, OptOutsInvalid, Paused};
     let has = |kind, name: &str| {
-        problems.iter().any(|one| one.kind == kind && Scope::parse(&one.subject).covers(name))
+        problems
+            .iter()
+            .any(|one| one.kind == kind && Scope::parse(&one.subject).covers(name))
     };
     let stops_messages = |problem: &Problem| {
         problem.severity == Severity::Critical
             && !matches!(problem.kind, OptOutsInvalid | OffsiteFailing)
-            && !problem.destination().is_some_and(|name| has(FailingOver, name) || has(Paused, name))
+            && !problem
+                .destination()
+                .is_some_and(|name| has(FailingOver, name) || has(Paused, name))
     };
-    !problems.iter().any(stops_messages) && !settings.destinations.iter().all(|one| has(Paused, &one.name))
+    !problems.iter().any(stops_messages)
+        && !settings
+            .destinations
+            .iter()
+            .all(|one| has(Paused, &one.name))
 }
 
 /// Whether every hook for alerts is failing. As long as one works, it reports the other.
 fn lose_alerts(problems: &[Problem], settings: &Settings) -> bool {
-    let is_failing =
-        |name| problems.iter().any(|one| one.kind == ProblemKind::AlertHookFailing && one.subject == name);
+    let is_failing = |name| {
+        problems
+            .iter()
+            .any(|one| one.kind == ProblemKind::AlertHookFailing && one.subject == name)
+    };
     let mut hooks = hook_names(settings).filter(|name| *name != NAME).peekable();
     hooks.peek().is_some() && hooks.all(is_failing)
 }

@@ -17,7 +17,8 @@ use crate::settings::proxy;
 
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_EVERY: Duration = Duration::from_millis(50);
-/// Time for a running command to finish when the agent stops. If it is killed, its alert is repeated after the restart.
+/// Time for a running command to finish when the agent stops. If it is killed, its alert is
+/// repeated after the restart.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The program gets nothing else of the agent's environment, which may hold secrets.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -46,12 +47,18 @@ pub struct DeliveryError {
 
 impl DeliveryError {
     fn transient(reason: impl Into<String>) -> Self {
-        Self { reason: reason.into(), is_permanent: false, retry_after: None }
+        Self {
+            reason: reason.into(),
+            is_permanent: false,
+            retry_after: None,
+        }
     }
 
     fn from_response(response: &Answer) -> Self {
         let status = response.status;
-        let code = SLACK_ERRORS.iter().find(|code| code.as_bytes() == response.body.trim_ascii());
+        let code = SLACK_ERRORS
+            .iter()
+            .find(|code| code.as_bytes() == response.body.trim_ascii());
         let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
         Self {
             reason: format!("the webhook returned status {status}{code}"),
@@ -72,7 +79,8 @@ pub enum Hook {
     Log,
     /// A Slack-compatible webhook and its URL.
     Webhook(Box<Client>, Secret),
-    /// A command line and its timeout. The command reads the alert from standard input, like `mail`.
+    /// A command line and its timeout. The command reads the alert from standard input, like
+    /// `mail`.
     Command(Vec<String>, Duration),
 }
 
@@ -104,9 +112,14 @@ impl Hook {
             lines.iter().for_each(|line| log::error!("alert: {line}"));
             return Ok(());
         }
-        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let text =
-            format!("Onceward on {host}:\n{}\nRun `onceward status` on that host.\n", lines.join("\n"));
+        let host = rustix::system::uname()
+            .nodename()
+            .to_string_lossy()
+            .into_owned();
+        let text = format!(
+            "Onceward on {host}:\n{}\nRun `onceward status` on that host.\n",
+            lines.join("\n")
+        );
         match self {
             Self::Log => Ok(()),
             Self::Webhook(client, url) => post(client, url.reveal(), &text),
@@ -136,16 +149,33 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
         ));
     }
     // Slack's only control characters.
-    let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+    let text = text
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;");
     let body = serde_json::json!({ "text": text }).to_string();
-    match client.post_once(url, &[("Content-Type", "application/json")], body.as_bytes()).0 {
+    match client
+        .post_once(
+            url,
+            &[("Content-Type", "application/json")],
+            body.as_bytes(),
+        )
+        .0
+    {
         Exchange::Answered(answer) if (200..300).contains(&answer.status) => Ok(()),
         Exchange::Answered(answer) => Err(DeliveryError::from_response(&answer)),
         // The status decides, even if the body is cut off or too long.
-        Exchange::Unknown { status: Some(200..300), .. } => Ok(()),
+        Exchange::Unknown {
+            status: Some(200..300),
+            ..
+        } => Ok(()),
         Exchange::Unknown { status, reason } => {
             let reason = reason::detail(&reason).to_owned();
-            Err(DeliveryError { reason, is_permanent: status.is_some_and(is_permanent), retry_after: None })
+            Err(DeliveryError {
+                reason,
+                is_permanent: status.is_some_and(is_permanent),
+                retry_after: None,
+            })
         }
         Exchange::NotSent { reason, .. } => Err(DeliveryError::transient(reason::detail(&reason))),
     }
@@ -156,7 +186,8 @@ const PIPE_BYTES_MIN: usize = 4_096;
 
 fn run(words: &[String], timeout: Duration, text: &str, stop: &Receiver<()>) -> Result<(), String> {
     let cannot_start = |error| format!("cannot start {}: {error}", words[0]);
-    // A write after the command has exited raises SIGPIPE, which would end `check --alerts`. So fill the pipe first.
+    // A write after the command has exited raises SIGPIPE, which would end `check --alerts`. So
+    // fill the pipe first.
     let (reader, mut writer) = std::io::pipe().map_err(cannot_start)?;
     let (head, rest) = text.as_bytes().split_at(text.len().min(PIPE_BYTES_MIN));
     writer.write_all(head).map_err(cannot_start)?;

@@ -1,5 +1,6 @@
-//! Deduplicates a hook's alerts. A problem is reported when it begins, daily while it lasts, and when it is resolved, but at most once per
-//! interval. An alert stays pending until it is delivered.
+//! Deduplicates a hook's alerts. A problem is reported when it begins, daily while it lasts, and
+//! when it is resolved, but at most once per interval. An alert stays pending until it is
+//! delivered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -90,26 +91,45 @@ impl Memory {
 
     /// Adds the summary of an outage, unless that outage has been added before.
     pub fn add_summary(&mut self, began_ms: i64, line: String) {
-        if self.last_outage_ms.replace(began_ms) != Some(began_ms) && self.summaries.len() < SUMMARIES_MAX {
+        if self.last_outage_ms.replace(began_ms) != Some(began_ms)
+            && self.summaries.len() < SUMMARIES_MAX
+        {
             self.summaries.push(line);
         }
     }
 
     /// The alerts that are due. `lasting` must list every ongoing problem.
-    pub fn news(&mut self, lasting: &[Lasting], interval: Duration, now: Instant, now_ms: i64) -> Vec<News> {
+    pub fn news(
+        &mut self,
+        lasting: &[Lasting],
+        interval: Duration,
+        now: Instant,
+        now_ms: i64,
+    ) -> Vec<News> {
         let mut news = Vec::new();
         let is_quiet = |known: Option<&Known>| {
             let told_ms = known.and_then(|known| known.told_ms);
             told_ms.is_none_or(|told_ms| (now_ms - told_ms).abs() >= ms(interval))
         };
-        for (what, known) in self.known.iter().filter(|(_, known)| known.untold > 0 && is_quiet(Some(known)))
+        for (what, known) in self
+            .known
+            .iter()
+            .filter(|(_, known)| known.untold > 0 && is_quiet(Some(known)))
         {
-            let messages = if known.untold == 1 { "message" } else { "messages" };
+            let messages = if known.untold == 1 {
+                "message"
+            } else {
+                "messages"
+            };
             let mut line = format!("{what}: {} {messages}", known.untold);
             if !known.meaning.is_empty() {
                 line += &format!(". {}{}", known.meaning, known.examples);
             }
-            news.push(News { what: what.clone(), line, lasts: false });
+            news.push(News {
+                what: what.clone(),
+                line,
+                lasts: false,
+            });
         }
         if is_quiet(self.known.get(OUTAGE)) {
             news.extend(self.summaries.iter().map(|line| News {
@@ -118,18 +138,32 @@ impl Memory {
                 lasts: false,
             }));
         }
-        let known_to_last = self.known.iter().filter(|(_, known)| known.lasts).map(|(what, _)| what);
-        let all: BTreeSet<String> =
-            known_to_last.chain(lasting.iter().map(|one| &one.what)).cloned().collect();
+        let known_to_last = self
+            .known
+            .iter()
+            .filter(|(_, known)| known.lasts)
+            .map(|(what, _)| what);
+        let all: BTreeSet<String> = known_to_last
+            .chain(lasting.iter().map(|one| &one.what))
+            .cloned()
+            .collect();
         self.differs.retain(|what, _| all.contains(what));
         for what in all {
-            let (known, lasts) = (self.known.get(&what), lasting.iter().find(|one| one.what == what));
+            let (known, lasts) = (
+                self.known.get(&what),
+                lasting.iter().find(|one| one.what == what),
+            );
             if known.is_some_and(|known| known.lasts) == lasts.is_some() {
                 self.differs.remove(&what);
-                let silent_ms =
-                    known.and_then(|known| known.told_ms).map_or(0, |told_ms| (now_ms - told_ms).abs());
+                let silent_ms = known
+                    .and_then(|known| known.told_ms)
+                    .map_or(0, |told_ms| (now_ms - told_ms).abs());
                 if let Some(one) = lasts.filter(|_| silent_ms >= ms(REPEAT_EVERY.max(interval))) {
-                    news.push(News { line: format!("Not resolved: {what}: {}", one.why), what, lasts: true });
+                    news.push(News {
+                        line: format!("Not resolved: {what}: {}", one.why),
+                        what,
+                        lasts: true,
+                    });
                 }
                 continue;
             }
@@ -137,10 +171,18 @@ impl Memory {
             let elapsed = now.saturating_duration_since(since);
             match lasts {
                 Some(one) if elapsed >= one.after && is_quiet(known) => {
-                    news.push(News { line: format!("{what}: {}", one.why), what, lasts: true });
+                    news.push(News {
+                        line: format!("{what}: {}", one.why),
+                        what,
+                        lasts: true,
+                    });
                 }
                 None if elapsed >= RESOLVED_AFTER => {
-                    news.push(News { line: format!("Resolved: {what}"), what, lasts: false });
+                    news.push(News {
+                        line: format!("Resolved: {what}"),
+                        what,
+                        lasts: false,
+                    });
                 }
                 _ => {}
             }
@@ -163,7 +205,9 @@ impl Memory {
             };
         }
         self.known.retain(|_, known| {
-            let is_recent = known.told_ms.is_some_and(|told_ms| (now_ms - told_ms).abs() < ms(interval));
+            let is_recent = known
+                .told_ms
+                .is_some_and(|told_ms| (now_ms - told_ms).abs() < ms(interval));
             known.untold > 0 || known.lasts || is_recent
         });
     }
@@ -197,13 +241,30 @@ mod tests {
             (1_050, 0, false, true, &["Resolved: gateway is closed"]),
             (1_060, 0, true, true, &[]),
             (1_100, 0, true, true, &[]), // reported only 160 s ago
-            (1_840, 1, true, true, &["ERROR: 1 message", "gateway is closed: no connection"]),
+            (
+                1_840,
+                1,
+                true,
+                true,
+                &["ERROR: 1 message", "gateway is closed: no connection"],
+            ),
             (88_239, 0, true, true, &[]),
-            (88_240, 0, true, true, &["Not resolved: gateway is closed: no connection"]), // a day later
+            (
+                88_240,
+                0,
+                true,
+                true,
+                &["Not resolved: gateway is closed: no connection"],
+            ), // a day later
             (88_245, 0, true, true, &[]),
         ] {
             if messages > 0 {
-                memory.add("ERROR".into(), messages, String::new(), &Examples::default());
+                memory.add(
+                    "ERROR".into(),
+                    messages,
+                    String::new(),
+                    &Examples::default(),
+                );
             }
             let now_ms = 1_000 * second;
             let now = begin + Duration::from_secs(second as u64);
@@ -216,7 +277,10 @@ mod tests {
             // Simulates a restart, but keeps the timers in `differs`.
             let differs = std::mem::take(&mut memory.differs);
             let text = serde_json::to_string(&memory).expect("JSON");
-            memory = Memory { differs, ..serde_json::from_str(&text).expect("the same") };
+            memory = Memory {
+                differs,
+                ..serde_json::from_str(&text).expect("the same")
+            };
         }
     }
 }

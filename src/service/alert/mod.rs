@@ -1,7 +1,9 @@
-//! Alerts operators to failed or stuck messages, grouped by cause, and to ongoing problems. Alerts contain no recipient or message text.
+//! Alerts operators to failed or stuck messages, grouped by cause, and to ongoing problems. Alerts
+//! contain no recipient or message text.
 //!
-//! Each hook has its own thread and history, so one that hangs blocks no other, and undelivered alerts are retried. An alert that a webhook
-//! rejects permanently is logged instead, and the hook is reported as failing.
+//! Each hook has its own thread and history, so one that hangs blocks no other, and undelivered
+//! alerts are retried. An alert that a webhook rejects permanently is logged instead, and the hook
+//! is reported as failing.
 
 mod failed_start;
 mod heartbeat;
@@ -69,14 +71,18 @@ impl Alerts {
                 hook,
             });
         }
-        // Load all histories before any thread starts, or a new hook would skip what the log has just reported. After a failure, the thread
-        // loads its own.
+        // Load all histories before any thread starts, or a new hook would skip what the log has
+        // just reported. After a failure, the thread loads its own.
         if let Ok(inbox) = inbox.get() {
-            notifiers.iter_mut().for_each(|notifier| drop(notifier.load_memory(&inbox)));
+            notifiers
+                .iter_mut()
+                .for_each(|notifier| drop(notifier.load_memory(&inbox)));
         }
         let mut threads = Vec::new();
         for notifier in notifiers {
-            let thread = std::thread::Builder::new().name("alert".into()).spawn(|| notifier.run());
+            let thread = std::thread::Builder::new()
+                .name("alert".into())
+                .spawn(|| notifier.run());
             threads.push(thread.map_err(|error| error.to_string())?);
         }
         if let Some(monitor) = Monitor::new(&settings.alert)? {
@@ -87,15 +93,24 @@ impl Alerts {
                 inbox,
                 stop: stopped,
             };
-            let thread = std::thread::Builder::new().name("alert".into()).spawn(|| heartbeat.run());
+            let thread = std::thread::Builder::new()
+                .name("alert".into())
+                .spawn(|| heartbeat.run());
             threads.push(thread.map_err(|error| error.to_string())?);
         }
-        Ok(Self { stop: Some(stop), threads })
+        Ok(Self {
+            stop: Some(stop),
+            threads,
+        })
     }
 
-    /// Fails if these settings would make [`Alerts::start`] fail, for example because of an unreadable CA file.
+    /// Fails if these settings would make [`Alerts::start`] fail, for example because of an
+    /// unreadable CA file.
     pub(crate) fn validate(alert: &AlertSettings) -> Result<(), String> {
-        Hook::all(alert).and_then(|_| Monitor::new(alert)).map(drop).map_err(|why| format!("[alert]: {why}"))
+        Hook::all(alert)
+            .and_then(|_| Monitor::new(alert))
+            .map(drop)
+            .map_err(|why| format!("[alert]: {why}"))
     }
 
     /// Asks the threads to stop. Dropping `self` waits for them.
@@ -107,7 +122,9 @@ impl Alerts {
 impl Drop for Alerts {
     fn drop(&mut self) {
         self.stop();
-        self.threads.drain(..).for_each(|thread| drop(thread.join()));
+        self.threads
+            .drain(..)
+            .for_each(|thread| drop(thread.join()));
     }
 }
 
@@ -134,7 +151,10 @@ struct Notifier {
 impl Notifier {
     fn run(mut self) {
         loop {
-            self.dispatcher.health.clone().guard(Thread::Alert, || self.round());
+            self.dispatcher
+                .health
+                .clone()
+                .guard(Thread::Alert, || self.round());
             if channel::stops_within(&self.stop, POLL_EVERY) {
                 return;
             }
@@ -150,7 +170,11 @@ impl Notifier {
                 one.what != UNREADABLE && known.iter().all(|problem| problem.headline != one.what)
             });
             let state_dir = &self.settings.agent.state_dir;
-            self.problems.extend(known.iter().filter_map(|one| ongoing::alert(one, state_dir)));
+            self.problems.extend(
+                known
+                    .iter()
+                    .filter_map(|one| ongoing::alert(one, state_dir)),
+            );
             self.problems.push(Lasting {
                 what: UNREADABLE.into(),
                 why: error.to_string(),
@@ -189,9 +213,15 @@ impl Notifier {
             }
             let (troubles, seen) = inbox::explained_trouble(&inbox, self.memory.seen)?;
             self.memory.seen = seen;
-            let is_wanted =
-                |group: &Explained| group.trouble.status != Status::Failed || self.settings.alert.failed;
-            for Explained { trouble, code, examples } in troubles.into_iter().filter(is_wanted) {
+            let is_wanted = |group: &Explained| {
+                group.trouble.status != Status::Failed || self.settings.alert.failed
+            };
+            for Explained {
+                trouble,
+                code,
+                examples,
+            } in troubles.into_iter().filter(is_wanted)
+            {
                 self.memory.add(
                     words::headline(&self.settings, &trouble),
                     trouble.count,
@@ -202,15 +232,26 @@ impl Notifier {
             if let Some(outages) = &mut self.outages {
                 outages.follow(&self.settings, &inbox, &self.dispatcher)?;
             }
-            let problems =
-                Survey::new(&self.settings, &inbox, Some(&self.dispatcher)).all(&inbox::sources(&inbox)?)?;
-            if let Some(summary) = problems.iter().find(|one| one.kind == ProblemKind::OutageEnded) {
-                self.memory.add_summary(summary.since_ms, format!("{}. {}", summary.what(), summary.action));
+            let problems = Survey::new(&self.settings, &inbox, Some(&self.dispatcher))
+                .all(&inbox::sources(&inbox)?)?;
+            if let Some(summary) = problems
+                .iter()
+                .find(|one| one.kind == ProblemKind::OutageEnded)
+            {
+                self.memory.add_summary(
+                    summary.since_ms,
+                    format!("{}. {}", summary.what(), summary.action),
+                );
             }
-            let is_this_hook =
-                |one: &&Problem| one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name();
+            let is_this_hook = |one: &&Problem| {
+                one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name()
+            };
             let alert = |one| ongoing::alert(one, &self.settings.agent.state_dir);
-            self.problems = problems.iter().filter(|one| !is_this_hook(one)).filter_map(alert).collect();
+            self.problems = problems
+                .iter()
+                .filter(|one| !is_this_hook(one))
+                .filter_map(alert)
+                .collect();
             if let Some(recorder) = &mut self.recorder {
                 recorder.record(&problems, &inbox, &self.dispatcher)?;
             }
@@ -220,7 +261,11 @@ impl Notifier {
     }
 
     fn deliver(&mut self) {
-        let (now, now_ms, interval) = (clock::mono(), clock::wall_ms(), self.settings.alert.interval);
+        let (now, now_ms, interval) = (
+            clock::mono(),
+            clock::wall_ms(),
+            self.settings.alert.interval,
+        );
         let news = self.memory.news(&self.problems, interval, now, now_ms);
         let rejected = self.memory.rejected;
         if news.is_empty() && rejected == 0 {
@@ -232,7 +277,11 @@ impl Notifier {
         }
         let missed = (rejected > 0)
             .then(|| format!("Earlier alerts that this webhook rejected: {rejected}. See the log"));
-        let lines: Vec<&str> = news.iter().map(|news| news.line.as_str()).chain(missed.as_deref()).collect();
+        let lines: Vec<&str> = news
+            .iter()
+            .map(|news| news.line.as_str())
+            .chain(missed.as_deref())
+            .collect();
         match self.hook.tell(&lines, &self.stop) {
             Ok(()) => {
                 self.memory.heard(&news, interval, now_ms);
@@ -250,9 +299,13 @@ impl Notifier {
         let (name, reason) = (self.hook.name(), &error.reason);
         let next_step = if error.is_permanent {
             for one in news {
-                log::error!("[alert] {name}: {reason}. Not delivered, and not retried: {}", one.line);
+                log::error!(
+                    "[alert] {name}: {reason}. Not delivered, and not retried: {}",
+                    one.line
+                );
             }
-            self.memory.heard(news, self.settings.alert.interval, now_ms);
+            self.memory
+                .heard(news, self.settings.alert.interval, now_ms);
             self.memory.rejected += news.len();
             "Rejected alerts are in the log. Fix the webhook, then run `onceward reload`"
         } else {
@@ -270,20 +323,30 @@ impl Notifier {
 
     /// After a failure, the next round retries.
     fn store_memory(&mut self) {
-        let Some(stored) = &mut self.stored else { return };
+        let Some(stored) = &mut self.stored else {
+            return;
+        };
         let memory = serde_json::to_string(&self.memory).unwrap_or_default();
         if memory != *stored {
             let (name, text) = (self.hook.name(), memory.clone());
-            if self.dispatcher.write(move |turn| turn.note_heard(name, &text)).is_ok() {
+            if self
+                .dispatcher
+                .write(move |turn| turn.note_heard(name, &text))
+                .is_ok()
+            {
                 *stored = memory;
             }
         }
     }
 }
 
-/// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A restored or copied state leaves
-/// the heartbeat alone, because a call would hide the death of the original.
-pub fn try_hooks(settings: &Settings, mut found: impl FnMut(&str, Result<(), String>)) -> Result<(), String> {
+/// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A
+/// restored or copied state leaves the heartbeat alone, because a call would hide the death of the
+/// original.
+pub fn try_hooks(
+    settings: &Settings,
+    mut found: impl FnMut(&str, Result<(), String>),
+) -> Result<(), String> {
     let (_stop, stopped) = bounded(0);
     for hook in Hook::all(&settings.alert)? {
         let result = hook.tell(&["This is a test alert. No action is needed"], &stopped);
@@ -291,8 +354,13 @@ pub fn try_hooks(settings: &Settings, mut found: impl FnMut(&str, Result<(), Str
     }
     if let Some(monitor) = Monitor::new(&settings.alert)? {
         let inbox = inbox::Inbox::open_reader(&inbox::path(&settings.agent.state_dir));
-        let is_copy = inbox.is_ok_and(|inbox| inbox::needs_adopt(&inbox).is_ok_and(|why| why.is_some()));
-        let result = if is_copy { Err("not called until `onceward adopt`".into()) } else { monitor.call() };
+        let is_copy =
+            inbox.is_ok_and(|inbox| inbox::needs_adopt(&inbox).is_ok_and(|why| why.is_some()));
+        let result = if is_copy {
+            Err("not called until `onceward adopt`".into())
+        } else {
+            monitor.call()
+        };
         found(heartbeat::NAME, result);
     }
     Ok(())

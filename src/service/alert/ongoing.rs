@@ -13,20 +13,23 @@ use crate::service::offsite::{Record, Step};
 
 /// Brief outages of vendors, outboxes and hooks are normal.
 const GRACE: Duration = Duration::from_secs(30);
-/// Longer than the ten minutes after which an unsynchronised clock is trusted, than an ordinary backup or report reads, and
-/// than it takes to correct a typo.
+/// Longer than the ten minutes after which an unsynchronised clock is trusted, than an ordinary
+/// backup or report reads, and than it takes to correct a typo.
 const SLOW: Duration = Duration::from_secs(15 * 60);
 /// Vendors keep reports and opt-outs for some days.
 const POLLS: Duration = Duration::from_secs(3_600);
-/// After a boot, the timer makes up for a missed backup within a quarter of an hour, and the backup takes time.
+/// After a boot, the timer makes up for a missed backup within a quarter of an hour, and the backup
+/// takes time.
 const CATCH_UP: Duration = Duration::from_secs(3_600);
 
-/// `None` if the problem is not reported as an ongoing one. The headline identifies an alert in the stored history, so it must be stable.
+/// `None` if the problem is not reported as an ongoing one. The headline identifies an alert in the
+/// stored history, so it must be stable.
 pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     use ProblemKind::*;
     let after = match problem.kind {
-        NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait | FailingOver | Late
-        | HtmlResponses | SourceDrift | RowsMissed | OptOutsInvalid | BalanceLow => Duration::ZERO,
+        NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait
+        | FailingOver | Late | HtmlResponses | SourceDrift | RowsMissed | OptOutsInvalid
+        | BalanceLow => Duration::ZERO,
         // In a crash loop, a run may deliver the alert and die before it has stored that.
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,
@@ -37,7 +40,8 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         // After a boot, the timer catches up by then.
         OffsiteOverdue => SLOW,
         InboxUnwritable | OutboxMoved => POLL_EVERY,
-        DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => GRACE,
+        DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing
+        | EventWebhookFailing => GRACE,
         ClockUntrusted | WalBlocked | SettingsInvalid => SLOW,
         NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => POLLS,
         // A new installation gets as long for its first backup as an old one for its next.
@@ -47,11 +51,15 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         {
             CATCH_UP
         }
-        // Each new message is counted by its cause instead. Those that need a decision are recalled after a day.
+        // Each new message is counted by its cause instead. Those that need a decision are recalled
+        // after a day.
         UnknownOutcome | Held | Parked | ToCall
             if clock::wall_ms() - problem.since_ms >= clock::ms(REPEAT_EVERY) =>
         {
-            let what = format!("Messages have needed attention for over a day ({})", problem.kind.as_str());
+            let what = format!(
+                "Messages have needed attention for over a day ({})",
+                problem.kind.as_str()
+            );
             return Some(Lasting {
                 what,
                 why: format!("{}. {}", problem.headline, problem.action),
@@ -65,10 +73,15 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         Stopping | NotRunning | Paused | Throttled | SandboxVendor => return None,
         BackupMissing | FallbackIncomplete => return None,
     };
-    Some(Lasting { what: problem.headline.clone(), why: problem.explanation(), after })
+    Some(Lasting {
+        what: problem.headline.clone(),
+        why: problem.explanation(),
+        after,
+    })
 }
 
-/// Whether a failed step of the off-site copy is not overdue yet, so that the next run can make up for it.
+/// Whether a failed step of the off-site copy is not overdue yet, so that the next run can make up
+/// for it.
 fn may_be_an_outage(problem: &Problem, state_dir: &Path) -> bool {
     let step = match problem.subject.as_str() {
         "copy" => Step::Copy,

@@ -5,19 +5,33 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::NewTrouble;
 
-/// Such as `ERROR at gateway, no answer within 15 s`. Omits an unknown destination, whose name comes from an application and could contain
-/// anything.
+/// Such as `ERROR at gateway, no answer within 15 s`. Omits an unknown destination, whose name
+/// comes from an application and could contain anything.
 pub(super) fn headline(settings: &Settings, trouble: &NewTrouble) -> String {
-    let NewTrouble { status, destination, cause, .. } = trouble;
+    let NewTrouble {
+        status,
+        destination,
+        cause,
+        ..
+    } = trouble;
     let is_known = settings.destination(destination).is_some();
-    let place = if is_known { format!(" at {destination}") } else { String::new() };
+    let place = if is_known {
+        format!(" at {destination}")
+    } else {
+        String::new()
+    };
     if *status == Status::Sent {
         return format!("Undelivered{place}");
     }
-    if cause.is_empty() { format!("{status}{place}") } else { format!("{status}{place}, {cause}") }
+    if cause.is_empty() {
+        format!("{status}{place}")
+    } else {
+        format!("{status}{place}, {cause}")
+    }
 }
 
-/// The consequence and the cause. A reason's own detail can quote the application, so only its code is explained.
+/// The consequence and the cause. A reason's own detail can quote the application, so only its code
+/// is explained.
 pub(super) fn meaning(status: Status, code: Option<ReasonCode>) -> String {
     let consequence = match status {
         Status::Error => "The outcome is unknown, so nothing is sent again without proof.",

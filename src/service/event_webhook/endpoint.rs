@@ -28,7 +28,10 @@ pub(super) struct PushError {
 
 impl PushError {
     pub(super) fn new(reason: impl ToString) -> Self {
-        Self { reason: reason.to_string(), retry_after: None }
+        Self {
+            reason: reason.to_string(),
+            retry_after: None,
+        }
     }
 }
 
@@ -40,13 +43,22 @@ impl Endpoint {
             keep_alive: KEEP_ALIVE,
             idle_max: 1,
             ca_file: settings.ca_file.clone(),
-            proxy: proxy::with_password(settings.proxy.as_deref(), settings.proxy_password.as_ref()),
+            proxy: proxy::with_password(
+                settings.proxy.as_deref(),
+                settings.proxy_password.as_ref(),
+            ),
         })?;
-        Ok(Self { client, url: settings.url.clone(), key: SigningKey::parse(settings.secret.reveal())? })
+        Ok(Self {
+            client,
+            url: settings.url.clone(),
+            key: SigningKey::parse(settings.secret.reveal())?,
+        })
     }
 
     pub(crate) fn probe(&self) -> Result<String, String> {
-        self.client.connect_only(&self.url).map_err(|why| reason::detail(&why).to_owned())
+        self.client
+            .connect_only(&self.url)
+            .map_err(|why| reason::detail(&why).to_owned())
     }
 
     pub(super) fn post(&self, event: &ResultEvent) -> Result<(), PushError> {
@@ -61,7 +73,10 @@ impl Endpoint {
                 retry_after: pace::pause(&response),
             }),
             // The status decides, even if the body is cut off or too long.
-            Exchange::Unknown { status: Some(200..300), .. } => Ok(()),
+            Exchange::Unknown {
+                status: Some(200..300),
+                ..
+            } => Ok(()),
             Exchange::Unknown { reason, .. } | Exchange::NotSent { reason, .. } => {
                 Err(PushError::new(reason::detail(&reason)))
             }

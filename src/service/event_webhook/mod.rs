@@ -1,7 +1,8 @@
 //! Pushes the event feed to `[events] webhook`, in order and at least once.
 //!
-//! The thread reads the feed like any other consumer, and nothing ever waits for it: a stopping agent stores the progress and abandons a
-//! request in flight, whose event is pushed again after the next start.
+//! The thread reads the feed like any other consumer, and nothing ever waits for it: a stopping
+//! agent stores the progress and abandons a request in flight, whose event is pushed again after
+//! the next start.
 
 mod endpoint;
 
@@ -21,7 +22,8 @@ use crate::store::inbox;
 use crate::store::inbox::events::{self, Entry, Feed, Gap, Progress};
 
 const BATCH: u32 = 100;
-/// Storing the progress costs a commit. After a crash, the events since the last one are pushed again.
+/// Storing the progress costs a commit. After a crash, the events since the last one are pushed
+/// again.
 const STORE_EVERY: Duration = Duration::from_secs(1);
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
@@ -41,9 +43,18 @@ impl EventWebhook {
         inbox: Connection,
         dispatcher: ToDispatcher,
     ) -> std::io::Result<Self> {
-        let progress = Progress::read(&inbox).map_err(std::io::Error::other)?.unwrap_or_default();
-        let state = State { current: progress.clone(), stored: progress, stored_at: Instant::now() };
-        let tracker = Arc::new(Tracker { state: Mutex::new(state), dispatcher });
+        let progress = Progress::read(&inbox)
+            .map_err(std::io::Error::other)?
+            .unwrap_or_default();
+        let state = State {
+            current: progress.clone(),
+            stored: progress,
+            stored_at: Instant::now(),
+        };
+        let tracker = Arc::new(Tracker {
+            state: Mutex::new(state),
+            dispatcher,
+        });
         let (running, stop) = bounded(0);
         let endpoint = Current::new(Arc::new(endpoint));
         let pusher = Pusher {
@@ -53,8 +64,14 @@ impl EventWebhook {
             stop,
             backoff: Duration::ZERO,
         };
-        std::thread::Builder::new().name("events".into()).spawn(|| pusher.run())?;
-        Ok(Self { endpoint, tracker, running })
+        std::thread::Builder::new()
+            .name("events".into())
+            .spawn(|| pusher.run())?;
+        Ok(Self {
+            endpoint,
+            tracker,
+            running,
+        })
     }
 
     /// Call this while the dispatcher still runs.
@@ -81,12 +98,16 @@ impl Tracker {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reports and skips pending events that retention has deleted. Returns the sequence number after which delivery continues.
+    /// Reports and skips pending events that retention has deleted. Returns the sequence number
+    /// after which delivery continues.
     fn skip_expired(&self, last_expired: i64) -> i64 {
         let progress = &mut self.lock().current;
         let missed = last_expired - progress.acknowledged;
         if missed > 0 {
-            let gap = Gap { events: missed, noticed_at_ms: clock::wall_ms() };
+            let gap = Gap {
+                events: missed,
+                noticed_at_ms: clock::wall_ms(),
+            };
             log::error!("[events] webhook: {}", gap.describe());
             progress.gap = Some(gap);
             progress.acknowledged = last_expired;
@@ -102,14 +123,19 @@ impl Tracker {
         }
     }
 
-    /// Stores the progress if it has changed and `interval` has passed. After a failure, the next call tries again.
+    /// Stores the progress if it has changed and `interval` has passed. After a failure, the next
+    /// call tries again.
     fn store_after(&self, interval: Duration) {
         let mut state = self.lock();
         if state.current == state.stored || state.stored_at.elapsed() < interval {
             return;
         }
         let progress = state.current.clone();
-        if self.dispatcher.write(move |turn| turn.store_webhook_progress(&progress)).is_ok() {
+        if self
+            .dispatcher
+            .write(move |turn| turn.store_webhook_progress(&progress))
+            .is_ok()
+        {
             state.stored = state.current.clone();
         }
         state.stored_at = Instant::now();
@@ -144,7 +170,9 @@ impl Pusher {
     fn round(&mut self) -> Result<(), PushError> {
         let signal = &self.tracker.dispatcher.feed;
         let version = signal.version();
-        let batch = self.next_batch().map_err(|error| PushError::new(format!("inbox.db: {error}")))?;
+        let batch = self
+            .next_batch()
+            .map_err(|error| PushError::new(format!("inbox.db: {error}")))?;
         if batch.is_empty() {
             self.tracker.lock().current.failure = None;
             self.tracker.store_after(STORE_EVERY);
@@ -164,7 +192,8 @@ impl Pusher {
     }
 
     fn next_batch(&self) -> rusqlite::Result<Vec<Entry>> {
-        // If this inbox is a copy, the original agent may still be running, and has the true results.
+        // If this inbox is a copy, the original agent may still be running, and has the true
+        // results.
         if inbox::needs_adopt(&self.inbox)?.is_some() {
             return Ok(Vec::new());
         }
@@ -175,11 +204,17 @@ impl Pusher {
 
     fn back_off(&mut self, error: PushError) {
         if self.backoff.is_zero() {
-            log::warn!("[events] webhook: {}. Delivery will be retried", error.reason);
+            log::warn!(
+                "[events] webhook: {}. Delivery will be retried",
+                error.reason
+            );
         }
         self.tracker.lock().current.failure = Some(error.reason);
         self.tracker.store_after(Duration::ZERO);
         self.backoff = (self.backoff * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
-        channel::stops_within(&self.stop, self.backoff.max(error.retry_after.unwrap_or_default()));
+        channel::stops_within(
+            &self.stop,
+            self.backoff.max(error.retry_after.unwrap_or_default()),
+        );
     }
 }

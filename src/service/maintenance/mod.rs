@@ -1,8 +1,10 @@
-//! Housekeeping on the bytes of `inbox.db`, `outbox.db` and the mirrors: erases what is left of deleted text, and shrinks the WAL files.
+//! Housekeeping on the bytes of `inbox.db`, `outbox.db` and the mirrors: erases what is left of
+//! deleted text, and shrinks the WAL files.
 //!
-//! `secure_delete` overwrites a deleted row, but not the copies that page splits have left, nor old frames in the WAL. So after
-//! retention has wiped messages, the files are scrubbed, and their WALs are truncated once readers have left. Neither step
-//! changes a row, so the dispatcher remains the only writer of the inbox's content.
+//! `secure_delete` overwrites a deleted row, but not the copies that page splits have left, nor old
+//! frames in the WAL. So after retention has wiped messages, the files are scrubbed, and their WALs
+//! are truncated once readers have left. Neither step changes a row, so the dispatcher remains the
+//! only writer of the inbox's content.
 
 mod opt_outs;
 
@@ -22,12 +24,15 @@ use crate::store::outbox::follow::files as mirrors;
 use crate::store::outbox::{OWN, Source, sqlite};
 
 const ROUND_EVERY: Duration = Duration::from_secs(2);
-/// A command can leave a refusal in `outbox.db` while the agent starts, or if it cannot reach the socket.
+/// A command can leave a refusal in `outbox.db` while the agent starts, or if it cannot reach the
+/// socket.
 const COLLECT_EVERY: Duration = Duration::from_secs(60);
 const SCRUB_RETRY: Duration = Duration::from_secs(60);
-/// At least twice the size at which our WALs are checkpointed. Only a long reader or a huge transaction leaves a larger one.
+/// At least twice the size at which our WALs are checkpointed. Only a long reader or a huge
+/// transaction leaves a larger one.
 const WAL_BYTES_MAX: u64 = 16 << 20;
-/// A file that cannot be scrubbed is rebuilt instead. That blocks writers, so a larger one waits for `purge`.
+/// A file that cannot be scrubbed is rebuilt instead. That blocks writers, so a larger one waits
+/// for `purge`.
 const AUTOMATIC_REBUILD_BYTES_MAX: u64 = 64 << 20;
 
 /// Keeps `purge` and the maintenance thread from scrubbing at the same time.
@@ -62,12 +67,19 @@ impl OwnFiles {
     }
 
     pub(crate) fn all(&self) -> Vec<PathBuf> {
-        let mirrors = mirrors::all(&self.state_dir).into_iter().map(|mirror| mirror.path);
-        self.both().into_iter().map(Path::to_owned).chain(mirrors).collect()
+        let mirrors = mirrors::all(&self.state_dir)
+            .into_iter()
+            .map(|mirror| mirror.path);
+        self.both()
+            .into_iter()
+            .map(Path::to_owned)
+            .chain(mirrors)
+            .collect()
     }
 
     fn erasure(&self) -> Result<Erasure, DbError> {
-        Erasure::read(&Inbox::open_reader(&self.inbox)?).map_err(|error| DbError::new(&self.inbox, error))
+        Erasure::read(&Inbox::open_reader(&self.inbox)?)
+            .map_err(|error| DbError::new(&self.inbox, error))
     }
 
     /// At the start, before the dispatcher runs: erases what release 0.1.0 has left.
@@ -75,14 +87,19 @@ impl OwnFiles {
         if !self.erasure()?.is_inherited {
             return Ok(());
         }
-        systemd::extending_timeout("erasing deleted text", || self.both().into_iter().try_for_each(rebuild))?;
+        systemd::extending_timeout("erasing deleted text", || {
+            self.both().into_iter().try_for_each(rebuild)
+        })?;
         let marked = inbox
             .begin(clock::wall_ms(), "")
             .and_then(|turn| turn.mark_rebuilt(0).and_then(|()| turn.commit()));
-        marked.inspect_err(|_| inbox.distrust_wal()).map_err(|error| DbError::new(&self.inbox, error))
+        marked
+            .inspect_err(|_| inbox.distrust_wal())
+            .map_err(|error| DbError::new(&self.inbox, error))
     }
 
-    /// The first change that a relay must still write back before `outbox.db` and the mirrors have wiped the same messages as the inbox.
+    /// The first change that a relay must still write back before `outbox.db` and the mirrors have
+    /// wiped the same messages as the inbox.
     pub(crate) fn awaited_change(&self, erasure: Erasure) -> Result<Option<i64>, DbError> {
         let failed = |error| DbError::new(&self.inbox, error);
         let inbox = Inbox::open_reader(&self.inbox)?;
@@ -92,7 +109,10 @@ impl OwnFiles {
         outboxes.retain(|mirror| {
             sqlite::adopt::served_by(mirror).is_ok_and(|owner| owner.as_ref() == Some(&agent))
         });
-        outboxes.push(Source { name: OWN.into(), path: self.outbox.clone() });
+        outboxes.push(Source {
+            name: OWN.into(),
+            path: self.outbox.clone(),
+        });
         let mut awaited = Vec::new();
         for Source { name, path } in outboxes {
             let written = sqlite::waiting::page(&path, 0, 0)?.last_change;
@@ -103,10 +123,14 @@ impl OwnFiles {
                     .map(|next| next.change),
             );
         }
-        Ok(awaited.into_iter().min().filter(|change| *change <= erasure.wiped))
+        Ok(awaited
+            .into_iter()
+            .min()
+            .filter(|change| *change <= erasure.wiped))
     }
 
-    /// Removes the remnants from each file, if text was wiped since the last time. No change of `erasure` may still be awaited.
+    /// Removes the remnants from each file, if text was wiped since the last time. No change of
+    /// `erasure` may still be awaited.
     pub(crate) fn scrub(
         &self,
         erasure: Erasure,
@@ -128,8 +152,7 @@ impl OwnFiles {
                 Err(ScrubError::Interrupted) => return Ok(()),
                 Err(ScrubError::Unsupported) if size(path) <= rebuild_bytes_max => rebuild(path)?,
                 Err(ScrubError::Unsupported) => {
-                    let why =
-                        "deleted text cannot be erased in place. Run `onceward purge` outside busy hours";
+                    let why = "deleted text cannot be erased in place. Run `onceward purge` outside busy hours";
                     return Err(DbError::unusable(path, why));
                 }
                 Err(ScrubError::Unusable(why)) => return Err(DbError::unusable(path, why)),
@@ -167,7 +190,10 @@ pub(crate) struct Maintenance {
 
 impl Maintenance {
     pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
-        let (places, inbox) = (files.both().map(FilePlace::of), Inbox::open_reader(&files.inbox)?);
+        let (places, inbox) = (
+            files.both().map(FilePlace::of),
+            Inbox::open_reader(&files.inbox)?,
+        );
         Ok(Self {
             files,
             places,
@@ -209,16 +235,21 @@ impl Maintenance {
                 truncate_wal(path)?;
             }
         }
-        let erasure = Erasure::read(&self.inbox).map_err(|error| DbError::new(&self.files.inbox, error))?;
+        let erasure =
+            Erasure::read(&self.inbox).map_err(|error| DbError::new(&self.files.inbox, error))?;
         let scrubs = erasure.needs_rebuild() && self.next_scrub <= clock::mono();
-        if !scrubs && self.truncated == Some(erasure) || self.files.awaited_change(erasure)?.is_some() {
+        if !scrubs && self.truncated == Some(erasure)
+            || self.files.awaited_change(erasure)?.is_some()
+        {
             return Ok(());
         }
         if scrubs {
             let mut pause = |time| self.pause_scrub(stop, time);
             let scrubbed = self.files.scrub(
                 erasure,
-                Method::InPlace { rebuild_bytes_max: AUTOMATIC_REBUILD_BYTES_MAX },
+                Method::InPlace {
+                    rebuild_bytes_max: AUTOMATIC_REBUILD_BYTES_MAX,
+                },
                 &self.dispatcher,
                 &mut pause,
             );
@@ -236,7 +267,8 @@ impl Maintenance {
         Ok(())
     }
 
-    /// A checkpoint into a file that was replaced would damage it. The dispatcher and the relay report these cases.
+    /// A checkpoint into a file that was replaced would damage it. The dispatcher and the relay
+    /// report these cases.
     fn may_write(&self) -> bool {
         self.dispatcher.trouble().is_none() && self.places.iter().all(|place| place.check().is_ok())
     }
@@ -258,12 +290,17 @@ fn rebuild(path: &Path) -> Result<(), DbError> {
     if disk::free_bytes(path).is_some_and(|free| free < needed) {
         return Err(DbError::unusable(
             path,
-            format!("erasing deleted text needs {} MiB of free disk space", needed >> 20),
+            format!(
+                "erasing deleted text needs {} MiB of free disk space",
+                needed >> 20
+            ),
         ));
     }
     let rebuilt = db::whole_file::rebuild(&db::open(path, Use::Own)?);
     let truncated = truncate_wal(path);
-    rebuilt.map_err(|error| DbError::new(path, error)).and(truncated.map(drop))
+    rebuilt
+        .map_err(|error| DbError::new(path, error))
+        .and(truncated.map(drop))
 }
 
 fn truncate_wal(path: &Path) -> Result<bool, DbError> {

@@ -1,4 +1,5 @@
-//! Copies the opt-outs that vendors have reported from `inbox.db` to `suppress`. Copying is idempotent, and is recorded once it is durable.
+//! Copies the opt-outs that vendors have reported from `inbox.db` to `suppress`. Copying is
+//! idempotent, and is recorded once it is durable.
 
 use rusqlite::{Connection, Transaction, TransactionBehavior};
 
@@ -15,7 +16,8 @@ pub(super) fn copy_reported(
     inbox: &Connection,
     dispatcher: &ToDispatcher,
 ) -> Result<(), DbError> {
-    let batch = ReportedOptOut::pending(inbox, BATCH).map_err(|error| DbError::new(&files.inbox, error))?;
+    let batch =
+        ReportedOptOut::pending(inbox, BATCH).map_err(|error| DbError::new(&files.inbox, error))?;
     if batch.is_empty() {
         return Ok(());
     }
@@ -28,7 +30,9 @@ pub(super) fn copy_reported(
 
 fn copy(outbox: &Connection, batch: &[ReportedOptOut]) -> rusqlite::Result<()> {
     let tx = Transaction::new_unchecked(outbox, TransactionBehavior::Immediate)?;
-    batch.iter().try_for_each(|one| rows::insert(&tx, &one.row()).map(drop))?;
+    batch
+        .iter()
+        .try_for_each(|one| rows::insert(&tx, &one.row()).map(drop))?;
     force_sync_on_commit(&tx)?;
     tx.commit()
 }

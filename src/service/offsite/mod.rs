@@ -1,4 +1,5 @@
-//! What `backup --offsite` has done on this server. That command writes the file, and the agent finds its problems and metrics there.
+//! What `backup --offsite` has done on this server. That command writes the file, and the agent
+//! finds its problems and metrics there.
 
 mod running_time;
 
@@ -35,7 +36,8 @@ pub(crate) enum Step {
 }
 
 impl Step {
-    /// The ages at which it is due, and overdue. A copy may miss three runs, which outlasts the lock of a server that has died.
+    /// The ages at which it is due, and overdue. A copy may miss three runs, which outlasts the
+    /// lock of a server that has died.
     fn limits_ms(self) -> (i64, i64) {
         match self {
             Self::Copy => (0, HOUR_MS),
@@ -70,9 +72,11 @@ pub(crate) struct Record {
     pub(crate) unreadable: Vec<String>,
     /// The branch that another server has continued, and when that was noticed.
     fork: Option<(String, i64)>,
-    /// The branches that had this server's name when it began its own, until it is restored from one.
+    /// The branches that had this server's name when it began its own, until it is restored from
+    /// one.
     pub(crate) namesakes: Vec<String>,
-    /// The last snapshot of the branch that this server had until that restore. All of that branch expires.
+    /// The last snapshot of the branch that this server had until that restore. All of that branch
+    /// expires.
     pub(crate) merged: Option<String>,
     /// The snapshot that was read back last.
     pub(crate) proven: Option<String>,
@@ -82,7 +86,10 @@ pub(crate) struct Record {
 
 impl Record {
     pub(crate) fn read_or_begin(state_dir: &Path) -> Self {
-        Self::read(state_dir).unwrap_or_else(|| Self { began_ms: clock::wall_ms(), ..Self::default() })
+        Self::read(state_dir).unwrap_or_else(|| Self {
+            began_ms: clock::wall_ms(),
+            ..Self::default()
+        })
     }
 
     /// `None` if the command has never run. An unreadable file counts as long overdue.
@@ -90,8 +97,13 @@ impl Record {
         match std::fs::read(state_dir.join(FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             bytes => {
-                let record = bytes.ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
-                Some(record.unwrap_or_else(|| Self { has_lost_location: true, ..Self::default() }))
+                let record = bytes
+                    .ok()
+                    .and_then(|bytes| serde_json::from_slice(&bytes).ok());
+                Some(record.unwrap_or_else(|| Self {
+                    has_lost_location: true,
+                    ..Self::default()
+                }))
             }
         }
     }
@@ -121,18 +133,31 @@ impl Record {
         self.has_lost_location || self.location.as_deref() == Some(location)
     }
 
-    pub(crate) fn continue_from(&mut self, snapshot: &str, branch: &str, location: String, state_dir: &Path) {
-        if self.location.as_ref().is_some_and(|former| *former != location) {
+    pub(crate) fn continue_from(
+        &mut self,
+        snapshot: &str,
+        branch: &str,
+        location: String,
+        state_dir: &Path,
+    ) {
+        if self
+            .location
+            .as_ref()
+            .is_some_and(|former| *former != location)
+        {
             // The proof was one of the former repository.
             self.succeeded_ms.remove(&Step::Proof);
             (self.began_ms, self.proven) = (clock::wall_ms(), None);
         }
         (self.newest, self.branch) = (Some(snapshot.to_owned()), Some(branch.to_owned()));
-        (self.home, self.location, self.has_lost_location) = (home(state_dir), Some(location), false);
+        (self.home, self.location, self.has_lost_location) =
+            (home(state_dir), Some(location), false);
     }
 
     pub(crate) fn continues(&self, state_dir: &Path) -> Option<&str> {
-        self.newest.as_deref().filter(|_| self.home == home(state_dir))
+        self.newest
+            .as_deref()
+            .filter(|_| self.home == home(state_dir))
     }
 
     pub(crate) fn fork_from(&mut self, branch: &str) {
@@ -163,7 +188,8 @@ impl Record {
         self.newest.is_some()
     }
 
-    /// A time in the future counts by its distance, so that a wrong clock cannot hide missing copies.
+    /// A time in the future counts by its distance, so that a wrong clock cannot hide missing
+    /// copies.
     pub(crate) fn age_ms(&self, step: Step) -> Option<i64> {
         self.succeeded_ms.get(&step).map(|ms| distance_ms(*ms))
     }
@@ -177,16 +203,23 @@ impl Record {
     }
 
     pub(crate) fn is_due(&self, step: Step) -> bool {
-        self.has_failed(step) || self.age_ms(step).is_none_or(|age_ms| age_ms >= step.limits_ms().0)
+        self.has_failed(step)
+            || self
+                .age_ms(step)
+                .is_none_or(|age_ms| age_ms >= step.limits_ms().0)
     }
 
     pub(crate) fn is_overdue(&self, step: Step) -> bool {
-        self.age_ms(step).unwrap_or_else(|| distance_ms(self.began_ms)) > step.limits_ms().1
+        self.age_ms(step)
+            .unwrap_or_else(|| distance_ms(self.began_ms))
+            > step.limits_ms().1
     }
 }
 
 fn home(state_dir: &Path) -> String {
-    let folder = state_dir.canonicalize().unwrap_or_else(|_| state_dir.to_owned());
+    let folder = state_dir
+        .canonicalize()
+        .unwrap_or_else(|_| state_dir.to_owned());
     format!("{}:{}", inbox::machine(), folder.display())
 }
 

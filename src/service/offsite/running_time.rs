@@ -1,10 +1,12 @@
-//! The clock by which off-site snapshots age. No wrong date makes it jump, and it never runs ahead of the real time.
+//! The clock by which off-site snapshots age. No wrong date makes it jump, and it never runs ahead
+//! of the real time.
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 
-/// Counts the time for which the machine runs. The time between two boots counts once a trusted clock has seen both.
+/// Counts the time for which the machine runs. The time between two boots counts once a trusted
+/// clock has seen both.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct RunningTime {
@@ -18,23 +20,34 @@ pub(crate) struct RunningTime {
 impl RunningTime {
     /// Continues from a reading that was taken elsewhere.
     pub(crate) fn from_ms(ms: i64) -> Self {
-        Self { ms, ..Self::default() }
+        Self {
+            ms,
+            ..Self::default()
+        }
     }
 
     pub(crate) fn read(&mut self) -> i64 {
         let now = clock::now();
-        self.advance(clock::boot_id(), clock::uptime_ms(clock::mono()), now.trusted.then_some(now.ms))
+        self.advance(
+            clock::boot_id(),
+            clock::uptime_ms(clock::mono()),
+            now.trusted.then_some(now.ms),
+        )
     }
 
     fn advance(&mut self, boot: &str, uptime_ms: i64, trusted_wall_ms: Option<i64>) -> i64 {
         match self.boot.replace((boot.to_owned(), uptime_ms)) {
             Some((same, then_ms)) if same == boot => {
-                self.ms = self.ms.saturating_add(uptime_ms.saturating_sub(then_ms).max(0));
+                self.ms = self
+                    .ms
+                    .saturating_add(uptime_ms.saturating_sub(then_ms).max(0));
             }
             _ => {}
         }
         if let Some(wall_ms) = trusted_wall_ms {
-            self.ms = self.trusted_lead_ms.map_or(self.ms, |lead| self.ms.max(wall_ms.saturating_sub(lead)));
+            self.ms = self
+                .trusted_lead_ms
+                .map_or(self.ms, |lead| self.ms.max(wall_ms.saturating_sub(lead)));
             self.trusted_lead_ms = Some(wall_ms.saturating_sub(self.ms));
         }
         self.ms

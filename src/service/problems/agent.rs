@@ -24,14 +24,21 @@ use crate::store::outbox::sqlite;
 
 const DAILY_BACKUPS: &str = "Run `sudo systemctl start onceward-backup` for one now. If daily backups are off, run `sudo systemctl enable --now onceward-backup.timer`";
 
-/// SQLite's `journal_size_limit` for our files. A WAL has more content only while it cannot be restarted.
+/// SQLite's `journal_size_limit` for our files. A WAL has more content only while it cannot be
+/// restarted.
 const WAL_BYTES_MAX: u64 = 32 << 20;
 
 /// The alert hooks that the settings have, besides the log.
 pub(crate) fn hook_names(settings: &Settings) -> impl Iterator<Item = &'static str> {
     let webhook = settings.alert.webhook.is_some().then_some("webhook");
     let command = (!settings.alert.command.is_empty()).then_some("command");
-    [webhook, command, settings.alert.heartbeat.is_some().then_some("heartbeat")].into_iter().flatten()
+    [
+        webhook,
+        command,
+        settings.alert.heartbeat.is_some().then_some("heartbeat"),
+    ]
+    .into_iter()
+    .flatten()
 }
 
 /// The part of a hook's stored history that says why its last delivery failed.
@@ -41,7 +48,8 @@ struct HookHistory {
 }
 
 impl Survey<'_> {
-    /// The faults that stop all sending. The dispatcher publishes only its first, so those that can be seen from outside are checked here.
+    /// The faults that stop all sending. The dispatcher publishes only its first, so those that can
+    /// be seen from outside are checked here.
     pub(super) fn suspensions(&mut self) -> rusqlite::Result<()> {
         match self.dispatcher {
             None => self.not_running()?,
@@ -85,23 +93,41 @@ impl Survey<'_> {
                     .advise("Sending is suspended until writes succeed. Outcomes that are not recorded yet become ERROR if you restart the agent");
             }
             Some(Suspension::OutboxMoved(why)) => {
-                add(&mut found, OutboxMoved, Critical, "", "outbox.db was moved or replaced")
-                    .because(why)
-                    .advise("No source sends until then, because that file has the opt-outs");
+                add(
+                    &mut found,
+                    OutboxMoved,
+                    Critical,
+                    "",
+                    "outbox.db was moved or replaced",
+                )
+                .because(why)
+                .advise("No source sends until then, because that file has the opt-outs");
             }
             None | Some(Suspension::NoWorkers | Suspension::DiskFull | Suspension::NeedsAdopt) => {}
         }
         if let Some(why) = dispatcher.reloads.settings_error() {
-            add(&mut found, SettingsInvalid, Warning, "", "The settings file is invalid")
-                .because(format!(
-                    "{why}. The agent runs with its earlier settings, but could not start again"
-                ))
-                .advise("Correct what `onceward check` lists, then run `onceward reload`");
+            add(
+                &mut found,
+                SettingsInvalid,
+                Warning,
+                "",
+                "The settings file is invalid",
+            )
+            .because(format!(
+                "{why}. The agent runs with its earlier settings, but could not start again"
+            ))
+            .advise("Correct what `onceward check` lists, then run `onceward reload`");
         }
         for failure in dispatcher.health.failures() {
-            add(&mut found, ThreadFailed, Critical, failure.thread.name(), failure.headline())
-                .because(failure.cause)
-                .advise("See the agent's log");
+            add(
+                &mut found,
+                ThreadFailed,
+                Critical,
+                failure.thread.name(),
+                failure.headline(),
+            )
+            .because(failure.cause)
+            .advise("See the agent's log");
         }
         found
     }
@@ -114,14 +140,23 @@ impl Survey<'_> {
         let (why, action) = match Retirement::exists(self.inbox)? {
             true => Retirement::EXPLANATION
                 .split_once(". ")
-                .map_or((Retirement::EXPLANATION, String::new()), |(why, action)| (why, action.into())),
-            false => ("the agent is not running", format!("Start it with `{start}`")),
+                .map_or((Retirement::EXPLANATION, String::new()), |(why, action)| {
+                    (why, action.into())
+                }),
+            false => (
+                "the agent is not running",
+                format!("Start it with `{start}`"),
+            ),
         };
         let failure = Failure::read(&self.settings.agent.state_dir);
-        let why = failure
-            .map_or(why.to_owned(), |failure| format!("{why}. Its last start failed: {}", failure.why));
+        let why = failure.map_or(why.to_owned(), |failure| {
+            format!("{why}. Its last start failed: {}", failure.why)
+        });
         let seen_ms = inbox::inspection::last_seen_ms(self.inbox)?;
-        self.add(NotRunning, Critical, "", "Sending is suspended").because(why).since(seen_ms).advise(action);
+        self.add(NotRunning, Critical, "", "Sending is suspended")
+            .because(why)
+            .since(seen_ms)
+            .advise(action);
         Ok(())
     }
 
@@ -140,17 +175,27 @@ impl Survey<'_> {
             let history = inbox::heard(self.inbox, name)?
                 .and_then(|json| serde_json::from_str::<HookHistory>(&json).ok());
             if let Some(why) = history.and_then(|history| history.failure) {
-                self.add(AlertHookFailing, Warning, name, format!("The alert {name} is failing"))
-                    .because(why)
-                    .advise("Test it with `onceward check --alerts`");
+                self.add(
+                    AlertHookFailing,
+                    Warning,
+                    name,
+                    format!("The alert {name} is failing"),
+                )
+                .because(why)
+                .advise("Test it with `onceward check --alerts`");
             }
         }
         if let Some(why) =
             EventWebhookStatus::read(self.inbox, self.settings)?.and_then(|status| status.problem)
         {
-            self.add(EventWebhookFailing, Warning, "", "The event webhook is failing")
-                .because(why)
-                .advise("Check the receiving application. Sending continues");
+            self.add(
+                EventWebhookFailing,
+                Warning,
+                "",
+                "The event webhook is failing",
+            )
+            .because(why)
+            .advise("Check the receiving application. Sending continues");
         }
         Ok(())
     }
@@ -158,8 +203,12 @@ impl Survey<'_> {
     /// The clock, the disk and the files on it.
     pub(super) fn host(&mut self) -> rusqlite::Result<()> {
         if self.has_workers() && !clock::now().trusted {
-            let (severity, which) = match wait_for_clock_up_to(self.inbox, self.now_ms, COUNT_MAX)? {
-                0 => (Notice, "messages that depend on the time stay queued".to_owned()),
+            let (severity, which) = match wait_for_clock_up_to(self.inbox, self.now_ms, COUNT_MAX)?
+            {
+                0 => (
+                    Notice,
+                    "messages that depend on the time stay queued".to_owned(),
+                ),
                 count => (
                     Warning,
                     format::count(
@@ -174,10 +223,15 @@ impl Survey<'_> {
                 .advise("Check time synchronisation");
         }
         let folder = &self.settings.agent.state_dir;
-        if let Some(free) = disk::free_bytes(folder).filter(|free| *free < self.settings.alert.disk_free) {
+        if let Some(free) =
+            disk::free_bytes(folder).filter(|free| *free < self.settings.alert.disk_free)
+        {
             self.add(DiskLow, Warning, "", "The disk is nearly full")
                 .because(format!("{} MiB free in {}", free >> 20, folder.display()))
-                .advise(format!("Free up disk space. Sending stops below {} MiB", disk::FREE_MIN >> 20));
+                .advise(format!(
+                    "Free up disk space. Sending stops below {} MiB",
+                    disk::FREE_MIN >> 20
+                ));
         }
         self.blocked_wal("inbox.db", &inbox::path(folder));
         self.blocked_wal("outbox.db", &sqlite::own_path(folder));
@@ -189,19 +243,31 @@ impl Survey<'_> {
         if let Some(why) = backup {
             let advice = match self.settings.file.as_path() {
                 file if file == Path::new(DEFAULT_PATH) => DAILY_BACKUPS.to_owned(),
-                file => format!("Run `onceward --config {} backup --keep 7 FOLDER` daily", file.display()),
+                file => format!(
+                    "Run `onceward --config {} backup --keep 7 FOLDER` daily",
+                    file.display()
+                ),
             };
-            self.add(BackupMissing, Notice, "", "A backup is due").because(why).advise(advice);
+            self.add(BackupMissing, Notice, "", "A backup is due")
+                .because(why)
+                .advise(advice);
         }
         if Erasure::read(self.inbox)?.needs_rebuild() {
-            let why = match disk::free_bytes(folder).is_some_and(|free| free < db::scrub::FREE_BYTES_MIN) {
+            let why = match disk::free_bytes(folder)
+                .is_some_and(|free| free < db::scrub::FREE_BYTES_MIN)
+            {
                 true => {
-                    format!(". Erasing them needs {} MiB of free disk space", db::scrub::FREE_BYTES_MIN >> 20)
+                    format!(
+                        ". Erasing them needs {} MiB of free disk space",
+                        db::scrub::FREE_BYTES_MIN >> 20
+                    )
                 }
                 false => String::new(),
             };
             self.add(ErasureIncomplete, Notice, "", "Erasure is incomplete")
-                .because(format!("fragments of deleted text may remain in the database files{why}"))
+                .because(format!(
+                    "fragments of deleted text may remain in the database files{why}"
+                ))
                 .advise("The running agent erases them by itself, and so does `onceward purge`");
         }
         Ok(())
@@ -209,8 +275,13 @@ impl Survey<'_> {
 
     fn blocked_wal(&mut self, name: &str, path: &Path) {
         let bytes = std::fs::metadata(db::beside(path, "-wal")).map_or(0, |file| file.len());
-        let holders = if bytes > WAL_BYTES_MAX { db::holder::in_words(path) } else { String::new() };
-        // A file that a rebuild has enlarged keeps its size while Litestream runs, but is reused from its start.
+        let holders = if bytes > WAL_BYTES_MAX {
+            db::holder::in_words(path)
+        } else {
+            String::new()
+        };
+        // A file that a rebuild has enlarged keeps its size while Litestream runs, but is reused
+        // from its start.
         if !holders.is_empty() && db::wal::used_bytes(path).unwrap_or(bytes) > WAL_BYTES_MAX {
             self.add(WalBlocked, Warning, name, format!("The write-ahead log of {name} cannot shrink"))
                 .because(format!("it has {} MiB{holders}", bytes >> 20))
@@ -218,8 +289,10 @@ impl Survey<'_> {
         }
     }
 
-    /// False in a command, which has not watched the clock for long enough to trust it, and sends nothing.
+    /// False in a command, which has not watched the clock for long enough to trust it, and sends
+    /// nothing.
     pub(super) fn has_workers(&self) -> bool {
-        self.dispatcher.is_some_and(|dispatcher| dispatcher.suspension() != Some(Suspension::NoWorkers))
+        self.dispatcher
+            .is_some_and(|dispatcher| dispatcher.suspension() != Some(Suspension::NoWorkers))
     }
 }

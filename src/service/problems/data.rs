@@ -61,10 +61,16 @@ impl Survey<'_> {
     /// Only the count, because a key can contain a phone number.
     pub(super) fn unused_input(&mut self) -> rusqlite::Result<()> {
         let inputs = unused::all(self.inbox, &self.settings.agent.state_dir, self.dispatcher)?;
-        let Some(oldest) = inputs.last() else { return Ok(()) };
+        let Some(oldest) = inputs.last() else {
+            return Ok(());
+        };
 
         let count = inputs.len() as u32;
-        let at_least = if inputs.len() == KEPT_MAX { "at least " } else { "" };
+        let at_least = if inputs.len() == KEPT_MAX {
+            "at least "
+        } else {
+            ""
+        };
         let amount = format::count(count, "message or list was", "messages or lists were");
         self.add(InputUnused, Warning, "", "Input was not used")
             .because(format!("{at_least}{amount} refused or partly ignored"))
@@ -119,13 +125,22 @@ impl Survey<'_> {
                 "Call the customers, then use `onceward handled`. See `onceward queue --trouble`",
             ),
         ] {
-            let Some((count, since_ms)) = views::troubled(self.inbox, kind, self.now_ms)? else { continue };
+            let Some((count, since_ms)) = views::troubled(self.inbox, kind, self.now_ms)? else {
+                continue;
+            };
             let headline = match count {
                 COUNT_MAX => format!("At least {count} messages {many}"),
-                _ => format::count(count, &format!("message {one}"), &format!("messages {many}")),
+                _ => format::count(
+                    count,
+                    &format!("message {one}"),
+                    &format!("messages {many}"),
+                ),
             };
             let action = self.special_advice(kind)?.unwrap_or(action);
-            self.add(kind, Warning, "", headline).since(Some(since_ms)).advise(action).count = Some(count);
+            self.add(kind, Warning, "", headline)
+                .since(Some(since_ms))
+                .advise(action)
+                .count = Some(count);
         }
         Ok(())
     }
@@ -135,13 +150,22 @@ impl Survey<'_> {
         if !matches!(kind, Held | Rejected | Undelivered) {
             return Ok(None);
         }
-        let sample =
-            inbox::records(self.inbox, &attention::still_current(self.inbox, kind, self.now_ms, 20)?)?;
+        let sample = inbox::records(
+            self.inbox,
+            &attention::still_current(self.inbox, kind, self.now_ms, 20)?,
+        )?;
 
         // A file that has not been migrated has no proof to read.
-        let can_resend = || sample.iter().any(|record| matches!(is_advisable(self.inbox, record), Ok(true)));
-        let has_invalid_numbers =
-            || sample.iter().any(|record| matches!(has_invalid_number(self.inbox, record), Ok(true)));
+        let can_resend = || {
+            sample
+                .iter()
+                .any(|record| matches!(is_advisable(self.inbox, record), Ok(true)))
+        };
+        let has_invalid_numbers = || {
+            sample
+                .iter()
+                .any(|record| matches!(has_invalid_number(self.inbox, record), Ok(true)))
+        };
         Ok(Some(match kind {
             Held if sample.iter().any(Record::is_held_conflict) => {
                 "Use `onceward release --replace` for a correction, and otherwise `release` or `cancel`. See `onceward queue --trouble`"
@@ -161,7 +185,9 @@ impl Survey<'_> {
     }
 
     pub(super) fn missing_period(&mut self) -> rusqlite::Result<()> {
-        let Some(period) = MissingPeriod::read(self.inbox)? else { return Ok(()) };
+        let Some(period) = MissingPeriod::read(self.inbox)? else {
+            return Ok(());
+        };
         let words = period.in_words(&self.settings.agent.timezone);
         self.add(PeriodMissing, Warning, "", "New rows of lists are put on hold")
             .because(format!("the period {words} is missing. New messages of jobs are held too"))

@@ -19,15 +19,25 @@ use crate::store::inbox::shared::pauses::applied;
 use crate::store::inbox::{self, AccountFacts, DestinationRow};
 
 /// Describes the sandbox vendor in warnings.
-pub const PRACTICE: &str =
-    "the mock vendor, which delivers no real messages. Remove `url` from the settings to use the real vendor";
+pub const PRACTICE: &str = "the mock vendor, which delivers no real messages. Remove `url` from the settings to use the real vendor";
 
 /// Whether a pause of all servers is in force for exactly this scope. Only for display.
-pub(crate) fn is_paused_everywhere(settings: &Settings, inbox: &Connection, scope: Scope<'_>) -> bool {
-    let orders = settings.sources.iter().filter_map(|source| applied(inbox, &source.name).ok());
+pub(crate) fn is_paused_everywhere(
+    settings: &Settings,
+    inbox: &Connection,
+    scope: Scope<'_>,
+) -> bool {
+    let orders = settings
+        .sources
+        .iter()
+        .filter_map(|source| applied(inbox, &source.name).ok());
     let names = Names::read(inbox).unwrap_or_default();
-    let orders = orders.flatten().filter(|order| names.current(&order.destination) == scope.as_str());
-    orders.max_by_key(|order| order.revision).is_some_and(|order| order.is_paused)
+    let orders = orders
+        .flatten()
+        .filter(|order| names.current(&order.destination) == scope.as_str());
+    orders
+        .max_by_key(|order| order.revision)
+        .is_some_and(|order| order.is_paused)
 }
 
 impl Survey<'_> {
@@ -46,9 +56,17 @@ impl Survey<'_> {
     }
 
     fn pause(&mut self, row: &DestinationRow) {
-        let Some(paused_at_ms) = row.paused_at_ms else { return };
+        let Some(paused_at_ms) = row.paused_at_ms else {
+            return;
+        };
         let scope = Scope::parse(&row.name);
-        let shared = self.settings.sources.iter().map(|one| one.name.as_str()).collect::<Vec<_>>().join(", ");
+        let shared = self
+            .settings
+            .sources
+            .iter()
+            .map(|one| one.name.as_str())
+            .collect::<Vec<_>>()
+            .join(", ");
         let everywhere = is_paused_everywhere(self.settings, self.inbox, scope);
         let (what, argument) = match scope {
             Scope::One(name) => (name, format!(" {name}")),
@@ -56,7 +74,11 @@ impl Survey<'_> {
             Scope::All if shared.is_empty() => ("Everything", String::new()),
             Scope::All => ("This server", String::new()),
         };
-        let (extent, flag) = if everywhere { (" for all servers", " --all-servers") } else { ("", "") };
+        let (extent, flag) = if everywhere {
+            (" for all servers", " --all-servers")
+        } else {
+            ("", "")
+        };
         let mut action = format!("To resume, run `onceward resume{argument}{flag}`");
         if !everywhere && !shared.is_empty() {
             action += &format!(
@@ -64,15 +86,28 @@ impl Survey<'_> {
             );
         }
         let since = format::time(paused_at_ms, self.now_ms, &self.settings.agent.timezone);
-        let note = row.paused_note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
-        self.add(Paused, Warning, &row.name, format!("{what} has been paused{extent} since {since}{note}"))
-            .since(Some(paused_at_ms))
-            .advise(action);
+        let note = row
+            .paused_note
+            .as_ref()
+            .map(|note| format!(" ({note})"))
+            .unwrap_or_default();
+        self.add(
+            Paused,
+            Warning,
+            &row.name,
+            format!("{what} has been paused{extent} since {since}{note}"),
+        )
+        .since(Some(paused_at_ms))
+        .advise(action);
     }
 
     fn state(&mut self, row: &DestinationRow) {
         let (name, code) = (&row.name, reason::code(row.reason.as_deref()));
-        let has_fallback = self.settings.fallbacks.iter().any(|one| one.route.destination == *name);
+        let has_fallback = self
+            .settings
+            .fallbacks
+            .iter()
+            .any(|one| one.route.destination == *name);
         let queued = if has_fallback {
             "Its messages stay queued, except those that fail over"
         } else {
@@ -99,9 +134,13 @@ impl Survey<'_> {
             _ => return,
         };
         let cause = match problem.kind {
-            // The stored reason names the kinds. An application has chosen them, so they must not reach an alert.
+            // The stored reason names the kinds. An application has chosen them, so they must not
+            // reach an alert.
             KindsWait => "their requests had unknown outcomes, while others succeeded",
-            _ => row.reason.as_deref().map_or("no reason given", reason::detail),
+            _ => row
+                .reason
+                .as_deref()
+                .map_or("no reason given", reason::detail),
         };
         problem.because(cause).reason_code = code;
     }
@@ -110,11 +149,19 @@ impl Survey<'_> {
     pub(super) fn vendor_accounts(&mut self) -> rusqlite::Result<()> {
         let rows = inbox::destinations(self.inbox)?;
         for destination in &self.settings.destinations {
-            let (name, facts) = (&destination.name, AccountFacts::read(self.inbox, destination)?);
+            let (name, facts) = (
+                &destination.name,
+                AccountFacts::read(self.inbox, destination)?,
+            );
             if let Some(balance) = facts.balance.filter(|balance| balance.low) {
-                self.add(BalanceLow, Warning, name, format!("The balance of {name} is low"))
-                    .because(format!("{balance} left"))
-                    .advise("Top up the account, or lower `low_balance`");
+                self.add(
+                    BalanceLow,
+                    Warning,
+                    name,
+                    format!("The balance of {name} is low"),
+                )
+                .because(format!("{balance} left"))
+                .advise("Top up the account, or lower `low_balance`");
             }
             let errors = [
                 (BalanceUnknown, "balance", facts.balance_error),
@@ -122,12 +169,20 @@ impl Survey<'_> {
             ];
             for (kind, what, error) in errors {
                 if let Some(why) = error {
-                    self.add(kind, Warning, name, format!("The {what} of {name} cannot be fetched"))
-                        .because(reason::detail(&why))
-                        .advise("Check that the credentials may read it");
+                    self.add(
+                        kind,
+                        Warning,
+                        name,
+                        format!("The {what} of {name} cannot be fetched"),
+                    )
+                    .because(reason::detail(&why))
+                    .advise("Check that the credentials may read it");
                 }
             }
-            if let Some(why) = rows.iter().find(|row| row.name == *name).and_then(|row| row.reports.as_ref())
+            if let Some(why) = rows
+                .iter()
+                .find(|row| row.name == *name)
+                .and_then(|row| row.reports.as_ref())
             {
                 self.add(
                     ReportsFailing,
@@ -138,8 +193,12 @@ impl Survey<'_> {
                 .because(reason::detail(why))
                 .advise("If this lasts while the vendor is reachable, ask it whether polling is enabled for the account");
             }
-            if let Some((what, action)) = PRACTICE.split_once(". ").filter(|_| destination.is_practice()) {
-                self.add(SandboxVendor, Warning, name, format!("{name} is {what}")).advise(action);
+            if let Some((what, action)) = PRACTICE
+                .split_once(". ")
+                .filter(|_| destination.is_practice())
+            {
+                self.add(SandboxVendor, Warning, name, format!("{name} is {what}"))
+                    .advise(action);
             }
             self.overdue_results(name)?;
             self.html_responses(destination)?;
@@ -150,7 +209,11 @@ impl Survey<'_> {
 
     fn overdue_results(&mut self, name: &str) -> rusqlite::Result<()> {
         if let Some(overdue) = no_result::overdue(self.inbox, name, self.now_ms, COUNT_MAX)? {
-            let count = format::count(overdue.count, "accepted message has", "accepted messages have");
+            let count = format::count(
+                overdue.count,
+                "accepted message has",
+                "accepted messages have",
+            );
             self.add(NoResult, Warning, name, format!("{name} has not reported some results"))
                 .because(format!("{count} had no result for more than a day"))
                 .since(Some(overdue.sent_ms))
@@ -167,12 +230,21 @@ impl Survey<'_> {
         if destination.capabilities().distrusts_html
             && let Some(series) = html::HtmlResponses::read(self.inbox, destination, self.now_ms)?
         {
-            let (name, count) = (&destination.name, format::count(series.count, "message", "messages"));
-            let severity = if series.ended_ms.is_none() { Critical } else { Warning };
+            let (name, count) = (
+                &destination.name,
+                format::count(series.count, "message", "messages"),
+            );
+            let severity = if series.ended_ms.is_none() {
+                Critical
+            } else {
+                Warning
+            };
             let since = format::time(series.since_ms, self.now_ms, &self.settings.agent.timezone);
             let fate = match series.sent {
                 0 => "Their outcome is unknown".to_owned(),
-                sent => format!("{sent} of them count as SENT, but may never have reached the vendor"),
+                sent => {
+                    format!("{sent} of them count as SENT, but may never have reached the vendor")
+                }
             };
             self.add(HtmlResponses, severity, name, format!("{name} has responded with web pages"))
                 .because(format!("{count} since {since} got an HTML document, as from a captive portal. {fate}"))
@@ -186,10 +258,15 @@ impl Survey<'_> {
     fn lateness(&mut self, name: &str) -> rusqlite::Result<()> {
         let due_ms = inbox::next_due_ms(self.inbox, &DestinationName::new(name))?;
         let late_ms = due_ms.map_or(0, |due_ms| self.now_ms.saturating_sub(due_ms));
-        if late_ms > clock::ms(self.settings.alert.backlog_age) && self.has_workers() && clock::now().trusted
+        if late_ms > clock::ms(self.settings.alert.backlog_age)
+            && self.has_workers()
+            && clock::now().trusted
         {
             self.add(Late, Warning, name, format!("Messages for {name} are late"))
-                .because(format!("the oldest has been due for {} min", late_ms / 60_000))
+                .because(format!(
+                    "the oldest has been due for {} min",
+                    late_ms / 60_000
+                ))
                 .since(due_ms)
                 .advise("`onceward queue --state PENDING` says what they wait for");
         }
@@ -199,7 +276,10 @@ impl Survey<'_> {
     pub(super) fn routes(&mut self) -> rusqlite::Result<()> {
         // Without a running agent, the stored failovers are those of the last run.
         let is_running = self.has_workers();
-        for failover in ActiveFailover::read_all(self.inbox)?.into_iter().filter(|_| is_running) {
+        for failover in ActiveFailover::read_all(self.inbox)?
+            .into_iter()
+            .filter(|_| is_running)
+        {
             self.add(FailingOver, Warning, &failover.from, failover.headline())
                 .because(format!("{} is down", failover.from))
                 .advise(format!(
@@ -209,11 +289,17 @@ impl Survey<'_> {
                 .fallback = Some(failover.to.clone());
         }
         let settings = self.settings;
-        let advertises =
-            |name: &str| settings.destination(name).is_some_and(|one| one.content.advertiser.is_some());
+        let advertises = |name: &str| {
+            settings
+                .destination(name)
+                .is_some_and(|one| one.content.advertiser.is_some())
+        };
         for fallback in &settings.fallbacks {
-            let (kind, first, second) =
-                (&fallback.route.kind, &fallback.route.destination, &fallback.destination);
+            let (kind, first, second) = (
+                &fallback.route.kind,
+                &fallback.route.destination,
+                &fallback.destination,
+            );
             if advertises(first) && !advertises(second) {
                 self.add(
                     FallbackIncomplete,
@@ -221,7 +307,9 @@ impl Survey<'_> {
                     kind,
                     format!("The fallback of the route {kind} is incomplete"),
                 )
-                .because(format!("advertising cannot fail over from {first} to {second}"))
+                .because(format!(
+                    "advertising cannot fail over from {first} to {second}"
+                ))
                 .advise(format!("Add `advertising` to the settings of {second}"));
             }
         }

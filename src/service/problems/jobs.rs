@@ -4,13 +4,16 @@ use super::Survey;
 use crate::base::clock;
 use crate::base::text::format;
 use crate::model::job_warning;
-use crate::model::problem::ProblemKind::{JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue};
+use crate::model::problem::ProblemKind::{
+    JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue,
+};
 use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
 use crate::store::inbox::jobs::{self, Job};
 
 const DAY_MS: i64 = 86_400_000;
-/// After a start, a timer makes up for a missed run by then. A longer wait would never end on a server that is off each night.
+/// After a start, a timer makes up for a missed run by then. A longer wait would never end on a
+/// server that is off each night.
 const CATCH_UP_MAX_MS: i64 = 3_600_000;
 
 /// A night without power is no long gap.
@@ -37,15 +40,27 @@ impl Survey<'_> {
         let retire = format!("If the job is retired, run `onceward source remove --job {name}`");
 
         if let Some(why) = &job.failure {
-            self.add(JobFailed, Warning, name, format!("The job {name} has failed"))
-                .because(why)
-                .advise(format!("The output of its last run has the details, as has a --dry-run. {retire}"));
+            self.add(
+                JobFailed,
+                Warning,
+                name,
+                format!("The job {name} has failed"),
+            )
+            .because(why)
+            .advise(format!(
+                "The output of its last run has the details, as has a --dry-run. {retire}"
+            ));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
-            self.add(JobOverdue, Warning, name, format!("The job {name} is overdue"))
-                .because(format!("it last succeeded at {last}"))
-                .since(Some(job.since_ms + job.overdue_ms))
-                .advise(format!("Check its timer. {retire}"));
+            self.add(
+                JobOverdue,
+                Warning,
+                name,
+                format!("The job {name} is overdue"),
+            )
+            .because(format!("it last succeeded at {last}"))
+            .since(Some(job.since_ms + job.overdue_ms))
+            .advise(format!("Check its timer. {retire}"));
         }
         Ok(())
     }
@@ -53,20 +68,35 @@ impl Survey<'_> {
     fn damaged_output(&mut self, job: &Job) {
         let warnings = job.warnings();
         let in_last_success = |code: &&str| warnings.get(*code) == Some(&job.since_ms);
-        let Some(code) = job_warning::ALARMING.into_iter().find(in_last_success) else { return };
+        let Some(code) = job_warning::ALARMING.into_iter().find(in_last_success) else {
+            return;
+        };
 
         let name = &job.name;
-        self.add(JobOutputDamaged, Warning, name, format!("The output of the job {name} seems damaged"))
-            .because(&job_warning::explain(code))
-            .advise("Look at it with --dry-run, and correct the data, the query or the client's options");
+        self.add(
+            JobOutputDamaged,
+            Warning,
+            name,
+            format!("The output of the job {name} seems damaged"),
+        )
+        .because(&job_warning::explain(code))
+        .advise(
+            "Look at it with --dry-run, and correct the data, the query or the client's options",
+        );
     }
 
     fn is_overdue(&self, job: &Job) -> rusqlite::Result<bool> {
         let running_ms = match self.dispatcher {
-            Some(dispatcher) => clock::ms(clock::mono().saturating_duration_since(dispatcher.started)),
+            Some(dispatcher) => {
+                clock::ms(clock::mono().saturating_duration_since(dispatcher.started))
+            }
             None => 0,
         };
-        let age_ms = if job.is_from_this_boot() { job.age_ms() } else { job.age_ms().max(running_ms) };
+        let age_ms = if job.is_from_this_boot() {
+            job.age_ms()
+        } else {
+            job.age_ms().max(running_ms)
+        };
         if age_ms > job.overdue_ms && running_ms > job.overdue_ms.min(CATCH_UP_MAX_MS) {
             return Ok(true);
         }
@@ -74,16 +104,18 @@ impl Survey<'_> {
         // A restart does not end it.
         let due_ms = job.since_ms + job.overdue_ms;
         let stored = stored_problems(self.inbox)?;
-        Ok(stored
-            .iter()
-            .any(|one| one.kind == JobOverdue.as_str() && one.subject == job.name && one.since_ms == due_ms))
+        Ok(stored.iter().any(|one| {
+            one.kind == JobOverdue.as_str() && one.subject == job.name && one.since_ms == due_ms
+        }))
     }
 
     /// A headline has the time, so that each event raises an alert of its own.
     fn recent_events(&mut self, job: &Job) {
         let name = &job.name;
-        if let Some((gap_ms, until_ms)) =
-            job.gap_ms().zip(job.gap_until_ms).filter(|_| shows_gap(job, self.now_ms))
+        if let Some((gap_ms, until_ms)) = job
+            .gap_ms()
+            .zip(job.gap_until_ms)
+            .filter(|_| shows_gap(job, self.now_ms))
         {
             let headline = format!(
                 "The job {name} had a gap of {}, until {}",
@@ -94,7 +126,10 @@ impl Survey<'_> {
                 "If its query covers a shorter period, it has missed events. This is shown for a day",
             );
         }
-        if let Some(at_ms) = job.cancelled_at_ms.filter(|_| is_recent(job.cancelled_at_ms, self.now_ms)) {
+        if let Some(at_ms) = job
+            .cancelled_at_ms
+            .filter(|_| is_recent(job.cancelled_at_ms, self.now_ms))
+        {
             let headline = format!(
                 "The job {name} cancelled most of its waiting messages at {}",
                 self.date_and_time(at_ms)
@@ -106,6 +141,8 @@ impl Survey<'_> {
     }
 
     fn date_and_time(&self, ms: i64) -> String {
-        clock::local(ms, &self.settings.agent.timezone).strftime("%Y-%m-%d %H:%M").to_string()
+        clock::local(ms, &self.settings.agent.timezone)
+            .strftime("%Y-%m-%d %H:%M")
+            .to_string()
     }
 }

@@ -1,7 +1,8 @@
 //! Finds what is wrong now. Every view of the agent's health renders this one list.
 //!
-//! To add a problem, add a [`ProblemKind`] and detect it here. The compiler then asks how `check`, the alerts and the page render it, and
-//! the tests ask for its row in the manual and for a scenario that causes it. Detection only reads stored facts; probes belong in `check`.
+//! To add a problem, add a [`ProblemKind`] and detect it here. The compiler then asks how `check`,
+//! the alerts and the page render it, and the tests ask for its row in the manual and for a
+//! scenario that causes it. Detection only reads stored facts; probes belong in `check`.
 
 mod agent;
 mod data;
@@ -45,20 +46,32 @@ impl<'a> Survey<'a> {
         inbox: &'a Connection,
         dispatcher: Option<&'a ToDispatcher>,
     ) -> Self {
-        Self { settings, inbox, dispatcher, now_ms: clock::wall_ms(), found: Vec::new() }
+        Self {
+            settings,
+            inbox,
+            dispatcher,
+            now_ms: clock::wall_ms(),
+            found: Vec::new(),
+        }
     }
 
-    /// Only the problems that keep messages from being sent. This is cheap enough for every command.
+    /// Only the problems that keep messages from being sent. This is cheap enough for every
+    /// command.
     pub(crate) fn blocking(mut self) -> rusqlite::Result<Vec<Problem>> {
         self.suspensions()?;
         self.destination_states()?;
         self.finish()
     }
 
-    /// Every problem, the most urgent first. `sources` has what the relays have reported, or something more recent.
+    /// Every problem, the most urgent first. `sources` has what the relays have reported, or
+    /// something more recent.
     pub(crate) fn all(mut self, sources: &[SourceState]) -> rusqlite::Result<Vec<Problem>> {
         // One read lock instead of one for each query.
-        let _snapshot = self.inbox.is_autocommit().then(|| self.inbox.unchecked_transaction()).transpose()?;
+        let _snapshot = self
+            .inbox
+            .is_autocommit()
+            .then(|| self.inbox.unchecked_transaction())
+            .transpose()?;
         self.suspensions()?;
         self.destination_states()?;
         self.vendor_accounts()?;
@@ -90,12 +103,18 @@ impl<'a> Survey<'a> {
     /// A problem whose start is not recorded elsewhere began when it was first stored, or else now.
     fn finish(mut self) -> rusqlite::Result<Vec<Problem>> {
         let stored = stored_problems(self.inbox)?;
-        for problem in self.found.iter_mut().filter(|problem| problem.since_ms == UNKNOWN_START) {
-            let earlier =
-                stored.iter().find(|one| one.kind == problem.kind.as_str() && one.subject == problem.subject);
+        for problem in self
+            .found
+            .iter_mut()
+            .filter(|problem| problem.since_ms == UNKNOWN_START)
+        {
+            let earlier = stored
+                .iter()
+                .find(|one| one.kind == problem.kind.as_str() && one.subject == problem.subject);
             problem.since_ms = earlier.map_or(self.now_ms, |one| one.since_ms);
         }
-        self.found.sort_by_key(|problem| (problem.severity, problem.kind));
+        self.found
+            .sort_by_key(|problem| (problem.severity, problem.kind));
         Ok(self.found)
     }
 }

@@ -15,7 +15,9 @@ const REPAIR: &str = "If that lasts, the repository is damaged: name a new one i
 impl Survey<'_> {
     /// Only the first step that is in trouble, because the later ones wait for it.
     pub(super) fn offsite(&mut self) -> rusqlite::Result<()> {
-        let Some(record) = Record::read(&self.settings.agent.state_dir) else { return Ok(()) };
+        let Some(record) = Record::read(&self.settings.agent.state_dir) else {
+            return Ok(());
+        };
         if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {
             return Ok(());
         }
@@ -31,13 +33,22 @@ impl Survey<'_> {
                 "branch",
                 "Another server was restored from this one's off-site copy",
             )
-            .because(format!("it has continued the branch {branch}. {TWO_SERVERS}"))
+            .because(format!(
+                "it has continued the branch {branch}. {TWO_SERVERS}"
+            ))
             .advise("Stop one of them. This is shown for a week");
         }
         if let Some(id) = record.unreadable.first() {
-            self.add(OffsiteFailing, Warning, "snapshot", "An off-site snapshot is damaged")
-                .because(format!("restic cannot read the file snapshots/{id}* of the repository"))
-                .advise("If that lasts, delete that file, and run `sudo onceward backup --offsite`");
+            self.add(
+                OffsiteFailing,
+                Warning,
+                "snapshot",
+                "An off-site snapshot is damaged",
+            )
+            .because(format!(
+                "restic cannot read the file snapshots/{id}* of the repository"
+            ))
+            .advise("If that lasts, delete that file, and run `sudo onceward backup --offsite`");
         }
         for (step, subject, failing, overdue) in [
             (
@@ -52,16 +63,25 @@ impl Survey<'_> {
                 Some(("The off-site copy cannot be read back", REPAIR)),
                 "Reading the off-site copy back is overdue",
             ),
-            (Step::Expiry, "expiry", None, "Old off-site snapshots are not being removed"),
+            (
+                Step::Expiry,
+                "expiry",
+                None,
+                "Old off-site snapshots are not being removed",
+            ),
         ] {
             if let Some(((headline, action), why)) = failing.zip(record.failure(step)) {
-                self.add(OffsiteFailing, Warning, subject, headline).because(why).advise(action);
+                self.add(OffsiteFailing, Warning, subject, headline)
+                    .because(why)
+                    .advise(action);
                 break;
             }
             if record.is_overdue(step) {
-                let last = record.age_ms(step).map_or("it has never succeeded".into(), |ms| {
-                    format!("it last succeeded {} ago", format::span(ms))
-                });
+                let last = record
+                    .age_ms(step)
+                    .map_or("it has never succeeded".into(), |ms| {
+                        format!("it last succeeded {} ago", format::span(ms))
+                    });
                 self.add(OffsiteOverdue, Warning, subject, overdue)
                     .because(record.failure(step).unwrap_or(&last))
                     .advise(LOOK);

@@ -1,4 +1,5 @@
-//! Follows an outage, and sums it up once its backlog has been dealt with. Alerts about the outage itself may never have got through.
+//! Follows an outage, and sums it up once its backlog has been dealt with. Alerts about the outage
+//! itself may never have got through.
 
 use std::time::{Duration, Instant};
 
@@ -15,9 +16,11 @@ use crate::model::problem::{ProblemKind, Severity};
 use crate::store::inbox::problems::outages::{Counts, Outage, Summary};
 use crate::store::inbox::{self, DestinationRow};
 
-/// A link that fails again within this time has had one outage, not two. A shorter outage gets no summary.
+/// A link that fails again within this time has had one outage, not two. A shorter outage gets no
+/// summary.
 const SETTLED_MS: i64 = 30_000;
-/// While messages of the last outage still wait, as for the morning, its summary is updated this often.
+/// While messages of the last outage still wait, as for the morning, its summary is updated this
+/// often.
 const RECOUNT_EVERY: Duration = Duration::from_secs(300);
 
 pub(crate) struct OutageTracker {
@@ -26,7 +29,9 @@ pub(crate) struct OutageTracker {
 
 impl OutageTracker {
     pub(crate) fn new() -> Self {
-        Self { next_recount: clock::mono() }
+        Self {
+            next_recount: clock::mono(),
+        }
     }
 
     /// If a write fails, the next call repeats it.
@@ -36,12 +41,20 @@ impl OutageTracker {
         inbox: &Connection,
         dispatcher: &ToDispatcher,
     ) -> rusqlite::Result<()> {
-        let (now, rows, stored) = (clock::now(), inbox::destinations(inbox)?, Outage::current(inbox)?);
+        let (now, rows, stored) = (
+            clock::now(),
+            inbox::destinations(inbox)?,
+            Outage::current(inbox)?,
+        );
         let mut outage = stored.clone();
-        // A paused destination and an idle fallback stay closed, because they try nothing. They would keep an outage from ever ending.
+        // A paused destination and an idle fallback stay closed, because they try nothing. They
+        // would keep an outage from ever ending.
         let is_in_use = |row: &DestinationRow| {
             row.paused_at_ms.is_none()
-                && (settings.routes.iter().any(|route| route.destination == row.name)
+                && (settings
+                    .routes
+                    .iter()
+                    .any(|route| route.destination == row.name)
                     || inbox::next_due_ms(inbox, &DestinationName::new(&row.name))
                         .map_or(true, |due_ms| due_ms.is_some()))
         };
@@ -55,21 +68,34 @@ impl OutageTracker {
             outage.ended_ms.get_or_insert(now.ms);
         }
         for row in closed {
-            let outage = outage
-                .get_or_insert(Outage { began_ms: row.since_ms.unwrap_or(now.ms), ..Outage::default() });
+            let outage = outage.get_or_insert(Outage {
+                began_ms: row.since_ms.unwrap_or(now.ms),
+                ..Outage::default()
+            });
             outage.destinations.insert(row.name.clone());
             outage.ended_ms = None;
         }
         match outage {
-            _ if outage != stored => drop(dispatcher.write(move |turn| turn.store_outage(outage.as_ref()))),
-            Some(outage) if now.trusted && is_dealt_with(&outage, settings, &rows, inbox, now.ms)? => {
-                let summary = Summary { counts: outage.count(inbox)?, outage };
+            _ if outage != stored => {
+                drop(dispatcher.write(move |turn| turn.store_outage(outage.as_ref())))
+            }
+            Some(outage)
+                if now.trusted && is_dealt_with(&outage, settings, &rows, inbox, now.ms)? =>
+            {
+                let summary = Summary {
+                    counts: outage.count(inbox)?,
+                    outage,
+                };
                 let matters = summary.counts != Counts::default()
                     && summary.ended_ms() - summary.outage.began_ms >= SETTLED_MS;
                 self.next_recount = clock::mono() + RECOUNT_EVERY;
                 let _ = dispatcher.write(move |turn| {
                     turn.store_outage(None)?;
-                    if matters { turn.store_outage_summary(&summary) } else { Ok(()) }
+                    if matters {
+                        turn.store_outage_summary(&summary)
+                    } else {
+                        Ok(())
+                    }
                 });
             }
             Some(_) => {}
@@ -85,9 +111,13 @@ impl OutageTracker {
         now_ms: i64,
     ) -> rusqlite::Result<()> {
         if self.next_recount <= clock::mono()
-            && let Some(old) = Summary::recent(inbox, now_ms)?.filter(|summary| summary.counts.waiting > 0)
+            && let Some(old) =
+                Summary::recent(inbox, now_ms)?.filter(|summary| summary.counts.waiting > 0)
         {
-            let new = Summary { counts: old.outage.count(inbox)?, outage: old.outage.clone() };
+            let new = Summary {
+                counts: old.outage.count(inbox)?,
+                outage: old.outage.clone(),
+            };
             // A message in flight is in none of the counts.
             if !old.outage.has_requests_in_flight(inbox)? {
                 self.next_recount = clock::mono() + RECOUNT_EVERY;
@@ -100,7 +130,8 @@ impl OutageTracker {
     }
 }
 
-/// Whether every message from before the outage's end has been sent, has ended, or waits for something other than its turn.
+/// Whether every message from before the outage's end has been sent, has ended, or waits for
+/// something other than its turn.
 fn is_dealt_with(
     outage: &Outage,
     settings: &Settings,
@@ -108,13 +139,21 @@ fn is_dealt_with(
     inbox: &Connection,
     now_ms: i64,
 ) -> rusqlite::Result<bool> {
-    let Some(ended_ms) = outage.ended_ms.filter(|ended_ms| (now_ms - ended_ms).abs() >= SETTLED_MS) else {
+    let Some(ended_ms) = outage
+        .ended_ms
+        .filter(|ended_ms| (now_ms - ended_ms).abs() >= SETTLED_MS)
+    else {
         return Ok(false);
     };
     let is_paused = |name: &str| {
-        rows.iter().any(|row| row.paused_at_ms.is_some() && Scope::parse(&row.name).covers(name))
+        rows.iter()
+            .any(|row| row.paused_at_ms.is_some() && Scope::parse(&row.name).covers(name))
     };
-    for destination in settings.destinations.iter().filter(|one| !is_paused(&one.name)) {
+    for destination in settings
+        .destinations
+        .iter()
+        .filter(|one| !is_paused(&one.name))
+    {
         if inbox::next_due_ms(inbox, &DestinationName::new(&destination.name))?
             .is_some_and(|due_ms| due_ms <= ended_ms.min(now_ms))
         {
@@ -126,14 +165,34 @@ fn is_dealt_with(
 
 impl Survey<'_> {
     pub(super) fn last_outage(&mut self) -> rusqlite::Result<()> {
-        let Some(summary) = Summary::recent(self.inbox, self.now_ms)? else { return Ok(()) };
-        let (Outage { began_ms, destinations, was_agent_down, .. }, ended_ms) =
-            (&summary.outage, summary.ended_ms());
-        let Counts { sent_late, expired, held, unknown, waiting } = summary.counts;
+        let Some(summary) = Summary::recent(self.inbox, self.now_ms)? else {
+            return Ok(());
+        };
+        let (
+            Outage {
+                began_ms,
+                destinations,
+                was_agent_down,
+                ..
+            },
+            ended_ms,
+        ) = (&summary.outage, summary.ended_ms());
+        let Counts {
+            sent_late,
+            expired,
+            held,
+            unknown,
+            waiting,
+        } = summary.counts;
         let closed = destinations.iter().map(|name| format!("{name} was closed"));
-        let causes: Vec<String> =
-            closed.chain(was_agent_down.then(|| "the agent was not running".into())).collect();
-        let at = |ms| clock::local(ms, &self.settings.agent.timezone).strftime("%Y-%m-%d %H:%M").to_string();
+        let causes: Vec<String> = closed
+            .chain(was_agent_down.then(|| "the agent was not running".into()))
+            .collect();
+        let at = |ms| {
+            clock::local(ms, &self.settings.agent.timezone)
+                .strftime("%Y-%m-%d %H:%M")
+                .to_string()
+        };
         let detail = format!(
             "{}, between {} and {}. Messages: {sent_late} sent late, {expired} expired, {held} held, {unknown} unknown, {waiting} still waiting",
             causes.join(" and "),
@@ -147,7 +206,10 @@ impl Survey<'_> {
             (0, 1..) => "See `onceward queue --state EXPIRED,HELD,ERROR`",
             (0, 0) => "No action is needed",
         };
-        let headline = format!("An outage of {} has ended", format::span(ended_ms - began_ms));
+        let headline = format!(
+            "An outage of {} has ended",
+            format::span(ended_ms - began_ms)
+        );
         self.add(ProblemKind::OutageEnded, Severity::Notice, "", headline)
             .because(detail)
             .since(Some(*began_ms))

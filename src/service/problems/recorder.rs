@@ -24,7 +24,9 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     pub(crate) fn new() -> Self {
-        Self { last_write: clock::mono() }
+        Self {
+            last_write: clock::mono(),
+        }
     }
 
     /// Stores the list if it has changed. After a failure, the next call tries again.
@@ -35,9 +37,12 @@ impl Recorder {
         dispatcher: &ToDispatcher,
     ) -> rusqlite::Result<()> {
         let (new, stored) = (rows(problems), stored_problems(inbox)?);
-        let is_minor_due = clock::mono().saturating_duration_since(self.last_write) >= MINOR_CHANGES_EVERY;
+        let is_minor_due =
+            clock::mono().saturating_duration_since(self.last_write) >= MINOR_CHANGES_EVERY;
         if (essence(&new) != essence(&stored) || is_minor_due && new != stored)
-            && dispatcher.write(move |turn| inspection::store_problems(turn, &new)).is_ok()
+            && dispatcher
+                .write(move |turn| inspection::store_problems(turn, &new))
+                .is_ok()
         {
             self.last_write = clock::mono();
         }
@@ -66,16 +71,22 @@ impl Recorder {
                 inspection::store_heartbeat(turn, turn.now_ms)?; // the time of the stop
             }
             inspection::mark_stopped(turn)?;
-            if new == stored { Ok(()) } else { inspection::store_problems(turn, &new) }
+            if new == stored {
+                Ok(())
+            } else {
+                inspection::store_problems(turn, &new)
+            }
         });
         Ok(())
     }
 
-    /// Brings the views of a restored inbox up to date, for the review before `adopt`. This is not a turn,
-    /// because `adopt` compares turn numbers.
+    /// Brings the views of a restored inbox up to date, for the review before `adopt`. This is not
+    /// a turn, because `adopt` compares turn numbers.
     pub(crate) fn record_restore(settings: &Settings) -> Result<(), DbError> {
         // An agent that has started since does all this itself.
-        let Ok(_lock) = Lock::take(&settings.agent.state_dir) else { return Ok(()) };
+        let Ok(_lock) = Lock::take(&settings.agent.state_dir) else {
+            return Ok(());
+        };
         let path = inbox::path(&settings.agent.state_dir);
         db::boot::record(&path)?;
         let mut connection = db::open(&path, Use::Own)?;
@@ -91,10 +102,14 @@ impl Recorder {
     }
 }
 
-/// In the order of [`stored_problems`]. `v_problem` derives from the heartbeat whether the agent runs, so that is not stored.
+/// In the order of [`stored_problems`]. `v_problem` derives from the heartbeat whether the agent
+/// runs, so that is not stored.
 fn rows(problems: &[Problem]) -> Vec<StoredProblem> {
-    let mut rows: Vec<StoredProblem> =
-        problems.iter().filter(|one| one.kind != ProblemKind::NotRunning).map(Into::into).collect();
+    let mut rows: Vec<StoredProblem> = problems
+        .iter()
+        .filter(|one| one.kind != ProblemKind::NotRunning)
+        .map(Into::into)
+        .collect();
     rows.sort_by(|one, other| (&one.kind, &one.subject).cmp(&(&other.kind, &other.subject)));
     rows.dedup_by(|one, other| (&one.kind, &one.subject) == (&other.kind, &other.subject));
     rows
@@ -102,6 +117,17 @@ fn rows(problems: &[Problem]) -> Vec<StoredProblem> {
 
 /// The part of a list whose changes are stored at once.
 fn essence(rows: &[StoredProblem]) -> Vec<(&str, &str, &str, Option<u32>)> {
-    let urgent = rows.iter().filter(|row| row.severity != Severity::Notice.as_str());
-    urgent.map(|row| (row.kind.as_str(), row.subject.as_str(), row.severity.as_str(), row.count)).collect()
+    let urgent = rows
+        .iter()
+        .filter(|row| row.severity != Severity::Notice.as_str());
+    urgent
+        .map(|row| {
+            (
+                row.kind.as_str(),
+                row.subject.as_str(),
+                row.severity.as_str(),
+                row.count,
+            )
+        })
+        .collect()
 }

@@ -1,6 +1,10 @@
-//! A PostgreSQL connection URL with libpq's options. The driver's own parser lacks most TLS options.
+//! A PostgreSQL connection URL with libpq's options. The driver's own parser lacks most TLS
+//! options.
 
-#![cfg_attr(not(feature = "postgres"), allow(dead_code, reason = "URLs are then only validated"))]
+#![cfg_attr(
+    not(feature = "postgres"),
+    allow(dead_code, reason = "URLs are then only validated")
+)]
 
 mod options;
 mod syntax;
@@ -91,22 +95,38 @@ pub(crate) struct TcpOptions {
 }
 
 impl PostgresUrl {
-    /// `ca_file` is the default for `sslrootcert`. An error continues a sentence whose subject is the URL.
+    /// `ca_file` is the default for `sslrootcert`. An error continues a sentence whose subject is
+    /// the URL.
     pub(crate) fn parse(text: &str, ca_file: Option<&Path>) -> Result<Self, String> {
         let mut options = Options(syntax::keywords(text)?);
         let hosts = read_hosts(&mut options)?;
-        let targets = [("any", Target::Any), ("read-write", Target::ReadWrite), ("primary", Target::Primary)];
-        let default_target = if hosts.len() > 1 { Target::ReadWrite } else { Target::Any };
+        let targets = [
+            ("any", Target::Any),
+            ("read-write", Target::ReadWrite),
+            ("primary", Target::Primary),
+        ];
+        let default_target = if hosts.len() > 1 {
+            Target::ReadWrite
+        } else {
+            Target::Any
+        };
         let url = Self {
             hosts,
             shuffles_hosts: options
-                .choice("load_balance_hosts", &[("disable", false), ("random", true)])?
+                .choice(
+                    "load_balance_hosts",
+                    &[("disable", false), ("random", true)],
+                )?
                 .unwrap_or(false),
-            target: options.choice("target_session_attrs", &targets)?.unwrap_or(default_target),
+            target: options
+                .choice("target_session_attrs", &targets)?
+                .unwrap_or(default_target),
             user: options.text("user"),
             password: options.text("password").map(Secret::new),
             database: options.text("dbname"),
-            application_name: options.text("application_name").or(options.text("fallback_application_name")),
+            application_name: options
+                .text("application_name")
+                .or(options.text("fallback_application_name")),
             server_options: options.text("options"),
             tls: TlsOptions::read(&mut options, ca_file)?,
             tcp: TcpOptions::read(&mut options)?,
@@ -120,7 +140,8 @@ impl PostgresUrl {
         Ok(url)
     }
 
-    /// Validates a URL in the settings file, which holds no secrets and is read from any working directory.
+    /// Validates a URL in the settings file, which holds no secrets and is read from any working
+    /// directory.
     pub(super) fn validate_setting(text: &str, ca_file: Option<&Path>) -> Result<(), String> {
         let keywords = syntax::keywords(text)?;
         if keywords.contains_key("password")
@@ -155,9 +176,22 @@ fn read_hosts(options: &mut Options) -> Result<Vec<Host>, String> {
     }
     let host = |index: usize| {
         let address = addresses.get(index).copied().flatten();
-        let name = names.get(index).cloned().flatten().or(address.map(|address| address.to_string()));
-        let port = ports.get(index).or(ports.first()).copied().flatten().map_or(5432, NonZeroU16::get);
-        Host { name: name.unwrap_or_else(|| DEFAULT_SOCKET_DIRECTORY.into()), address, port }
+        let name = names
+            .get(index)
+            .cloned()
+            .flatten()
+            .or(address.map(|address| address.to_string()));
+        let port = ports
+            .get(index)
+            .or(ports.first())
+            .copied()
+            .flatten()
+            .map_or(5432, NonZeroU16::get);
+        Host {
+            name: name.unwrap_or_else(|| DEFAULT_SOCKET_DIRECTORY.into()),
+            address,
+            port,
+        }
     };
     Ok((0..count).map(host).collect())
 }
@@ -173,31 +207,40 @@ impl TlsOptions {
             ("verify-ca", VerifyCa),
             ("verify-full", VerifyFull),
         ];
-        let (mode, ca_file) =
-            match (options.choice("sslmode", &modes)?, options.text("sslrootcert").as_deref()) {
-                (None | Some(Require | VerifyFull), Some("system")) => (VerifyFull, None),
-                (_, Some("system")) => {
-                    return Err("has sslrootcert=system, which needs sslmode=verify-full".into());
-                }
-                (mode, file) => {
-                    (mode.unwrap_or(Prefer), file.map(Path::new).or(default_ca_file).map(Path::to_owned))
-                }
-            };
+        let (mode, ca_file) = match (
+            options.choice("sslmode", &modes)?,
+            options.text("sslrootcert").as_deref(),
+        ) {
+            (None | Some(Require | VerifyFull), Some("system")) => (VerifyFull, None),
+            (_, Some("system")) => {
+                return Err("has sslrootcert=system, which needs sslmode=verify-full".into());
+            }
+            (mode, file) => (
+                mode.unwrap_or(Prefer),
+                file.map(Path::new).or(default_ca_file).map(Path::to_owned),
+            ),
+        };
         // Without a host name check, any certificate from a public CA would pass.
         if mode == VerifyCa && ca_file.is_none() {
             return Err(
-                "has sslmode=verify-ca, which needs the server's CA in `sslrootcert` or `ca_file`".into()
+                "has sslmode=verify-ca, which needs the server's CA in `sslrootcert` or `ca_file`"
+                    .into(),
             );
         }
-        let is_direct =
-            options.choice("sslnegotiation", &[("postgres", false), ("direct", true)])?.unwrap_or(false);
+        let is_direct = options
+            .choice("sslnegotiation", &[("postgres", false), ("direct", true)])?
+            .unwrap_or(false);
         if is_direct && matches!(mode, Allow | Prefer) {
             return Err(
-                "has sslnegotiation=direct, which needs sslmode=require, verify-ca or verify-full".into()
+                "has sslnegotiation=direct, which needs sslmode=require, verify-ca or verify-full"
+                    .into(),
             );
         }
         let client = match (options.text("sslcert"), options.text("sslkey")) {
-            (Some(chain), Some(key)) => Some(ClientCertificate { chain: chain.into(), key: key.into() }),
+            (Some(chain), Some(key)) => Some(ClientCertificate {
+                chain: chain.into(),
+                key: key.into(),
+            }),
             (None, None) => None,
             _ => return Err("needs both `sslcert` and `sslkey` for a client certificate".into()),
         };
@@ -206,9 +249,20 @@ impl TlsOptions {
             ("prefer", ChannelBinding::Prefer),
             ("require", ChannelBinding::Require),
         ];
-        let channel_binding = options.choice("channel_binding", &bindings)?.unwrap_or(ChannelBinding::Prefer);
-        let sends_sni = options.choice("sslsni", &[("0", false), ("1", true)])?.unwrap_or(true);
-        Ok(Self { mode, ca_file, client, channel_binding, is_direct, sends_sni })
+        let channel_binding = options
+            .choice("channel_binding", &bindings)?
+            .unwrap_or(ChannelBinding::Prefer);
+        let sends_sni = options
+            .choice("sslsni", &[("0", false), ("1", true)])?
+            .unwrap_or(true);
+        Ok(Self {
+            mode,
+            ca_file,
+            client,
+            channel_binding,
+            is_direct,
+            sends_sni,
+        })
     }
 }
 

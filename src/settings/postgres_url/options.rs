@@ -1,4 +1,5 @@
-//! Typed access to the options of a connection string. Reading an option removes it, so the remaining ones are unsupported.
+//! Typed access to the options of a connection string. Reading an option removes it, so the
+//! remaining ones are unsupported.
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -22,36 +23,61 @@ impl Options {
         key: &str,
         unit: fn(u64) -> Duration,
     ) -> Result<Option<Duration>, String> {
-        Ok(self.number::<i32>(key)?.filter(|count| *count > 0).map(|count| unit(count.unsigned_abs().into())))
+        Ok(self
+            .number::<i32>(key)?
+            .filter(|count| *count > 0)
+            .map(|count| unit(count.unsigned_abs().into())))
     }
 
     /// Comma-separated values. An empty one selects the default.
     pub(super) fn list<T: FromStr>(&mut self, key: &str) -> Result<Vec<Option<T>>, String> {
         let item = |item: &str| (!item.is_empty()).then(|| parse(key, item)).transpose();
-        self.text(key).iter().flat_map(|list| list.split(',')).map(item).collect()
+        self.text(key)
+            .iter()
+            .flat_map(|list| list.split(','))
+            .map(item)
+            .collect()
     }
 
-    pub(super) fn choice<T: Copy>(&mut self, key: &str, choices: &[(&str, T)]) -> Result<Option<T>, String> {
-        let Some(value) = self.0.remove(key) else { return Ok(None) };
-        let chosen = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(&value));
+    pub(super) fn choice<T: Copy>(
+        &mut self,
+        key: &str,
+        choices: &[(&str, T)],
+    ) -> Result<Option<T>, String> {
+        let Some(value) = self.0.remove(key) else {
+            return Ok(None);
+        };
+        let chosen = choices
+            .iter()
+            .find(|(name, _)| name.eq_ignore_ascii_case(&value));
         chosen.map(|(_, choice)| Some(*choice)).ok_or_else(|| {
             let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-            format!("has an unsupported value for `{key}`; supported: {}", names.join(", "))
+            format!(
+                "has an unsupported value for `{key}`; supported: {}",
+                names.join(", ")
+            )
         })
     }
 
     pub(super) fn refuse_unread(self) -> Result<(), String> {
-        let Some(key) = self.0.keys().next() else { return Ok(()) };
+        let Some(key) = self.0.keys().next() else {
+            return Ok(());
+        };
         let advice = match key.as_str() {
             "passfile" => "set the source's `password` instead",
             "sslpassword" => "decrypt the key with `openssl pkey` instead",
             "service" => "put the service's host and options in the URL instead",
             _ => "check its spelling, or remove it",
         };
-        Err(format!("has the unsupported option `{}`; {advice}", key.escape_debug()))
+        Err(format!(
+            "has the unsupported option `{}`; {advice}",
+            key.escape_debug()
+        ))
     }
 }
 
 fn parse<T: FromStr>(key: &str, value: &str) -> Result<T, String> {
-    value.parse().map_err(|_| format!("has an invalid value for `{key}`"))
+    value
+        .parse()
+        .map_err(|_| format!("has an invalid value for `{key}`"))
 }

@@ -1,4 +1,5 @@
-//! Splits libpq's two forms of connection string into keywords and values. Errors never quote the input, which may hold a password.
+//! Splits libpq's two forms of connection string into keywords and values. Errors never quote the
+//! input, which may hold a password.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,8 @@ pub(super) type Keywords = BTreeMap<String, String>;
 pub(crate) const NOT_A_URL: &str = "is not a URL like \"postgres://onceward@db.example.com/shop\"";
 
 pub(super) fn without_scheme(text: &str) -> Option<&str> {
-    text.strip_prefix("postgres://").or_else(|| text.strip_prefix("postgresql://"))
+    text.strip_prefix("postgres://")
+        .or_else(|| text.strip_prefix("postgresql://"))
 }
 
 pub(super) fn keywords(text: &str) -> Result<Keywords, String> {
@@ -19,20 +21,29 @@ pub(super) fn keywords(text: &str) -> Result<Keywords, String> {
 
 /// `USER:PASSWORD@HOST:PORT,HOST:PORT/DATABASE?KEYWORD=VALUE`, where every part is optional.
 fn from_url(url: &str) -> Result<Keywords, String> {
-    let (login, rest) = url.split_once('@').filter(|(before, _)| !ends_in_query(before)).unwrap_or(("", url));
+    let (login, rest) = url
+        .split_once('@')
+        .filter(|(before, _)| !ends_in_query(before))
+        .unwrap_or(("", url));
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
     let (authority, database) = rest.split_once('/').unwrap_or((rest, ""));
     if authority.contains('@') {
         return Err("has more than one @; write %40 for an @ in the user name or password".into());
     }
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
-    let (hosts, ports): (Vec<_>, Vec<_>) =
-        authority.split(',').map(host_and_port).collect::<Result<_, _>>()?;
+    let (hosts, ports): (Vec<_>, Vec<_>) = authority
+        .split(',')
+        .map(host_and_port)
+        .collect::<Result<_, _>>()?;
     let (hosts, ports) = (hosts.join(","), ports.join(","));
     let mut keywords = from_query(query)?;
-    for (key, value) in
-        [("user", user), ("password", password), ("host", &hosts), ("port", &ports), ("dbname", database)]
-    {
+    for (key, value) in [
+        ("user", user),
+        ("password", password),
+        ("host", &hosts),
+        ("port", &ports),
+        ("dbname", database),
+    ] {
         if !value.is_empty() {
             keywords.entry(key.into()).or_insert(decode(value)?);
         }
@@ -42,11 +53,14 @@ fn from_url(url: &str) -> Result<Keywords, String> {
 
 /// Whether an @ after this text belongs to the value of an option.
 fn ends_in_query(text: &str) -> bool {
-    text.split_once('?').is_some_and(|(path, query)| path.contains('/') && query.contains('='))
+    text.split_once('?')
+        .is_some_and(|(path, query)| path.contains('/') && query.contains('='))
 }
 
 fn host_and_port(text: &str) -> Result<(&str, &str), &'static str> {
-    let Some(ipv6) = text.strip_prefix('[') else { return Ok(text.split_once(':').unwrap_or((text, ""))) };
+    let Some(ipv6) = text.strip_prefix('[') else {
+        return Ok(text.split_once(':').unwrap_or((text, "")));
+    };
     ipv6.split_once("]:")
         .or_else(|| Some((ipv6.strip_suffix(']')?, "")))
         .filter(|(address, _)| !address.is_empty())
@@ -56,8 +70,14 @@ fn host_and_port(text: &str) -> Result<(&str, &str), &'static str> {
 fn from_query(query: &str) -> Result<Keywords, String> {
     let mut keywords = Keywords::new();
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-        let pair = if pair == "ssl=true" { "sslmode=require" } else { pair }; // JDBC's spelling
-        let (key, value) = pair.split_once('=').ok_or("has an option without a value; write NAME=VALUE")?;
+        let pair = if pair == "ssl=true" {
+            "sslmode=require"
+        } else {
+            pair
+        }; // JDBC's spelling
+        let (key, value) = pair
+            .split_once('=')
+            .ok_or("has an option without a value; write NAME=VALUE")?;
         insert(&mut keywords, decode(key)?, decode(value)?);
     }
     Ok(keywords)
@@ -65,14 +85,22 @@ fn from_query(query: &str) -> Result<Keywords, String> {
 
 /// `host=db user='my name'`
 fn from_pairs(text: &str) -> Result<Keywords, String> {
-    let pair = Regex::new(r"^(\w+)\s*=\s*(?:'((?:\\.|[^\\'])*)'|((?:\\.|[^\\\s'])(?:\\.|[^\\\s])*))\s*")
-        .expect("a valid pattern");
+    let pair =
+        Regex::new(r"^(\w+)\s*=\s*(?:'((?:\\.|[^\\'])*)'|((?:\\.|[^\\\s'])(?:\\.|[^\\\s])*))\s*")
+            .expect("a valid pattern");
     let escape = Regex::new(r"\\(.)").expect("a valid pattern");
     let (mut keywords, mut rest) = (Keywords::new(), text.trim_start());
     loop {
         let found = pair.captures(rest).ok_or(NOT_A_URL)?;
-        let value = found.get(2).or(found.get(3)).map_or("", |value| value.as_str());
-        insert(&mut keywords, found[1].into(), escape.replace_all(value, "$1").into_owned());
+        let value = found
+            .get(2)
+            .or(found.get(3))
+            .map_or("", |value| value.as_str());
+        insert(
+            &mut keywords,
+            found[1].into(),
+            escape.replace_all(value, "$1").into_owned(),
+        );
         rest = &rest[found[0].len()..];
         if rest.is_empty() {
             return Ok(keywords);
@@ -83,13 +111,20 @@ fn from_pairs(text: &str) -> Result<Keywords, String> {
 /// The last value wins, except that repeated hosts and ports form a list, as in release 0.1.0.
 fn insert(keywords: &mut Keywords, key: String, value: String) {
     let value = match keywords.get(&key) {
-        Some(list) if matches!(key.as_str(), "host" | "hostaddr" | "port") => format!("{list},{value}"),
+        Some(list) if matches!(key.as_str(), "host" | "hostaddr" | "port") => {
+            format!("{list},{value}")
+        }
         _ => value,
     };
     keywords.insert(key, value);
 }
 
 fn decode(text: &str) -> Result<String, &'static str> {
-    let decoded = percent_decode_str(text).decode_utf8().ok().filter(|text| !text.contains('\0'));
-    decoded.map(String::from).ok_or("has an invalid percent escape; write %25 for a percent sign")
+    let decoded = percent_decode_str(text)
+        .decode_utf8()
+        .ok()
+        .filter(|text| !text.contains('\0'));
+    decoded
+        .map(String::from)
+        .ok_or("has an invalid percent escape; write %25 for a percent sign")
 }

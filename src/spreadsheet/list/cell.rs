@@ -56,7 +56,9 @@ impl Content {
                 has_leftover,
             },
             (Ok(Recipient::Email(_)), None) => Self::Email,
-            (Err(error @ (RecipientError::Masked | RecipientError::Length(_))), None) => Self::Broken(error),
+            (Err(error @ (RecipientError::Masked | RecipientError::Length(_))), None) => {
+                Self::Broken(error)
+            }
             _ if resembles_phone(text) => Self::Broken(RecipientError::NotAPhoneNumber),
             _ if captures!(r"^[0-9]*[A-Za-z][-\w:.#]*$", text).is_some() => Self::Identifier,
             _ => Self::Text,

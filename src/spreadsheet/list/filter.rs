@@ -39,15 +39,23 @@ impl<'a> Condition<'a> {
                 "조건 {text:?}을(를) ‘열=값’이나 ‘열!=값’처럼 적어 주세요"
             )
         })?;
-        Ok(Self { column: column.trim_end_matches('!').trim(), value, is_wanted: !column.ends_with('!') })
+        Ok(Self {
+            column: column.trim_end_matches('!').trim(),
+            value,
+            is_wanted: !column.ends_with('!'),
+        })
     }
 }
 
 impl RowFilter {
     pub(super) fn add(&mut self, column: u32, condition: &Condition<'_>) {
         let values = self.0.entry(column).or_default();
-        if condition.is_wanted { &mut values.wanted } else { &mut values.unwanted }
-            .insert(fold(condition.value));
+        if condition.is_wanted {
+            &mut values.wanted
+        } else {
+            &mut values.unwanted
+        }
+        .insert(fold(condition.value));
     }
 
     pub(crate) fn columns(&self) -> impl Iterator<Item = u32> {
@@ -56,40 +64,64 @@ impl RowFilter {
 
     /// Whether the column has only conditions with `!=`.
     pub(crate) fn passes_any_other(&self, column: u32) -> bool {
-        self.0.get(&column).is_some_and(|values| values.wanted.is_empty())
+        self.0
+            .get(&column)
+            .is_some_and(|values| values.wanted.is_empty())
     }
 
     /// The first column whose cell does not match.
     pub(crate) fn excludes(&self, row: &Row<'_>) -> Option<u32> {
         let fails = |(column, values): &(&u32, &Values)| {
             let value = fold(row.text_in(**column).unwrap_or_default());
-            values.unwanted.contains(&value) || !(values.wanted.is_empty() || values.wanted.contains(&value))
+            values.unwanted.contains(&value)
+                || !(values.wanted.is_empty() || values.wanted.contains(&value))
         };
         self.0.iter().find(fails).map(|(column, _)| *column)
     }
 
-    /// A mistyped value, or a column that says the same in several ways, selects other rows than were meant.
-    /// Whoever `has_seen_values` is only warned that an empty cell counts as consent.
+    /// A mistyped value, or a column that says the same in several ways, selects other rows than
+    /// were meant. Whoever `has_seen_values` is only warned that an empty cell counts as consent.
     pub(super) fn warnings(&self, layout: &Layout<'_>, has_seen_values: bool) -> Vec<Remark> {
         let warning = |(column, values): (&u32, &Values)| {
             let rows = layout.sheet.rows_from(layout.heading_row + 1);
-            let found: BTreeSet<String> =
-                rows.map(|row| fold(row.text_in(*column).unwrap_or_default())).collect();
-            let is_absent = values.wanted.iter().chain(&values.unwanted).any(|value| !found.contains(value));
-            let is_named =
-                |value: &&String| values.wanted.contains(*value) || values.unwanted.contains(*value);
-            let others = Vec::from_iter(found.iter().filter(|value| !value.is_empty() && !is_named(value)));
-            // With `!=`, an empty cell passes too, so one further value may be another way to say no.
-            let passing = others.len() + usize::from(values.wanted.is_empty() && found.contains(""));
-            let listed =
-                Vec::from_iter(found.iter().take(VALUES_SHOWN).map(|value| format!("\"{value:.20}\"")))
-                    .join(", ");
+            let found: BTreeSet<String> = rows
+                .map(|row| fold(row.text_in(*column).unwrap_or_default()))
+                .collect();
+            let is_absent = values
+                .wanted
+                .iter()
+                .chain(&values.unwanted)
+                .any(|value| !found.contains(value));
+            let is_named = |value: &&String| {
+                values.wanted.contains(*value) || values.unwanted.contains(*value)
+            };
+            let others = Vec::from_iter(
+                found
+                    .iter()
+                    .filter(|value| !value.is_empty() && !is_named(value)),
+            );
+            // With `!=`, an empty cell passes too, so one further value may be another way to say
+            // no.
+            let passing =
+                others.len() + usize::from(values.wanted.is_empty() && found.contains(""));
+            let listed = Vec::from_iter(
+                found
+                    .iter()
+                    .take(VALUES_SHOWN)
+                    .map(|value| format!("\"{value:.20}\"")),
+            )
+            .join(", ");
             let is_silent_consent = layout.columns[column].title.is_some_and(is_consent)
                 && found.contains("")
                 && !values.unwanted.contains("")
                 && (values.wanted.is_empty() || values.wanted.contains(""));
             let column = layout.describe(*column);
-            if has_seen_values { is_silent_consent } else { is_absent || passing > 1 }.then(|| {
+            if has_seen_values {
+                is_silent_consent
+            } else {
+                is_absent || passing > 1
+            }
+            .then(|| {
                 remark!(
                     "CHECK_CONDITION",
                     "check the condition on column {column}, which has the values {listed}",
@@ -102,28 +134,50 @@ impl RowFilter {
 
     /// The columns that look like consent, and that are neither in a condition nor dismissed.
     pub(super) fn unused_consent(&self, layout: &Layout<'_>) -> Vec<u32> {
-        let is_unused = |column: &u32| !self.0.contains_key(column) && !layout.ignored.contains(column);
-        let above = layout.sheet.rows().take_while(|row| row.number < layout.heading_row).last();
+        let is_unused =
+            |column: &u32| !self.0.contains_key(column) && !layout.ignored.contains(column);
+        let above = layout
+            .sheet
+            .rows()
+            .take_while(|row| row.number < layout.heading_row)
+            .last();
         let is_about_consent = |index: &u32| {
             let column = &layout.columns[index];
             let has_numbers = column.heading == Some(Heading::Phone) && column.cells == 0
                 || 2 * column.phones_without_words > column.cells;
             // The upper of two rows of headings. Its first cell may be the title of the list.
-            let group = above.as_ref().filter(|_| *index > 0).and_then(|row| row.text_in(*index));
+            let group = above
+                .as_ref()
+                .filter(|_| *index > 0)
+                .and_then(|row| row.text_in(*index));
             !has_numbers
                 && (column.title.into_iter().chain(group).any(is_consent)
                     || column.title.is_some_and(is_about_contact) && has_only_flags(layout, *index))
         };
-        layout.columns.keys().copied().filter(is_unused).filter(is_about_consent).collect()
+        layout
+            .columns
+            .keys()
+            .copied()
+            .filter(is_unused)
+            .filter(is_about_consent)
+            .collect()
     }
 }
 
 fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
-    let rows = layout.sheet.rows_from(layout.heading_row + 1).take(FLAG_ROWS);
-    let values: BTreeSet<String> = rows.filter_map(|row| row.text_in(column).map(fold)).collect();
+    let rows = layout
+        .sheet
+        .rows_from(layout.heading_row + 1)
+        .take(FLAG_ROWS);
+    let values: BTreeSet<String> = rows
+        .filter_map(|row| row.text_in(column).map(fold))
+        .collect();
     !values.is_empty()
         && values.iter().all(|value| {
-            is_match!("^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$", value)
+            is_match!(
+                "^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$",
+                value
+            )
         })
 }
 

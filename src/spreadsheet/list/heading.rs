@@ -32,15 +32,22 @@ impl Heading {
         } else if is_match!(r"^((country|calling|dial)(code)?|국가(번호|코드)?)$", &text) {
             Some(Self::CountryCode)
         } else {
-            captures!(r"^((full|first|last|customer)?name|이름|성명|성함|고객명|환자명|회원명)$", &text)
-                .map(|_| Self::Name)
+            captures!(
+                r"^((full|first|last|customer)?name|이름|성명|성함|고객명|환자명|회원명)$",
+                &text
+            )
+            .map(|_| Self::Name)
         }
     }
 }
 
 /// A heading without case, spaces and punctuation.
 pub(super) fn comparable(text: &str) -> String {
-    normalize::for_parsing(text).to_lowercase().chars().filter(|c| c.is_alphanumeric()).collect()
+    normalize::for_parsing(text)
+        .to_lowercase()
+        .chars()
+        .filter(|c| c.is_alphanumeric())
+        .collect()
 }
 
 /// Whether a row that starts with this cell is a comment, a rule or a total.
@@ -104,7 +111,10 @@ pub(crate) fn is_void(text: &str) -> bool {
 
 /// Whether a cell is a word for "booked". It only decides what the page proposes.
 pub(crate) fn is_booked(text: &str) -> bool {
-    is_match!("^(booked|confirmed|scheduled|예약(완료|확정)?|확정)$", &comparable(text))
+    is_match!(
+        "^(booked|confirmed|scheduled|예약(완료|확정)?|확정)$",
+        &comparable(text)
+    )
 }
 
 /// What a column with few values seems to be about. It decides how prominently a person is asked.
@@ -119,7 +129,10 @@ pub(crate) enum Topic {
 
 pub(super) fn topic(title: &str) -> Topic {
     let text = comparable(title);
-    if is_match!("status|state$|cancel|confirm|상태|현황|취소|확정|예약여부", &text) {
+    if is_match!(
+        "status|state$|cancel|confirm|상태|현황|취소|확정|예약여부",
+        &text
+    ) {
         Topic::Status
     } else if is_match!("note|memo|comment|remark|비고|메모|특이|참고", &text) {
         Topic::Notes

@@ -49,7 +49,12 @@ impl Column<'_> {
     /// Whether a number in this column is a phone number rather than an id.
     pub(super) fn is_phone(&self, confidence: Confidence) -> bool {
         let is_other = self.heading == Some(Heading::OtherNumber);
-        confidence >= if is_other { Confidence::Certain } else { Confidence::Likely }
+        confidence
+            >= if is_other {
+                Confidence::Certain
+            } else {
+                Confidence::Likely
+            }
     }
 
     fn count(&mut self, text: &str, region: Region) {
@@ -60,7 +65,8 @@ impl Column<'_> {
             Content::Phones { confidence, .. } if self.is_phone(confidence) => {
                 self.phones += 1;
                 self.certain_phones += usize::from(confidence == Confidence::Certain);
-                let is_quantity = is_match!(r"^\d{1,3}(,\d{3})+$|^[1-9]\d*\.\d*[1-9]\d*$|\d:\d\d", text);
+                let is_quantity =
+                    is_match!(r"^\d{1,3}(,\d{3})+$|^[1-9]\d*\.\d*[1-9]\d*$|\d:\d\d", text);
                 self.phones_without_words += usize::from(!has_words(text) && !is_quantity);
             }
             Content::Email => self.emails += 1,
@@ -75,7 +81,9 @@ impl Column<'_> {
         let has_emails = accepts_ids && is_majority(self.emails);
         match self.heading {
             Some(Heading::Phone | Heading::Recipient) if self.numbers > 0 => Some(Evidence::Strong),
-            _ if is_majority(self.phones_without_words) || (is_first && has_emails) => Some(Evidence::Strong),
+            _ if is_majority(self.phones_without_words) || (is_first && has_emails) => {
+                Some(Evidence::Strong)
+            }
             _ if self.phones > 0 || has_emails => Some(Evidence::Moderate),
             Some(Heading::OtherNumber) => None,
             _ => (self.numbers > 0).then_some(Evidence::Weak),
@@ -103,12 +111,20 @@ impl<'a> Layout<'a> {
         region: Region,
         count: usize,
     ) -> Self {
-        let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new(), ignored: BTreeSet::new() };
+        let mut layout = Self {
+            sheet,
+            heading_row: 0,
+            columns: BTreeMap::new(),
+            ignored: BTreeSet::new(),
+        };
         if let Some(row) = headings {
             layout.heading_row = row.number;
             for cell in row.cells {
-                let column =
-                    Column { title: Some(cell.text), heading: Heading::of(cell.text), ..Column::default() };
+                let column = Column {
+                    title: Some(cell.text),
+                    heading: Heading::of(cell.text),
+                    ..Column::default()
+                };
                 layout.columns.insert(cell.column, column);
             }
         }
@@ -126,13 +142,21 @@ impl<'a> Layout<'a> {
     /// The columns with the best evidence. More than one means that the sheet is ambiguous.
     pub(super) fn candidates(&self, accepts_ids: bool) -> Vec<u32> {
         let evidence = |index: &u32| {
-            self.columns[index].evidence(*index == 0, accepts_ids).filter(|_| !self.ignored.contains(index))
+            self.columns[index]
+                .evidence(*index == 0, accepts_ids)
+                .filter(|_| !self.ignored.contains(index))
         };
-        let Some(best) = self.columns.keys().filter_map(evidence).max() else { return Vec::new() };
+        let Some(best) = self.columns.keys().filter_map(evidence).max() else {
+            return Vec::new();
+        };
         let starts_with_ids = accepts_ids
             && !self.ignored.contains(&0)
-            && self.columns.get(&0).is_some_and(|first| first.identifiers > 0);
-        let is_candidate = |index: &u32| evidence(index) == Some(best) || (*index == 0 && starts_with_ids);
+            && self
+                .columns
+                .get(&0)
+                .is_some_and(|first| first.identifiers > 0);
+        let is_candidate =
+            |index: &u32| evidence(index) == Some(best) || (*index == 0 && starts_with_ids);
         self.columns.keys().copied().filter(is_candidate).collect()
     }
 
@@ -140,11 +164,17 @@ impl<'a> Layout<'a> {
     pub(super) fn resolve(&self, name: &str) -> Vec<u32> {
         let name = comparable(name);
         let select = |wanted: &dyn Fn(u32, &Column<'_>) -> bool| -> Vec<u32> {
-            self.columns.keys().copied().filter(|index| wanted(*index, &self.columns[index])).collect()
+            self.columns
+                .keys()
+                .copied()
+                .filter(|index| wanted(*index, &self.columns[index]))
+                .collect()
         };
         match select(&|_, column| column.title.is_some_and(|title| comparable(title) == name)) {
             by_title if !by_title.is_empty() => by_title,
-            _ if name == "all" => select(&|_, column| column.evidence(false, false) > Some(Evidence::Weak)),
+            _ if name == "all" => {
+                select(&|_, column| column.evidence(false, false) > Some(Evidence::Weak))
+            }
             _ => select(&|index, _| {
                 column_name(index).eq_ignore_ascii_case(&name) || name.parse() == Ok(index + 1)
             }),
@@ -173,7 +203,12 @@ impl<'a> Layout<'a> {
     }
 
     pub(super) fn describe_all(&self, columns: &[u32]) -> String {
-        columns.iter().take(30).map(|column| self.describe(*column)).collect::<Vec<_>>().join(", ")
+        columns
+            .iter()
+            .take(30)
+            .map(|column| self.describe(*column))
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     pub(super) fn describe(&self, index: u32) -> String {
@@ -196,16 +231,33 @@ impl<'a> Layout<'a> {
 fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
     let (mut known, mut has_data_above) = (None, false);
     for row in sheet.rows().take(TOP_ROWS) {
-        let is_data = |text: &&str| !matches!(Content::of(text, region), Content::Text | Content::Identifier);
-        let data: Vec<&str> = row.cells.iter().map(|cell| cell.text).filter(is_data).collect();
+        let is_data = |text: &&str| {
+            !matches!(
+                Content::of(text, region),
+                Content::Text | Content::Identifier
+            )
+        };
+        let data: Vec<&str> = row
+            .cells
+            .iter()
+            .map(|cell| cell.text)
+            .filter(is_data)
+            .collect();
         if !data.is_empty() {
-            // A title may mention the shop's own number, so a number among words does not end the search.
-            if known.is_some() || data.iter().any(|text| text.contains('@') || !has_words(text)) {
+            // A title may mention the shop's own number, so a number among words does not end the
+            // search.
+            if known.is_some()
+                || data
+                    .iter()
+                    .any(|text| text.contains('@') || !has_words(text))
+            {
                 return known;
             }
             has_data_above = true;
         } else if heading_columns(&row).next().is_some()
-            && !known.as_ref().is_some_and(|above| is_entry_below(&row, above))
+            && !known
+                .as_ref()
+                .is_some_and(|above| is_entry_below(&row, above))
         {
             known = Some(row);
         }
@@ -214,7 +266,10 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
 }
 
 fn heading_columns(row: &Row<'_>) -> impl Iterator<Item = u32> {
-    row.cells.iter().filter(|cell| Heading::of(cell.text).is_some()).map(|cell| cell.column)
+    row.cells
+        .iter()
+        .filter(|cell| Heading::of(cell.text).is_some())
+        .map(|cell| cell.column)
 }
 
 /// Whether a row such as `Kim, no phone` fills the columns of a better heading row.
@@ -224,10 +279,18 @@ fn is_entry_below(row: &Row<'_>, above: &Row<'_>) -> bool {
         && heading_columns(above).all(|column| row.text_in(column).is_some())
 }
 
-/// Without a known heading: the last of the rows of plain words or dates that precede the first phone number.
+/// Without a known heading: the last of the rows of plain words or dates that precede the first
+/// phone number.
 fn guess_heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
-    let has_number = |row: &Row<'_>| row.cells.iter().any(|cell| Content::of(cell.text, region).is_number());
-    let first_data_row = sheet.rows().take(TOP_ROWS).position(|row| has_number(&row))?;
+    let has_number = |row: &Row<'_>| {
+        row.cells
+            .iter()
+            .any(|cell| Content::of(cell.text, region).is_number())
+    };
+    let first_data_row = sheet
+        .rows()
+        .take(TOP_ROWS)
+        .position(|row| has_number(&row))?;
     let is_label = |text| {
         matches!(Content::of(text, region), Content::Text)
             && (has_words(text) || is_date(text) || !text.contains(char::is_numeric))

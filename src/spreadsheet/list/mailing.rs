@@ -1,5 +1,5 @@
-//! A list to send to: one sheet, one phone column, and columns that fill variables. Unlike a list of opt-outs, it is read
-//! narrowly, because a wrong guess would send a message to a stranger.
+//! A list to send to: one sheet, one phone column, and columns that fill variables. Unlike a list
+//! of opt-outs, it is read narrowly, because a wrong guess would send a message to a stranger.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -35,7 +35,8 @@ pub(crate) struct Mailing<'a> {
     customers: OnceCell<Customers>,
 }
 
-/// What the rows with a phone number are like. It tells a footer from a customer whose number is missing.
+/// What the rows with a phone number are like. It tells a footer from a customer whose number is
+/// missing.
 #[derive(Default)]
 struct Customers {
     /// Of those that begin like a footer or a comment, such as `contact` or `#`.
@@ -45,10 +46,16 @@ struct Customers {
 }
 
 impl<'a> Mailing<'a> {
-    pub(crate) fn new(sheets: &'a [Sheet], choices: &Choices<'_>, region: Region) -> Result<Self, Remark> {
+    pub(crate) fn new(
+        sheets: &'a [Sheet],
+        choices: &Choices<'_>,
+        region: Region,
+    ) -> Result<Self, Remark> {
         let blank = sheets.first().filter(|_| {
             choices.allows_nothing
-                && sheets.iter().all(|sheet| sheet.rows().chain(sheet.hidden_rows()).next().is_none())
+                && sheets
+                    .iter()
+                    .all(|sheet| sheet.rows().chain(sheet.hidden_rows()).next().is_none())
         });
         if let Some(sheet) = blank {
             let layout = Layout::of(sheet, region);
@@ -65,14 +72,22 @@ impl<'a> Mailing<'a> {
         let (mut layout, only_heading) = match chosen {
             Ok(layout) => (layout, None),
             Err(remark) => {
-                let is_empty =
-                    choices.allows_only_headings && (remark.code == "NO_NUMBERS" || choices.sheet.is_some());
-                let found = phone_column::only_headings(sheets, choices, region).filter(|_| is_empty);
-                found.map(|(layout, column)| (layout, Some(column))).ok_or(remark)?
+                let is_empty = choices.allows_only_headings
+                    && (remark.code == "NO_NUMBERS" || choices.sheet.is_some());
+                let found =
+                    phone_column::only_headings(sheets, choices, region).filter(|_| is_empty);
+                found
+                    .map(|(layout, column)| (layout, Some(column)))
+                    .ok_or(remark)?
             }
         };
-        let named = |layout: &Layout<'_>, name: &str| layout.only_column(name, &layout.resolve(name));
-        layout.ignored = choices.ignored.iter().map(|name| named(&layout, name)).collect::<Result<_, _>>()?;
+        let named =
+            |layout: &Layout<'_>, name: &str| layout.only_column(name, &layout.resolve(name));
+        layout.ignored = choices
+            .ignored
+            .iter()
+            .map(|name| named(&layout, name))
+            .collect::<Result<_, _>>()?;
         let mut filter = RowFilter::default();
         for condition in choices.conditions {
             let condition = Condition::parse(condition)?;
@@ -83,11 +98,18 @@ impl<'a> Mailing<'a> {
             (None, Some(name)) => named(&layout, name)?,
             (None, None) => phone_column::detect(&layout)?,
         };
-        Ok(Self { layout, phone_column, filter, region, customers: OnceCell::new() })
+        Ok(Self {
+            layout,
+            phone_column,
+            filter,
+            region,
+            customers: OnceCell::new(),
+        })
     }
 
-    /// For a person who has yet to choose, so that a choice which does not fit the file is no error. Also returns the sheets with phone
-    /// numbers, and whether the phone column is chosen or certain.
+    /// For a person who has yet to choose, so that a choice which does not fit the file is no
+    /// error. Also returns the sheets with phone numbers, and whether the phone column is chosen or
+    /// certain.
     pub(crate) fn to_survey(
         sheets: &'a [Sheet],
         choices: &Choices<'_>,
@@ -95,13 +117,25 @@ impl<'a> Mailing<'a> {
     ) -> Result<(Self, Vec<String>, bool), Remark> {
         let mut layouts = phone_column::sheets_with_recipients(sheets, region)?;
         let names = Vec::from_iter(layouts.iter().map(|layout| layout.sheet.name.clone()));
-        let chosen = names.iter().position(|name| choices.sheet.map(comparable) == Some(comparable(name)));
+        let chosen = names
+            .iter()
+            .position(|name| choices.sheet.map(comparable) == Some(comparable(name)));
         let layout = layouts.swap_remove(chosen.unwrap_or(0));
-        let named = choices.column.and_then(|name| layout.only_column(name, &layout.resolve(name)).ok());
+        let named = choices
+            .column
+            .and_then(|name| layout.only_column(name, &layout.resolve(name)).ok());
         let certain = named.or_else(|| phone_column::detect(&layout).ok());
-        let phone_column = certain.or_else(|| layout.candidates(false).first().copied()).unwrap_or(0);
+        let phone_column = certain
+            .or_else(|| layout.candidates(false).first().copied())
+            .unwrap_or(0);
         Ok((
-            Self { layout, phone_column, filter: RowFilter::default(), region, customers: OnceCell::new() },
+            Self {
+                layout,
+                phone_column,
+                filter: RowFilter::default(),
+                region,
+                customers: OnceCell::new(),
+            },
             names,
             certain.is_some(),
         ))
@@ -118,7 +152,10 @@ impl<'a> Mailing<'a> {
 
     /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
     pub(crate) fn check_columns(&self, used: &[u32]) -> Result<(), Remark> {
-        if let Some(column) = used.iter().find(|column| self.layout.ignored.contains(column)) {
+        if let Some(column) = used
+            .iter()
+            .find(|column| self.layout.ignored.contains(column))
+        {
             let name = self.describe(*column);
             return Err(remark!(
                 "IGNORED_COLUMN",
@@ -126,7 +163,11 @@ impl<'a> Mailing<'a> {
                 "{name} 열은 발송에 쓰이므로 무시할 수 없습니다"
             ));
         }
-        let Some(column) = self.consent_columns().into_iter().find(|column| !used.contains(column)) else {
+        let Some(column) = self
+            .consent_columns()
+            .into_iter()
+            .find(|column| !used.contains(column))
+        else {
             return Ok(());
         };
         let (name, title) = (self.describe(column), self.name_of(column));
@@ -149,7 +190,8 @@ impl<'a> Mailing<'a> {
     /// More than one if first and last names are apart.
     pub(crate) fn name_columns(&self) -> Vec<u32> {
         let is_name = |column: &u32| {
-            self.title(*column).is_some_and(heading::is_name) && self.layout.columns[column].numbers == 0
+            self.title(*column).is_some_and(heading::is_name)
+                && self.layout.columns[column].numbers == 0
         };
         self.columns()
             .filter(is_name)
@@ -161,16 +203,21 @@ impl<'a> Mailing<'a> {
     /// Whether a cell such as `cancelled` is in a column about which the user has said nothing.
     pub(crate) fn says_void(&self, row: &Row<'_>, used: &[u32]) -> bool {
         let is_open = |column| !used.contains(column) && !self.layout.ignored.contains(column);
-        row.cells.iter().any(|cell| is_open(&cell.column) && heading::is_void(cell.text))
+        row.cells
+            .iter()
+            .any(|cell| is_open(&cell.column) && heading::is_void(cell.text))
     }
 
     /// Only a guess, because `Contact` can also be a type of customer.
     pub(crate) fn begins_like_footer(&self, row: &Row<'_>) -> bool {
-        row.cells.iter().find(|cell| cell.column != self.phone_column).is_some_and(|first| {
-            heading::is_footer(first.text)
-                && (first.column == row.cells[0].column
-                    || self.phone_column == 0 && first.text.starts_with('※'))
-        })
+        row.cells
+            .iter()
+            .find(|cell| cell.column != self.phone_column)
+            .is_some_and(|first| {
+                heading::is_footer(first.text)
+                    && (first.column == row.cells[0].column
+                        || self.phone_column == 0 && first.text.starts_with('※'))
+            })
     }
 
     /// Whether a row begins like a footer, and nothing suggests that it is a customer's.
@@ -182,8 +229,9 @@ impl<'a> Mailing<'a> {
     }
 
     fn begins_like_a_customer(&self, row: &Row<'_>) -> bool {
-        first_word(row)
-            .is_some_and(|word| !word.starts_with('※') && self.customers().first_words.contains(&word))
+        first_word(row).is_some_and(|word| {
+            !word.starts_with('※') && self.customers().first_words.contains(&word)
+        })
     }
 
     fn customers(&self) -> &Customers {
@@ -204,17 +252,25 @@ impl<'a> Mailing<'a> {
 
     /// Whether the phone cell is meant as a phone number, even as a wrong one.
     fn has_number(&self, row: &Row<'_>) -> bool {
-        row.text_in(self.phone_column).is_some_and(|text| Content::of(text, self.region).is_number())
+        row.text_in(self.phone_column)
+            .is_some_and(|text| Content::of(text, self.region).is_number())
             || self.number(row, self.region).is_ok()
     }
 
-    /// Whether a CSV row has fewer fields than there are headings. The missing one may be any of them.
+    /// Whether a CSV row has fewer fields than there are headings. The missing one may be any of
+    /// them.
     pub(crate) fn is_short(&self, row: &Row<'_>) -> bool {
-        self.last_heading().zip(self.sheet().width(row.number)).is_some_and(|(last, fields)| fields <= last)
+        self.last_heading()
+            .zip(self.sheet().width(row.number))
+            .is_some_and(|(last, fields)| fields <= last)
     }
 
     fn last_heading(&self) -> Option<u32> {
-        self.layout.columns.keys().copied().rfind(|column| self.title(*column).is_some())
+        self.layout
+            .columns
+            .keys()
+            .copied()
+            .rfind(|column| self.title(*column).is_some())
     }
 
     pub(crate) fn sheet(&self) -> &'a Sheet {
@@ -229,7 +285,10 @@ impl<'a> Mailing<'a> {
     /// The column with this heading, ignoring case, spaces and punctuation.
     pub(crate) fn column_titled(&self, name: &str) -> Result<u32, Remark> {
         let mut found = self.layout.resolve(name);
-        found.retain(|column| self.title(*column).is_some_and(|title| comparable(title) == comparable(name)));
+        found.retain(|column| {
+            self.title(*column)
+                .is_some_and(|title| comparable(title) == comparable(name))
+        });
         self.layout.only_column(name, &found)
     }
 
@@ -243,13 +302,18 @@ impl<'a> Mailing<'a> {
 
     /// A name that finds the column again in a later version of the file.
     pub(crate) fn name_of(&self, column: u32) -> String {
-        self.title(column).map_or_else(|| column_name(column), str::to_owned)
+        self.title(column)
+            .map_or_else(|| column_name(column), str::to_owned)
     }
 
     /// Its letter, if its heading would also find another column or none.
     pub(crate) fn unique_name(&self, column: u32) -> String {
         let name = self.name_of(column).replace(['\r', '\n'], " ");
-        if self.column(&name).is_ok_and(|found| found == column) { name } else { column_name(column) }
+        if self.column(&name).is_ok_and(|found| found == column) {
+            name
+        } else {
+            column_name(column)
+        }
     }
 
     pub(crate) fn describe(&self, column: u32) -> String {
@@ -262,23 +326,33 @@ impl<'a> Mailing<'a> {
 
     /// Without the free slots of an appointment book.
     pub(crate) fn rows_with_phone(&self) -> impl Iterator<Item = Row<'a>> {
-        self.rows().filter(|row| row.cell_in(self.phone_column).is_some())
+        self.rows()
+            .filter(|row| row.cell_in(self.phone_column).is_some())
     }
 
     /// The rows above the headings. Hidden ones are not among them.
     pub(crate) fn titles(&self) -> impl Iterator<Item = Row<'a>> {
-        self.sheet().rows().take_while(|row| row.number < self.layout.heading_row)
+        self.sheet()
+            .rows()
+            .take_while(|row| row.number < self.layout.heading_row)
     }
 
     /// Whether a row is a total, a comment or a repeated heading.
     pub(crate) fn is_annotation(&self, row: &Row<'_>) -> bool {
-        (self.repeats_headings(row) || is_annotation(row.cells[0].text) && !self.begins_like_a_customer(row))
-            && !row.cells.iter().any(|cell| Content::of(cell.text, self.region).is_number())
+        (self.repeats_headings(row)
+            || is_annotation(row.cells[0].text) && !self.begins_like_a_customer(row))
+            && !row
+                .cells
+                .iter()
+                .any(|cell| Content::of(cell.text, self.region).is_number())
     }
 
     fn repeats_headings(&self, row: &Row<'_>) -> bool {
         row.text_in(self.phone_column).is_some()
-            && row.cells.iter().all(|cell| self.title(cell.column) == Some(cell.text))
+            && row
+                .cells
+                .iter()
+                .all(|cell| self.title(cell.column) == Some(cell.text))
     }
 
     /// Refuses a row that is really several rows, or that begins another table.
@@ -290,7 +364,10 @@ impl<'a> Mailing<'a> {
                 "따옴표 때문에 다음 행들이 한 칸으로 합쳐졌습니다. 따옴표를 지우거나, 내용이 맞다면 xlsx로 저장해 주세요"
             ));
         }
-        if self.title(self.phone_column).is_some_and(|title| row.text_in(self.phone_column) == Some(title)) {
+        if self
+            .title(self.phone_column)
+            .is_some_and(|title| row.text_in(self.phone_column) == Some(title))
+        {
             return Err(remark!(
                 "OTHER_HEADINGS",
                 "the row begins another table. Give it the same columns as the first, or upload it separately",
@@ -300,8 +377,8 @@ impl<'a> Mailing<'a> {
         Ok(())
     }
 
-    /// An unquoted separator, as in `12,000`, or a missing one moves the rest of a CSV row into the wrong columns. The columns up to
-    /// the phone column are in place if the number is valid.
+    /// An unquoted separator, as in `12,000`, or a missing one moves the rest of a CSV row into the
+    /// wrong columns. The columns up to the phone column are in place if the number is valid.
     pub(crate) fn check_width(&self, row: &Row<'_>, used: &[u32]) -> Result<(), Remark> {
         if self.is_short(row) && used.iter().any(|column| *column > self.phone_column) {
             return Err(remark!(
@@ -310,11 +387,14 @@ impl<'a> Mailing<'a> {
                 "열 제목보다 칸이 적어 값이 다른 열로 밀렸을 수 있습니다. 빠진 칸을 채워 주세요"
             ));
         }
-        let has_more_fields = self.sheet().width(row.number) > self.sheet().width(self.layout.heading_row);
+        let has_more_fields =
+            self.sheet().width(row.number) > self.sheet().width(self.layout.heading_row);
         let is_wider = self
             .last_heading()
             .is_some_and(|last| has_more_fields || row.cells.iter().any(|cell| cell.column > last));
-        if is_wider && used.iter().any(|column| *column != self.phone_column) && self.sheet().name.is_empty()
+        if is_wider
+            && used.iter().any(|column| *column != self.phone_column)
+            && self.sheet().name.is_empty()
         {
             return Err(remark!(
                 "EXTRA_CELLS",
@@ -327,12 +407,17 @@ impl<'a> Mailing<'a> {
 
     pub(crate) fn number(&self, row: &Row<'_>, region: Region) -> Result<Number, Remark> {
         let text = match value(row, self.phone_column) {
-            Err(remark) if remark.code == "DIGITS_LOST" => row.text_in(self.phone_column).unwrap_or_default(),
+            Err(remark) if remark.code == "DIGITS_LOST" => {
+                row.text_in(self.phone_column).unwrap_or_default()
+            }
             text => text?,
         };
         let number = Number::parse(text, region).map_err(|_| explain_number(text, region))?;
-        let columns =
-            self.layout.columns.iter().filter(|(_, column)| column.heading == Some(Heading::CountryCode));
+        let columns = self
+            .layout
+            .columns
+            .iter()
+            .filter(|(_, column)| column.heading == Some(Heading::CountryCode));
         let mut codes = columns.filter_map(|(column, _)| row.text_in(*column)?.parse::<u16>().ok());
         if codes.any(|code| code.to_string() != number.country()) {
             return Err(remark!(
@@ -346,7 +431,11 @@ impl<'a> Mailing<'a> {
 }
 
 fn first_word(row: &Row<'_>) -> Option<String> {
-    row.cells[0].text.split_whitespace().next().map(str::to_lowercase)
+    row.cells[0]
+        .text
+        .split_whitespace()
+        .next()
+        .map(str::to_lowercase)
 }
 
 fn explain_number(text: &str, region: Region) -> Remark {

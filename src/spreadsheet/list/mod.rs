@@ -1,4 +1,5 @@
-//! Finds the recipients in a table. Every cell is examined, and every phone number is either returned or reported.
+//! Finds the recipients in a table. Every cell is examined, and every phone number is either
+//! returned or reported.
 
 mod cell;
 pub(crate) mod filter;
@@ -46,17 +47,25 @@ pub(crate) enum Finding {
 
 impl<'a> List<'a> {
     pub(crate) fn new(sheets: &'a [Sheet], options: &'a Options<'a>) -> Result<Self, ListError> {
-        let is_wanted =
-            |sheet: &&Sheet| options.sheet.is_none_or(|name| comparable(name) == comparable(&sheet.name));
-        let mut layouts: Vec<_> =
-            sheets.iter().filter(is_wanted).map(|sheet| Layout::of(sheet, options.region)).collect();
+        let is_wanted = |sheet: &&Sheet| {
+            options
+                .sheet
+                .is_none_or(|name| comparable(name) == comparable(&sheet.name))
+        };
+        let mut layouts: Vec<_> = sheets
+            .iter()
+            .filter(is_wanted)
+            .map(|sheet| Layout::of(sheet, options.region))
+            .collect();
         if let (Some(name), []) = (options.sheet, &layouts[..]) {
             return Err(ListError::NoSuchSheet(name.to_owned()));
         }
         let filters = select::filters(&mut layouts, options)?;
         let selections = match select::select(&layouts, options) {
             // The numbers may be in the overlong rows, which are reported as entries.
-            Err(ListError::NoNumbers) if !sheets.iter().all(|sheet| sheet.overlong_rows.is_empty()) => {
+            Err(ListError::NoNumbers)
+                if !sheets.iter().all(|sheet| sheet.overlong_rows.is_empty()) =>
+            {
                 layouts.iter().map(|_| Selection::default()).collect()
             }
             selections => selections?,
@@ -65,18 +74,35 @@ impl<'a> List<'a> {
             .into_iter()
             .zip(selections)
             .zip(filters)
-            .map(|((layout, selection), filter)| SelectedSheet { layout, selection, filter, options })
+            .map(|((layout, selection), filter)| SelectedSheet {
+                layout,
+                selection,
+                filter,
+                options,
+            })
             .collect();
-        let list = Self { notes: sheets.iter().flat_map(SelectedSheet::notes).collect(), sheets };
-        if list.entries().all(|entry| entry.finding == Finding::Skipped) {
+        let list = Self {
+            notes: sheets.iter().flat_map(SelectedSheet::notes).collect(),
+            sheets,
+        };
+        if list
+            .entries()
+            .all(|entry| entry.finding == Finding::Skipped)
+        {
             return Err(ListError::NoNumbers);
         }
         Ok(list)
     }
 
-    /// Reasons to think that the file also has customers who have not opted out, or that the conditions miss some who have.
+    /// Reasons to think that the file also has customers who have not opted out, or that the
+    /// conditions miss some who have.
     pub(crate) fn warnings(&self) -> Vec<Remark> {
-        let of_sheet = |SelectedSheet { layout, selection, filter, .. }: &SelectedSheet<'_>| {
+        let of_sheet = |SelectedSheet {
+                            layout,
+                            selection,
+                            filter,
+                            ..
+                        }: &SelectedSheet<'_>| {
             let consent = filter
                 .unused_consent(layout)
                 .into_iter()
@@ -89,32 +115,44 @@ impl<'a> List<'a> {
                     "{name} 열은 수신 거부 여부로 보이지만 모든 행을 등록합니다. 등록할 행의 조건을 적어 다시 올릴 수 있습니다"
                 )
             });
-            consent.chain(filter.warnings(layout, false)).collect::<Vec<_>>()
+            consent
+                .chain(filter.warnings(layout, false))
+                .collect::<Vec<_>>()
         };
         self.sheets.iter().flat_map(of_sheet).collect()
     }
 
     /// Whether a column that is not read may hold phone numbers.
     pub(crate) fn has_unread_numbers(&self) -> bool {
-        self.sheets.iter().any(|SelectedSheet { layout, selection, .. }| {
-            layout.columns.iter().any(|(index, column)| {
-                column.numbers > 0 && !selection.columns.contains(index) && !layout.ignored.contains(index)
-            })
-        })
+        self.sheets.iter().any(
+            |SelectedSheet {
+                 layout, selection, ..
+             }| {
+                layout.columns.iter().any(|(index, column)| {
+                    column.numbers > 0
+                        && !selection.columns.contains(index)
+                        && !layout.ignored.contains(index)
+                })
+            },
+        )
     }
 
     pub(crate) fn entries(&self) -> impl Iterator<Item = Entry> {
         self.sheets.iter().flat_map(|selected| {
             let sheet = selected.layout.sheet;
-            let overlong =
-                sheet.overlong_rows.iter().map(|row| selected.row_entry(*row, rejected(LineError::TooLong)));
+            let overlong = sheet
+                .overlong_rows
+                .iter()
+                .map(|row| selected.row_entry(*row, rejected(LineError::TooLong)));
             let joined = sheet.joined_rows.iter().map(|row| {
                 selected.row_entry(
                     *row,
                     rejected("has a quotation mark that joins the following rows. Remove it"),
                 )
             });
-            overlong.chain(joined).chain(sheet.rows().flat_map(|row| selected.read_row(&row)))
+            overlong
+                .chain(joined)
+                .chain(sheet.rows().flat_map(|row| selected.read_row(&row)))
         })
     }
 }
@@ -128,14 +166,18 @@ struct SelectedSheet<'a> {
 
 impl SelectedSheet<'_> {
     fn notes(&self) -> Vec<String> {
-        let Self { layout, selection, .. } = self;
+        let Self {
+            layout, selection, ..
+        } = self;
         let mut notes = Vec::new();
         if selection.columns.is_empty() && !layout.columns.is_empty() {
             notes.push(layout.locate("all rows: skipped, no phone column found"));
         }
         for (index, column) in &layout.columns {
             let note = match (selection.columns.contains(index), column.numbers) {
-                (true, _) if selection.holds_ids => "read as ids, which block no phone number".to_owned(),
+                (true, _) if selection.holds_ids => {
+                    "read as ids, which block no phone number".to_owned()
+                }
                 (true, 1..) if column.phones == 0 => {
                     "read, but has no recognised phone number; check the column".to_owned()
                 }
@@ -153,15 +195,19 @@ impl SelectedSheet<'_> {
     }
 
     fn row_entry(&self, row: u32, finding: Finding) -> Entry {
-        Entry { place: self.layout.locate(&format!("row {row}")), finding }
+        Entry {
+            place: self.layout.locate(&format!("row {row}")),
+            finding,
+        }
     }
 
     fn read_row(&self, row: &Row<'_>) -> Vec<Entry> {
         let is_title = row.number <= self.layout.heading_row;
         // A cell that is not known, such as a formula without a result, must not excuse its row.
         let is_known = |column: &u32| {
-            row.text_in(*column)
-                .is_none_or(|text| !text.starts_with('=') && !text.contains(char::REPLACEMENT_CHARACTER))
+            row.text_in(*column).is_none_or(|text| {
+                !text.starts_with('=') && !text.contains(char::REPLACEMENT_CHARACTER)
+            })
         };
         if !is_title && self.filter.excludes(row).filter(is_known).is_some() {
             return vec![self.row_entry(row.number, Finding::Excluded)];
@@ -177,22 +223,35 @@ impl SelectedSheet<'_> {
                 }
                 true if is_title => continue,
                 true if content.is_number() && self.needs_country_code(row, cell) => {
-                    vec![rejected("has its country code in another cell. Join both in one column")]
+                    vec![rejected(
+                        "has its country code in another cell. Join both in one column",
+                    )]
                 }
                 true => self.read_recipients(cell.text, content),
                 false => Vec::from_iter(self.report_stray(cell, &content)),
             };
-            let place =
-                || self.layout.locate(&format!("row {}, column {}", row.number, column_name(cell.column)));
-            entries.extend(findings.into_iter().map(|finding| Entry { place: place(), finding }));
+            let place = || {
+                self.layout.locate(&format!(
+                    "row {}, column {}",
+                    row.number,
+                    column_name(cell.column)
+                ))
+            };
+            entries.extend(findings.into_iter().map(|finding| Entry {
+                place: place(),
+                finding,
+            }));
         }
         if self.selection.columns.is_empty() {
             return entries;
         }
         let repeats_heading = |cell: &Cell<'_>| {
-            self.selection.columns.contains(&cell.column) && Heading::of(cell.text) == Some(Heading::Phone)
+            self.selection.columns.contains(&cell.column)
+                && Heading::of(cell.text) == Some(Heading::Phone)
         };
-        let has_recipient = entries.iter().any(|entry| matches!(entry.finding, Finding::Recipient(_)));
+        let has_recipient = entries
+            .iter()
+            .any(|entry| matches!(entry.finding, Finding::Recipient(_)));
         let is_label = || is_annotation(row.cells[0].text) || row.cells.iter().any(repeats_heading);
         if (is_title && entries.is_empty()) || (!has_number && !has_recipient && is_label()) {
             return vec![self.row_entry(row.number, Finding::Skipped)];
@@ -210,8 +269,11 @@ impl SelectedSheet<'_> {
             self.layout.columns[&cell.column].heading == Some(Heading::CountryCode)
                 || (cell.column + 1 == number.column && cell.text.starts_with('+'))
         };
-        let code =
-            row.cells.iter().filter(is_code).find(|cell| matches!(cell.text.parse(), Ok(1..1_000_u16)));
+        let code = row
+            .cells
+            .iter()
+            .filter(is_code)
+            .find(|cell| matches!(cell.text.parse(), Ok(1..1_000_u16)));
         code.is_some_and(|code| {
             !recipient::keys(number.text, region)
                 .contains(&recipient::keys_in_country(number.text, region, Some(code.text))[0])
@@ -220,17 +282,27 @@ impl SelectedSheet<'_> {
 
     fn read_recipients(&self, text: &str, content: Content) -> Vec<Finding> {
         match content {
-            Content::Phones { numbers, has_leftover, .. } => {
-                let leftover =
-                    has_leftover.then(|| rejected("also has digits that are not a complete phone number"));
-                numbers.into_iter().map(Finding::Recipient).chain(leftover).collect()
+            Content::Phones {
+                numbers,
+                has_leftover,
+                ..
+            } => {
+                let leftover = has_leftover
+                    .then(|| rejected("also has digits that are not a complete phone number"));
+                numbers
+                    .into_iter()
+                    .map(Finding::Recipient)
+                    .chain(leftover)
+                    .collect()
             }
             Content::Broken(error) => vec![rejected(error)],
             _ if text.contains(char::REPLACEMENT_CHARACTER) => {
                 vec![rejected("has an unknown encoding; save the file as UTF-8")]
             }
             _ if text.starts_with('=') => {
-                vec![rejected("is a formula without a result; open the file in a spreadsheet and save it")]
+                vec![rejected(
+                    "is a formula without a result; open the file in a spreadsheet and save it",
+                )]
             }
             Content::Email | Content::Identifier if self.options.accepts_ids => {
                 vec![Finding::Recipient(text.to_owned())]
@@ -245,7 +317,9 @@ impl SelectedSheet<'_> {
     }
 
     fn report_stray(&self, cell: &Cell<'_>, content: &Content) -> Option<Finding> {
-        let Content::Phones { confidence, .. } = *content else { return None };
+        let Content::Phones { confidence, .. } = *content else {
+            return None;
+        };
         // Bare digits in a remark are usually an order number. The column's note counts them.
         let is_phone = self.layout.columns[&cell.column].is_phone(confidence)
             && (confidence == Confidence::Certain || !has_words(cell.text));

@@ -1,4 +1,5 @@
-//! Chooses the sheet and the phone column of a mailing. Whenever the choice would be a guess, the user has to make it.
+//! Chooses the sheet and the phone column of a mailing. Whenever the choice would be a guess, the
+//! user has to make it.
 
 use super::heading::{Heading, comparable};
 use super::layout::{Column, Layout};
@@ -12,14 +13,19 @@ use crate::spreadsheet::table::Sheet;
 const SAMPLE_ROWS: usize = 200;
 
 /// At least one.
-pub(super) fn sheets_with_recipients(sheets: &[Sheet], region: Region) -> Result<Vec<Layout<'_>>, Remark> {
+pub(super) fn sheets_with_recipients(
+    sheets: &[Sheet],
+    region: Region,
+) -> Result<Vec<Layout<'_>>, Remark> {
     let has_recipients = |layout: &Layout<'_>| {
         let columns = || layout.columns.values();
         !layout.candidates(false).is_empty()
             || columns().any(|column| column.heading == Some(Heading::Phone))
                 && columns().any(|column| column.cells > 0)
     };
-    let layouts = sheets.iter().map(|sheet| Layout::of_first_rows(sheet, region, SAMPLE_ROWS));
+    let layouts = sheets
+        .iter()
+        .map(|sheet| Layout::of_first_rows(sheet, region, SAMPLE_ROWS));
     Some(Vec::from_iter(layouts.filter(has_recipients)))
         .filter(|layouts| !layouts.is_empty())
         .ok_or_else(no_numbers)
@@ -31,10 +37,15 @@ pub(super) fn choose_sheet<'a>(
     region: Region,
 ) -> Result<Layout<'a>, Remark> {
     let mut layouts = sheets_with_recipients(sheets, region)?;
-    let names = layouts.iter().map(|layout| layout.sheet.name.as_str()).collect::<Vec<_>>().join(", ");
+    let names = layouts
+        .iter()
+        .map(|layout| layout.sheet.name.as_str())
+        .collect::<Vec<_>>()
+        .join(", ");
     // A CSV file has one sheet without a name.
     layouts.retain(|layout| {
-        names.is_empty() || name.is_none_or(|name| comparable(name) == comparable(&layout.sheet.name))
+        names.is_empty()
+            || name.is_none_or(|name| comparable(name) == comparable(&layout.sheet.name))
     });
     layouts.pop().filter(|_| layouts.is_empty()).ok_or_else(|| {
         remark!(
@@ -45,14 +56,18 @@ pub(super) fn choose_sheet<'a>(
     })
 }
 
-/// A sheet whose last row has the headings, and its phone column. Without that column, the row could be an error message.
+/// A sheet whose last row has the headings, and its phone column. Without that column, the row
+/// could be an error message.
 pub(super) fn only_headings<'a>(
     sheets: &'a [Sheet],
     choices: &Choices<'_>,
     region: Region,
 ) -> Option<(Layout<'a>, u32)> {
     let is_chosen = |sheet: &&Sheet| {
-        sheet.name.is_empty() || choices.sheet.is_none_or(|name| comparable(name) == comparable(&sheet.name))
+        sheet.name.is_empty()
+            || choices
+                .sheet
+                .is_none_or(|name| comparable(name) == comparable(&sheet.name))
     };
     let is_phone = |column: &Column<'_>| {
         let is_known = matches!(column.heading, Some(Heading::Phone | Heading::Recipient));
@@ -60,7 +75,9 @@ pub(super) fn only_headings<'a>(
             // An error message can mention a phone too.
             is_known && title.split_whitespace().count() <= 3 && !title.contains(':')
                 || is_vague_phone_heading(title)
-                || choices.column.is_some_and(|name| comparable(name) == comparable(title))
+                || choices
+                    .column
+                    .is_some_and(|name| comparable(name) == comparable(title))
         })
     };
 
@@ -73,19 +90,42 @@ pub(super) fn only_headings<'a>(
 }
 
 fn no_numbers() -> Remark {
-    remark!("NO_NUMBERS", "the file has no phone numbers", "파일에 전화번호가 없습니다")
+    remark!(
+        "NO_NUMBERS",
+        "the file has no phone numbers",
+        "파일에 전화번호가 없습니다"
+    )
 }
 
-/// The only column that could hold the recipients, if its heading and its content both say that it does.
+/// The only column that could hold the recipients, if its heading and its content both say that it
+/// does.
 pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
-    let columns = || layout.columns.iter().filter(|(index, _)| !layout.ignored.contains(index));
-    let having = |test: fn(&Column<'_>) -> bool| {
-        Vec::from_iter(columns().filter(|(_, one)| test(one)).map(|(index, _)| *index))
+    let columns = || {
+        layout
+            .columns
+            .iter()
+            .filter(|(index, _)| !layout.ignored.contains(index))
     };
-    let (filled, empty) =
-        (having(competes), having(|column| column.heading == Some(Heading::Phone) && !competes(column)));
-    let is_hidden = |index: &u32| layout.sheet.hidden_columns.iter().any(|range| range.contains(index));
-    // An empty "home phone" leaves no doubt about a filled "mobile". An empty "phone" does about a filled "guardian's phone".
+    let having = |test: fn(&Column<'_>) -> bool| {
+        Vec::from_iter(
+            columns()
+                .filter(|(_, one)| test(one))
+                .map(|(index, _)| *index),
+        )
+    };
+    let (filled, empty) = (
+        having(competes),
+        having(|column| column.heading == Some(Heading::Phone) && !competes(column)),
+    );
+    let is_hidden = |index: &u32| {
+        layout
+            .sheet
+            .hidden_columns
+            .iter()
+            .any(|range| range.contains(index))
+    };
+    // An empty "home phone" leaves no doubt about a filled "mobile". An empty "phone" does about a
+    // filled "guardian's phone".
     let is_certain = |index: &u32| {
         let column = &layout.columns[index];
         agrees(column)
@@ -116,8 +156,11 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
             ))
         }
         (_, []) => {
-            let names =
-                layout.describe_all(&if filled.is_empty() { layout.candidates(false) } else { filled });
+            let names = layout.describe_all(&if filled.is_empty() {
+                layout.candidates(false)
+            } else {
+                filled
+            });
             Err(if names.is_empty() {
                 no_numbers()
             } else {
@@ -131,7 +174,8 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
     }
 }
 
-/// Whether somebody could mean this column. A few numbers among remarks, and ids under a heading that says so, do not count.
+/// Whether somebody could mean this column. A few numbers among remarks, and ids under a heading
+/// that says so, do not count.
 fn competes(column: &Column<'_>) -> bool {
     match column.heading {
         Some(Heading::Phone | Heading::Recipient) => column.numbers > 0,
@@ -169,7 +213,10 @@ fn is_vague_phone_heading(title: &str) -> bool {
 }
 
 fn is_id_heading(title: &str) -> bool {
-    is_match!("(번호|코드|아이디|사번|id|no|number|code)$", &comparable(title))
+    is_match!(
+        "(번호|코드|아이디|사번|id|no|number|code)$",
+        &comparable(title)
+    )
 }
 
 fn is_about_somebody_else(title: &str) -> bool {

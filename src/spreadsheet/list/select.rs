@@ -54,41 +54,71 @@ pub(super) fn filters(
     layouts: &mut [Layout<'_>],
     options: &Options<'_>,
 ) -> Result<Vec<RowFilter>, ListError> {
-    let parse = |text| Condition::parse(text).map_err(|_| ListError::InvalidCondition(text.to_owned()));
-    let conditions: Vec<_> =
-        options.conditions.iter().map(String::as_str).map(parse).collect::<Result<_, _>>()?;
-    let mut names =
-        conditions.iter().map(|condition| condition.column).chain(options.ignored.iter().map(String::as_str));
-    if let Some(name) = names.find(|name| layouts.iter().all(|layout| layout.resolve(name).is_empty())) {
+    let parse =
+        |text| Condition::parse(text).map_err(|_| ListError::InvalidCondition(text.to_owned()));
+    let conditions: Vec<_> = options
+        .conditions
+        .iter()
+        .map(String::as_str)
+        .map(parse)
+        .collect::<Result<_, _>>()?;
+    let mut names = conditions
+        .iter()
+        .map(|condition| condition.column)
+        .chain(options.ignored.iter().map(String::as_str));
+    if let Some(name) =
+        names.find(|name| layouts.iter().all(|layout| layout.resolve(name).is_empty()))
+    {
         return Err(ListError::NoSuchColumn(name.to_owned()));
     }
     let filter_of = |layout: &mut Layout<'_>| {
-        layout.ignored = options.ignored.iter().flat_map(|name| layout.resolve(name)).collect();
+        layout.ignored = options
+            .ignored
+            .iter()
+            .flat_map(|name| layout.resolve(name))
+            .collect();
         let mut filter = RowFilter::default();
         for condition in &conditions {
-            layout.resolve(condition.column).into_iter().for_each(|column| filter.add(column, condition));
+            layout
+                .resolve(condition.column)
+                .into_iter()
+                .for_each(|column| filter.add(column, condition));
         }
         filter
     };
     Ok(layouts.iter_mut().map(filter_of).collect())
 }
 
-pub(super) fn select(layouts: &[Layout<'_>], options: &Options<'_>) -> Result<Vec<Selection>, ListError> {
+pub(super) fn select(
+    layouts: &[Layout<'_>],
+    options: &Options<'_>,
+) -> Result<Vec<Selection>, ListError> {
     let is_unknown = |name: &&String| layouts.iter().all(|layout| layout.resolve(name).is_empty());
     if let Some(name) = options.columns.iter().find(is_unknown) {
         return Err(ListError::NoSuchColumn(name.clone()));
     }
     let is_explicit = !options.columns.is_empty();
     let chosen = |layout: &Layout<'_>| -> Vec<u32> {
-        let mut columns: Vec<u32> = options.columns.iter().flat_map(|name| layout.resolve(name)).collect();
+        let mut columns: Vec<u32> = options
+            .columns
+            .iter()
+            .flat_map(|name| layout.resolve(name))
+            .collect();
         columns.sort_unstable();
         columns.dedup();
         columns
     };
-    let chose_numbers =
-        |layout: &Layout<'_>| chosen(layout).iter().any(|index| layout.columns[index].numbers > 0);
+    let chose_numbers = |layout: &Layout<'_>| {
+        chosen(layout)
+            .iter()
+            .any(|index| layout.columns[index].numbers > 0)
+    };
     let has_recipients = |layout| {
-        if is_explicit { chose_numbers(layout) } else { !layout.candidates(options.accepts_ids).is_empty() }
+        if is_explicit {
+            chose_numbers(layout)
+        } else {
+            !layout.candidates(options.accepts_ids).is_empty()
+        }
     };
     let is_id_list = !layouts.iter().any(has_recipients);
     let select_in = |layout| {
@@ -96,7 +126,11 @@ pub(super) fn select(layouts: &[Layout<'_>], options: &Options<'_>) -> Result<Ve
             return select_ids(layout, is_explicit.then(|| chosen(layout)), options);
         }
         if chose_numbers(layout) {
-            return Ok(Selection { columns: chosen(layout), is_explicit, holds_ids: false });
+            return Ok(Selection {
+                columns: chosen(layout),
+                is_explicit,
+                holds_ids: false,
+            });
         }
         detect(layout, options)
     };
@@ -106,13 +140,25 @@ pub(super) fn select(layouts: &[Layout<'_>], options: &Options<'_>) -> Result<Ve
 fn detect(layout: &Layout<'_>, options: &Options<'_>) -> Result<Selection, ListError> {
     let columns = layout.candidates(options.accepts_ids);
     if columns.len() > 1 {
-        let names: Vec<String> = columns.iter().take(10).map(|index| layout.describe(*index)).collect();
-        return Err(ListError::Ambiguous(layout.locate(&format!("columns {}", names.join(", ")))));
+        let names: Vec<String> = columns
+            .iter()
+            .take(10)
+            .map(|index| layout.describe(*index))
+            .collect();
+        return Err(ListError::Ambiguous(
+            layout.locate(&format!("columns {}", names.join(", "))),
+        ));
     }
-    if columns.iter().all(|index| layout.columns[index].phones == 0) {
+    if columns
+        .iter()
+        .all(|index| layout.columns[index].phones == 0)
+    {
         refuse_split_numbers(layout, options.region)?;
     }
-    Ok(Selection { columns, ..Selection::default() })
+    Ok(Selection {
+        columns,
+        ..Selection::default()
+    })
 }
 
 /// A list without phone numbers is a list of ids, unless its headings say otherwise.
@@ -125,16 +171,34 @@ fn select_ids(
     if !is_explicit {
         refuse_split_numbers(layout, options.region)?;
     }
-    let with_heading =
-        |wanted| layout.columns.keys().find(|index| layout.columns[index].heading == Some(wanted));
-    let default =
-        with_heading(Heading::Phone).or(with_heading(Heading::Recipient)).or(layout.columns.keys().next());
+    let with_heading = |wanted| {
+        layout
+            .columns
+            .keys()
+            .find(|index| layout.columns[index].heading == Some(wanted))
+    };
+    let default = with_heading(Heading::Phone)
+        .or(with_heading(Heading::Recipient))
+        .or(layout.columns.keys().next());
     let columns = chosen.unwrap_or_else(|| Vec::from_iter(default.copied()));
-    let contradicts = |index| matches!(layout.columns[index].heading, Some(Heading::Phone | Heading::Name));
+    let contradicts = |index| {
+        matches!(
+            layout.columns[index].heading,
+            Some(Heading::Phone | Heading::Name)
+        )
+    };
     if !options.accepts_ids || columns.iter().any(contradicts) {
-        return Err(if is_explicit { ListError::WrongColumn } else { ListError::NoNumbers });
+        return Err(if is_explicit {
+            ListError::WrongColumn
+        } else {
+            ListError::NoNumbers
+        });
     }
-    Ok(Selection { columns, is_explicit, holds_ids: true })
+    Ok(Selection {
+        columns,
+        is_explicit,
+        holds_ids: true,
+    })
 }
 
 fn refuse_split_numbers(layout: &Layout<'_>, region: Region) -> Result<(), ListError> {
@@ -145,7 +209,10 @@ fn refuse_split_numbers(layout: &Layout<'_>, region: Region) -> Result<(), ListE
                 && (parts[0].starts_with(['0', '+']) || parts[0] == "10")
                 && matches!(
                     Content::of(&parts.join("-"), region),
-                    Content::Phones { confidence: Confidence::Certain, .. }
+                    Content::Phones {
+                        confidence: Confidence::Certain,
+                        ..
+                    }
                 )
         };
         // 1,000,002,001 without quotes.
@@ -153,9 +220,13 @@ fn refuse_split_numbers(layout: &Layout<'_>, region: Region) -> Result<(), ListE
             parts[1..].iter().all(|part| part.len() == 3) && parts.concat().parse::<u64>().is_ok()
         };
         if texts.windows(2).chain(texts.windows(3)).any(is_number)
-            || texts.first_chunk::<4>().is_some_and(|parts| is_thousands(parts))
+            || texts
+                .first_chunk::<4>()
+                .is_some_and(|parts| is_thousands(parts))
         {
-            return Err(ListError::SplitNumber(layout.locate(&format!("row {}", row.number))));
+            return Err(ListError::SplitNumber(
+                layout.locate(&format!("row {}", row.number)),
+            ));
         }
     }
     Ok(())

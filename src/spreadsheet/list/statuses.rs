@@ -1,5 +1,6 @@
-//! Finds the columns that may say whether a row still applies. No list of words can know every way to write "cancelled", so the rule is
-//! that such a column has few different values, and a person looks at them.
+//! Finds the columns that may say whether a row still applies. No list of words can know every way
+//! to write "cancelled", so the rule is that such a column has few different values, and a person
+//! looks at them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +11,8 @@ const VALUES_MAX: usize = 12;
 /// Under a heading such as `Status`.
 const STATUS_VALUES_MAX: usize = 40;
 
-/// For each such column that is not `used`, its values in the selected rows with their counts, the most frequent first.
+/// For each such column that is not `used`, its values in the selected rows with their counts, the
+/// most frequent first.
 pub(crate) fn of(
     mailing: &Mailing<'_>,
     used: &[u32],
@@ -19,37 +21,61 @@ pub(crate) fn of(
     let names = mailing.name_columns();
     let is_open = |column: &u32| !used.contains(column) && !names.contains(column);
     let mut columns = BTreeMap::from_iter(
-        mailing.columns().filter(is_open).map(|column| (column, BTreeMap::<&str, u32>::new())),
+        mailing
+            .columns()
+            .filter(is_open)
+            .map(|column| (column, BTreeMap::<&str, u32>::new())),
     );
-    let headed =
-        BTreeSet::from_iter(mailing.columns().filter(|column| mailing.topic(*column) == Topic::Status));
+    let headed = BTreeSet::from_iter(
+        mailing
+            .columns()
+            .filter(|column| mailing.topic(*column) == Topic::Status),
+    );
     for row in mailing.rows().filter(is_selected) {
         columns.retain(|column, values| {
-            *values.entry(row.text_in(*column).unwrap_or_default()).or_default() += 1;
-            values.len() <= if headed.contains(column) { STATUS_VALUES_MAX } else { VALUES_MAX }
+            *values
+                .entry(row.text_in(*column).unwrap_or_default())
+                .or_default() += 1;
+            values.len()
+                <= if headed.contains(column) {
+                    STATUS_VALUES_MAX
+                } else {
+                    VALUES_MAX
+                }
         });
     }
-    // Dates, ids and addresses also have few values in a short list. A code such as `90` or `C1` may be a status.
+    // Dates, ids and addresses also have few values in a short list. A code such as `90` or `C1`
+    // may be a status.
     let is_data = |value: &str| {
         let (digits, all) = (
             value.chars().filter(char::is_ascii_digit).count(),
             value.chars().filter(|c| c.is_alphanumeric()).count(),
         );
-        value.contains('@') || digits > 1 && value.contains([':', '/']) || all > 3 && 2 * digits >= all
+        value.contains('@')
+            || digits > 1 && value.contains([':', '/'])
+            || all > 3 && 2 * digits >= all
     };
     columns.retain(|column, values| {
         let filled = Vec::from_iter(values.iter().filter(|(value, _)| !value.is_empty()));
         let is_numbering = filled.len() > 2
-            && filled
-                .iter()
-                .all(|(value, count)| **count == 1 && value.ends_with(|last: char| last.is_ascii_digit()));
+            && filled.iter().all(|(value, count)| {
+                **count == 1 && value.ends_with(|last: char| last.is_ascii_digit())
+            });
         headed.contains(column) && !filled.is_empty()
-            || !is_numbering && 2 * filled.iter().filter(|(value, _)| is_data(value)).count() < filled.len()
+            || !is_numbering
+                && 2 * filled.iter().filter(|(value, _)| is_data(value)).count() < filled.len()
     });
     let sorted = |values: BTreeMap<&str, u32>| {
-        let mut values = Vec::from_iter(values.into_iter().map(|(value, count)| (value.to_owned(), count)));
+        let mut values = Vec::from_iter(
+            values
+                .into_iter()
+                .map(|(value, count)| (value.to_owned(), count)),
+        );
         values.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         values
     };
-    columns.into_iter().map(|(column, values)| (column, sorted(values))).collect()
+    columns
+        .into_iter()
+        .map(|(column, values)| (column, sorted(values)))
+        .collect()
 }

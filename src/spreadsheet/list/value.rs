@@ -44,10 +44,13 @@ pub(crate) fn value<'a>(row: &Row<'a>, column: u32) -> Result<&'a str, Remark> {
     Ok(cell.text)
 }
 
-/// Without the apostrophe that keeps a spreadsheet from reading the cell as a number. A key keeps it, because stored keys depend on it.
+/// Without the apostrophe that keeps a spreadsheet from reading the cell as a number. A key keeps
+/// it, because stored keys depend on it.
 pub(crate) fn without_text_mark(text: &str) -> &str {
     // `'24` is a year.
-    text.strip_prefix('\'').filter(|rest| is_match!(r"^(0|[-+]?\d[-\d.,:/ ]{2,})$", rest)).unwrap_or(text)
+    text.strip_prefix('\'')
+        .filter(|rest| is_match!(r"^(0|[-+]?\d[-\d.,:/ ]{2,})$", rest))
+        .unwrap_or(text)
 }
 
 pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
@@ -97,7 +100,10 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
             "날짜 형식이지만 날짜가 비어 있습니다. 날짜를 적어 주세요"
         ),
         None if text.starts_with(['#', 'E'])
-            && is_match!(r"^(#(##+|N/A( .*)?|GETTING_DATA|[A-Z/0_]+[!?])|Err:\d{3})$", text) =>
+            && is_match!(
+                r"^(#(##+|N/A( .*)?|GETTING_DATA|[A-Z/0_]+[!?])|Err:\d{3})$",
+                text
+            ) =>
         {
             remark!(
                 "UNREADABLE_CELL",
@@ -126,7 +132,12 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
             "칸에 값 대신 {text}이(가) 들어 있습니다. 값을 채워 주세요"
         ));
     }
-    if is_numeric && is_match!(r"^-?\d([.,]\d+[Ee][-+]?|[Ee][-+])\d{1,3}( ?[^ -~]{1,2})?$", text) {
+    if is_numeric
+        && is_match!(
+            r"^-?\d([.,]\d+[Ee][-+]?|[Ee][-+])\d{1,3}( ?[^ -~]{1,2})?$",
+            text
+        )
+    {
         return Err(remark!(
             "DIGITS_LOST",
             "the spreadsheet has shortened the number to {text}. Format the column as text and enter it again",

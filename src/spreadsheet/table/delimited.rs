@@ -19,26 +19,41 @@ const UNCLOSED_QUOTES_MAX: usize = 100;
 
 pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
     let text = decode(input)?;
-    if captures!(r"^(?i)\s*(<(\?xml|!doctype|html|head|meta|style|table)|%pdf|\{\\rtf|mime-version)", &text)
-        .is_some()
+    if captures!(
+        r"^(?i)\s*(<(\?xml|!doctype|html|head|meta|style|table)|%pdf|\{\\rtf|mime-version)",
+        &text
+    )
+    .is_some()
     {
         return Err(not_a_table());
     }
     let (separator, body) = match text.as_bytes() {
         // Excel does not show this line as a row.
-        [b's', b'e', b'p', b'=', separator, b'\n', ..] if separator.is_ascii() => (*separator, &text[6..]),
+        [b's', b'e', b'p', b'=', separator, b'\n', ..] if separator.is_ascii() => {
+            (*separator, &text[6..])
+        }
         _ => (detect_separator(&text), &text[..]),
     };
     let body = without_spaces_before_quotes(body, separator);
     let mut rest = &*body;
-    let mut parser = Parser { separator, row: 0, sheet: Sheet::default(), usage: Usage::default() };
+    let mut parser = Parser {
+        separator,
+        row: 0,
+        sheet: Sheet::default(),
+        usage: Usage::default(),
+    };
     for _ in 0..=UNCLOSED_QUOTES_MAX {
         rest = parser.read_records(rest)?;
-        let Some((line, after)) = rest.split_once('\n') else { return Ok(parser.sheet) };
+        let Some((line, after)) = rest.split_once('\n') else {
+            return Ok(parser.sheet);
+        };
         parser.push_row(line.split(char::from(separator)))?;
         rest = after;
     }
-    Err(invalid(format!("row {} and many rows before it have an unclosed quote", parser.row)))
+    Err(invalid(format!(
+        "row {} and many rows before it have an unclosed quote",
+        parser.row
+    )))
 }
 
 /// The text with LF after each line.
@@ -67,7 +82,11 @@ fn decode(input: impl Read) -> io::Result<String> {
         all.push('\n');
         limits::TABLE_FILE.check("the file", all.len() as u64)?;
     }
-    if 2 * binary_lines > text_lines { Err(not_a_table()) } else { Ok(all) }
+    if 2 * binary_lines > text_lines {
+        Err(not_a_table())
+    } else {
+        Ok(all)
+    }
 }
 
 fn not_a_table() -> io::Error {
@@ -79,9 +98,17 @@ fn not_a_table() -> io::Error {
 /// The separator that occurs outside quotes in the most lines.
 fn detect_separator(text: &str) -> u8 {
     let lines_with = |separator: &u8| {
-        let has_it =
-            |line: &&str| line.trim().split('"').step_by(2).any(|part| part.as_bytes().contains(separator));
-        text.lines().filter(|line| !line.is_empty()).take(1_000).filter(has_it).count()
+        let has_it = |line: &&str| {
+            line.trim()
+                .split('"')
+                .step_by(2)
+                .any(|part| part.as_bytes().contains(separator))
+        };
+        text.lines()
+            .filter(|line| !line.is_empty())
+            .take(1_000)
+            .filter(has_it)
+            .count()
     };
     SEPARATORS
         .into_iter()
@@ -90,7 +117,8 @@ fn detect_separator(text: &str) -> u8 {
         .unwrap_or(b',')
 }
 
-/// In `"a", "b"` the library would take the second pair of quotes for text, and split the field at any separator inside.
+/// In `"a", "b"` the library would take the second pair of quotes for text, and split the field at
+/// any separator inside.
 fn without_spaces_before_quotes(text: &str, separator: u8) -> Cow<'_, str> {
     if !text.contains(" \"") {
         return text.into();
@@ -100,13 +128,17 @@ fn without_spaces_before_quotes(text: &str, separator: u8) -> Cow<'_, str> {
     while !rest.is_empty() {
         let trimmed = rest.trim_start_matches(' ');
         let is_whole_field = |length: &usize| {
-            trimmed[*length..].trim_start_matches(' ').starts_with(is_end)
+            trimmed[*length..]
+                .trim_start_matches(' ')
+                .starts_with(is_end)
                 && !trimmed[..*length].contains('\n')
         };
-        let quoted =
-            quoted_length(trimmed).filter(|length| trimmed.len() == rest.len() || is_whole_field(length));
+        let quoted = quoted_length(trimmed)
+            .filter(|length| trimmed.len() == rest.len() || is_whole_field(length));
         let (field, start) = quoted.map_or((rest, 0), |length| (trimmed, length));
-        let end = field[start..].find(is_end).map_or(field.len(), |at| start + at + 1);
+        let end = field[start..]
+            .find(is_end)
+            .map_or(field.len(), |at| start + at + 1);
         result += &field[..end];
         rest = &field[end..];
     }
@@ -125,10 +157,13 @@ fn quoted_length(text: &str) -> Option<usize> {
     }
 }
 
-/// Two ditto marks make valid CSV: one cell that holds the rows between them. Unlike a multi-line note, such a record has a long number in
-/// the same column of its first line and of a later one.
+/// Two ditto marks make valid CSV: one cell that holds the rows between them. Unlike a multi-line
+/// note, such a record has a long number in the same column of its first line and of a later one.
 fn joins_rows(record: &StringRecord, raw: &str, separator: char) -> bool {
-    if !record.iter().any(|cell| cell.contains('\n') && cell.contains(separator)) {
+    if !record
+        .iter()
+        .any(|cell| cell.contains('\n') && cell.contains(separator))
+    {
         return false;
     }
     let is_number = |field: &str| captures!(r"^[+(']*\d[-\d ().]{7,}$", field.trim()).is_some();
@@ -145,7 +180,8 @@ struct Parser {
 }
 
 impl Parser {
-    /// Stops before a line whose unclosed quote would swallow the following rows, and returns the unread text.
+    /// Stops before a line whose unclosed quote would swallow the following rows, and returns the
+    /// unread text.
     fn read_records<'t>(&mut self, text: &'t str) -> io::Result<&'t str> {
         let mut reader = ReaderBuilder::new()
             .has_headers(false)
@@ -180,7 +216,10 @@ impl Parser {
                 continue;
             }
             // Exporters write ="010…" to keep leading zeros.
-            let text = text.strip_prefix("=\"").and_then(|text| text.strip_suffix('"')).unwrap_or(text);
+            let text = text
+                .strip_prefix("=\"")
+                .and_then(|text| text.strip_suffix('"'))
+                .unwrap_or(text);
             self.sheet.push(self.row, column, text, &mut self.usage)?;
         }
         self.sheet.set_width(self.row, fields);

@@ -1,4 +1,5 @@
-//! The output of a database client, whose format is known. Nothing is guessed, and no cell can change how another is read.
+//! The output of a database client, whose format is known. Nothing is guessed, and no cell can
+//! change how another is read.
 
 use std::io;
 
@@ -14,7 +15,8 @@ use crate::base::text::limits;
 pub(crate) enum Format {
     /// RFC 4180, as `psql --csv` and `sqlite3 -csv` print it.
     Csv,
-    /// What `mysql --batch` prints: tabs between the cells, backslash escapes in them, and no quoting.
+    /// What `mysql --batch` prints: tabs between the cells, backslash escapes in them, and no
+    /// quoting.
     EscapedTabs,
 }
 
@@ -26,7 +28,9 @@ pub(crate) fn read(bytes: &[u8], format: Format) -> io::Result<Sheet> {
 
     match format {
         Format::Csv => {
-            let mut reader = ReaderBuilder::new().has_headers(false).from_reader(text.as_bytes());
+            let mut reader = ReaderBuilder::new()
+                .has_headers(false)
+                .from_reader(text.as_bytes());
             for record in reader.records() {
                 table.push_row(record?.iter().map(str::to_owned))?;
             }
@@ -96,7 +100,8 @@ mod tests {
 
         for (output, format) in [(tabs, Format::EscapedTabs), (csv, Format::Csv)] {
             let sheet = read(output.as_bytes(), format).expect("read");
-            let found = Vec::from_iter(sheet.rows().flat_map(|row| row.cells).map(|cell| cell.text));
+            let found =
+                Vec::from_iter(sheet.rows().flat_map(|row| row.cells).map(|cell| cell.text));
             assert_eq!(found, cells, "{format:?}");
             assert_eq!(sheet.rows().count(), 2);
         }

@@ -1,5 +1,5 @@
-//! Reads any list into sheets of text cells: CSV with any separator, xlsx or xls. The content decides the format, because
-//! file extensions are often wrong.
+//! Reads any list into sheets of text cells: CSV with any separator, xlsx or xls. The content
+//! decides the format, because file extensions are often wrong.
 
 mod delimited;
 pub(crate) mod exact;

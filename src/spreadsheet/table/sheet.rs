@@ -1,4 +1,5 @@
-//! A sheet in memory. Only cells with content are stored, so one cell in a far corner costs nothing extra.
+//! A sheet in memory. Only cells with content are stored, so one cell in a far corner costs nothing
+//! extra.
 
 use std::io;
 use std::ops::{Range, RangeInclusive};
@@ -14,9 +15,11 @@ pub(crate) struct Sheet {
     pub(crate) hidden_columns: Vec<RangeInclusive<u32>>,
     /// A conditional format may strike cells through. Its conditions are not evaluated.
     pub(crate) strikes_conditionally: bool,
-    /// Rows of a text file in which a pair of stray quotes seems to enclose further rows, in ascending order.
+    /// Rows of a text file in which a pair of stray quotes seems to enclose further rows, in
+    /// ascending order.
     pub(crate) joined_rows: Vec<u32>,
-    /// It comes straight from a database, so no export has put words such as `None` for missing values.
+    /// It comes straight from a database, so no export has put words such as `None` for missing
+    /// values.
     pub(super) is_exact: bool,
     /// Each row of a text file at which the number of fields changes, with the new number.
     widths: Vec<(u32, u32)>,
@@ -80,7 +83,10 @@ impl<'a> Row<'a> {
     }
 
     pub(crate) fn cell_in(&self, column: u32) -> Option<&Cell<'a>> {
-        self.cells.binary_search_by_key(&column, |cell| cell.column).ok().map(|index| &self.cells[index])
+        self.cells
+            .binary_search_by_key(&column, |cell| cell.column)
+            .ok()
+            .map(|index| &self.cells[index])
     }
 }
 
@@ -88,9 +94,11 @@ impl<'a> Row<'a> {
 pub(crate) struct Cell<'a> {
     /// From 0.
     pub(crate) column: u32,
-    /// Trimmed and not empty. U+FFFD stands for undecodable bytes, so check for it before using the text.
+    /// Trimmed and not empty. U+FFFD stands for undecodable bytes, so check for it before using the
+    /// text.
     pub(crate) text: &'a str,
-    /// For a workbook's date or time: the parts that its format shows, in ISO order and with the year.
+    /// For a workbook's date or time: the parts that its format shows, in ISO order and with the
+    /// year.
     pub(crate) time: Option<&'a str>,
     pub(crate) flaw: Option<Flaw>,
     pub(crate) is_struck: bool,
@@ -108,21 +116,33 @@ pub(super) struct Usage {
 
 impl Default for Usage {
     fn default() -> Self {
-        Self { cells: 0, bytes: 0, cell_limit: limits::CELLS, text_limit: limits::TABLE_FILE }
+        Self {
+            cells: 0,
+            bytes: 0,
+            cell_limit: limits::CELLS,
+            text_limit: limits::TABLE_FILE,
+        }
     }
 }
 
 impl Usage {
     /// For a workbook that the agent reads within its own memory limit.
     pub(super) fn in_agent() -> Self {
-        Self { cell_limit: limits::UPLOADED_CELLS, text_limit: limits::UPLOADED_TEXT, ..Self::default() }
+        Self {
+            cell_limit: limits::UPLOADED_CELLS,
+            text_limit: limits::UPLOADED_TEXT,
+            ..Self::default()
+        }
     }
 
     pub(super) fn add(&mut self, cells: usize, bytes: usize) -> io::Result<()> {
         self.cells = self.cells.saturating_add(cells);
         self.bytes += bytes as u64;
         if self.cells > self.cell_limit {
-            return Err(invalid(format!("the table is too large: the limit is {} cells", self.cell_limit)));
+            return Err(invalid(format!(
+                "the table is too large: the limit is {} cells",
+                self.cell_limit
+            )));
         }
         self.text_limit.check("the text in the table", self.bytes)
     }
@@ -130,16 +150,29 @@ impl Usage {
 
 impl Sheet {
     pub(super) fn named(name: String) -> Self {
-        Self { name, ..Self::default() }
+        Self {
+            name,
+            ..Self::default()
+        }
     }
 
-    pub(super) fn push(&mut self, row: u32, column: u32, text: &str, usage: &mut Usage) -> io::Result<()> {
-        let text = text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'));
+    pub(super) fn push(
+        &mut self,
+        row: u32,
+        column: u32,
+        text: &str,
+        usage: &mut Usage,
+    ) -> io::Result<()> {
+        let text =
+            text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'));
         if text.is_empty() {
             return Ok(());
         }
         if column >= limits::COLUMNS {
-            return Err(invalid(format!("row {row} is too wide: the limit is {} columns", limits::COLUMNS)));
+            return Err(invalid(format!(
+                "row {row} is too wide: the limit is {} columns",
+                limits::COLUMNS
+            )));
         }
         usage.add(1, text.len())?;
         let start = self.text.len() as u32;
@@ -166,12 +199,19 @@ impl Sheet {
     ) -> io::Result<()> {
         let count = self.cells.len();
         // A cell whose content is unknown must not pass for an empty one.
-        let text = if shown.flaw.is_some() && shown.text.trim().is_empty() { "?" } else { &shown.text };
+        let text = if shown.flaw.is_some() && shown.text.trim().is_empty() {
+            "?"
+        } else {
+            &shown.text
+        };
         self.push(row, column, text, usage)?;
-        let Some(cell) = self.cells.get_mut(count) else { return Ok(()) };
+        let Some(cell) = self.cells.get_mut(count) else {
+            return Ok(());
+        };
         let time = shown.time.as_deref().unwrap_or_default();
         self.text.push_str(time);
-        (cell.time_len, cell.flaw, cell.is_struck) = (time.len() as u8, shown.flaw, shown.is_struck);
+        (cell.time_len, cell.flaw, cell.is_struck) =
+            (time.len() as u8, shown.flaw, shown.is_struck);
         if shown.is_hidden {
             self.hidden_cells.extend(self.cells.pop());
         }
@@ -181,29 +221,48 @@ impl Sheet {
     /// A workbook may store a row's cells in any order.
     pub(super) fn sort_columns(&mut self) {
         for cells in [&mut self.cells, &mut self.hidden_cells] {
-            cells.chunk_by_mut(|a, b| a.row == b.row).for_each(|row| row.sort_by_key(|cell| cell.column));
+            cells
+                .chunk_by_mut(|a, b| a.row == b.row)
+                .for_each(|row| row.sort_by_key(|cell| cell.column));
         }
     }
 
-    /// Gives a merged cell's value to each of its rows that has other content. A different value that it hides stays, with its flaw.
+    /// Gives a merged cell's value to each of its rows that has other content. A different value
+    /// that it hides stays, with its flaw.
     pub(super) fn fill_merges(&mut self, merges: &[Merge], usage: &mut Usage) -> io::Result<()> {
         self.sort_columns();
         let place = |cell: &StoredCell| (cell.row, cell.column);
         let text = |cell: &StoredCell| &self.text[cell.text.start as usize..cell.text.end as usize];
-        let mut parts = [(&mut self.cells, Vec::new()), (&mut self.hidden_cells, Vec::new())];
+        let mut parts = [
+            (&mut self.cells, Vec::new()),
+            (&mut self.hidden_cells, Vec::new()),
+        ];
 
         for (rows, column) in merges {
             let find_top = |cells: &[StoredCell]| {
-                Some(cells[cells.binary_search_by_key(&(*rows.start(), *column), place).ok()?].clone())
+                Some(
+                    cells[cells
+                        .binary_search_by_key(&(*rows.start(), *column), place)
+                        .ok()?]
+                    .clone(),
+                )
             };
-            let Some(top) = parts.iter().find_map(|(cells, _)| find_top(cells)) else { continue };
+            let Some(top) = parts.iter().find_map(|(cells, _)| find_top(cells)) else {
+                continue;
+            };
             usage.add(rows.end().saturating_sub(*rows.start()) as usize, 0)?;
 
             for row in rows.clone().skip(1) {
-                let copy = StoredCell { row, is_from_above: true, ..top.clone() };
+                let copy = StoredCell {
+                    row,
+                    is_from_above: true,
+                    ..top.clone()
+                };
                 for (cells, added) in &mut parts {
                     match cells.binary_search_by_key(&(row, *column), place) {
-                        Ok(index) if text(&cells[index]) == text(&top) => cells[index] = copy.clone(),
+                        Ok(index) if text(&cells[index]) == text(&top) => {
+                            cells[index] = copy.clone()
+                        }
                         Err(_) if cells.binary_search_by_key(&row, |cell| cell.row).is_ok() => {
                             added.push(copy.clone())
                         }
@@ -266,7 +325,8 @@ impl Sheet {
             Cell {
                 column: stored.column,
                 text: &self.text[start..end],
-                time: (stored.time_len > 0).then(|| &self.text[end..end + usize::from(stored.time_len)]),
+                time: (stored.time_len > 0)
+                    .then(|| &self.text[end..end + usize::from(stored.time_len)]),
                 flaw: stored.flaw,
                 is_struck: stored.is_struck,
                 is_from_above: stored.is_from_above,
@@ -283,7 +343,11 @@ impl Sheet {
 
 /// `A` for column 0, `AA` for column 26.
 pub(crate) fn column_name(column: u32) -> String {
-    let mut name = if column < 26 { String::new() } else { column_name(column / 26 - 1) };
+    let mut name = if column < 26 {
+        String::new()
+    } else {
+        column_name(column / 26 - 1)
+    };
     name.push(char::from(b'A' + (column % 26) as u8));
     name
 }

@@ -36,7 +36,8 @@ fn xlsx_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
         while let Some(cell) = cells.next_cell_with_formula().map_err(unreadable)? {
             let (row, column) = cell.pos;
             let text = match (Data::from(cell.value), cell.formula) {
-                // Libraries write formulas without results. Such a cell must not pass for an empty one.
+                // Libraries write formulas without results. Such a cell must not pass for an empty
+                // one.
                 (Data::Empty, Some(formula)) => format!("={formula}"),
                 (value, _) => display(&value),
             };
@@ -56,7 +57,12 @@ fn xls_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
         let (top, left) = range.start().unwrap_or_default();
         let mut sheet = Sheet::named(name);
         for (row, column, value) in range.used_cells() {
-            sheet.push(top + row as u32 + 1, left + column as u32, &display(value), &mut usage)?;
+            sheet.push(
+                top + row as u32 + 1,
+                left + column as u32,
+                &display(value),
+                &mut usage,
+            )?;
         }
         sheets.push(sheet);
     }
@@ -78,7 +84,9 @@ fn worksheet_names(sheets: &[calamine::Sheet]) -> io::Result<Vec<String>> {
 fn display(value: &Data) -> String {
     /// The serial number of 1 January 10000. A larger value has a date format by mistake.
     const END_OF_DATES: f64 = 2_958_466.0;
-    let Data::DateTime(time) = value else { return value.to_string() };
+    let Data::DateTime(time) = value else {
+        return value.to_string();
+    };
     if !(0.0..END_OF_DATES).contains(&time.as_f64()) {
         return time.as_f64().to_string();
     }
@@ -92,7 +100,8 @@ fn display(value: &Data) -> String {
     }
 }
 
-/// Checks the declared sizes, then decompresses each part without storing it, because a declared size can be wrong.
+/// Checks the declared sizes, then decompresses each part without storing it, because a declared
+/// size can be wrong.
 pub(super) fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
     let (mut total, mut chunk) = (0_u64, Vec::new());
@@ -105,8 +114,16 @@ pub(super) fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
         if !name.contains("worksheets") {
             limits::WORKBOOK_PART.check("a part of the unpacked workbook", remaining)?;
         }
-        while part.by_ref().take(limits::LINE.0).read_to_end(&mut chunk).map_err(unreadable)? > 0 {
-            remaining = remaining.checked_sub(chunk.len() as u64).ok_or_else(|| unreadable(()))?;
+        while part
+            .by_ref()
+            .take(limits::LINE.0)
+            .read_to_end(&mut chunk)
+            .map_err(unreadable)?
+            > 0
+        {
+            remaining = remaining
+                .checked_sub(chunk.len() as u64)
+                .ok_or_else(|| unreadable(()))?;
             if name.ends_with(".xml") && !chunk.contains(&b'<') {
                 limits::LINE.check("a cell", chunk.len() as u64 + 1)?;
             }
@@ -118,26 +135,39 @@ pub(super) fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
 
 pub(super) fn xls_records(bytes: &[u8]) -> io::Result<Vec<u8>> {
     let mut file = cfb::CompoundFile::open(Cursor::new(bytes)).map_err(unreadable)?;
-    let stream = file.open_stream("Workbook").or_else(|_| file.open_stream("Book")).map_err(unreadable)?;
+    let stream = file
+        .open_stream("Workbook")
+        .or_else(|_| file.open_stream("Book"))
+        .map_err(unreadable)?;
     limits::TABLE_FILE.read(stream).map_err(unreadable)
 }
 
-/// The library allocates the whole rectangle around the cells of each xls sheet, however few they are.
+/// The library allocates the whole rectangle around the cells of each xls sheet, however few they
+/// are.
 pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()> {
     const END_OF_SHEET: usize = 0x000a;
     const ROW_OF_NUMBERS: usize = 0x00bd;
-    /// Formula, RString, LabelSst, Number, Label, BoolErr and RK records, which start with a row and a column.
+    /// Formula, RString, LabelSst, Number, Label, BoolErr and RK records, which start with a row
+    /// and a column.
     const CELLS: [usize; 7] = [0x0006, 0x00d6, 0x00fd, 0x0203, 0x0204, 0x0205, 0x027e];
 
     let word = |at: usize| {
-        records.get(at..at + 2).map_or(0, |word| usize::from(u16::from_le_bytes([word[0], word[1]])))
+        records.get(at..at + 2).map_or(0, |word| {
+            usize::from(u16::from_le_bytes([word[0], word[1]]))
+        })
     };
     let (mut at, mut rows, mut columns) = (0, 0_usize, 0);
     while at < records.len() {
         let (kind, end) = (word(at), at + 4 + word(at + 2));
         if kind == ROW_OF_NUMBERS || CELLS.contains(&kind) {
             rows = rows.max(word(at + 4) + 1);
-            columns = columns.max(word(if kind == ROW_OF_NUMBERS { end - 2 } else { at + 6 }) + 1);
+            columns = columns.max(
+                word(if kind == ROW_OF_NUMBERS {
+                    end - 2
+                } else {
+                    at + 6
+                }) + 1,
+            );
         }
         if kind == END_OF_SHEET || end >= records.len() {
             usage.add(rows.saturating_mul(columns), 0)?;

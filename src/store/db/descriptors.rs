@@ -1,6 +1,8 @@
-//! Our own descriptors of followed databases, for what SQLite cannot do: mark a file as followed, and see other processes' locks.
+//! Our own descriptors of followed databases, for what SQLite cannot do: mark a file as followed,
+//! and see other processes' locks.
 //!
-//! Closing a descriptor would release the locks of this process's SQLite connections. So each stays open until its file is deleted.
+//! Closing a descriptor would release the locks of this process's SQLite connections. So each stays
+//! open until its file is deleted.
 
 use std::fs::File;
 use std::io;
@@ -15,7 +17,8 @@ use super::{DbError, place};
 
 /// The bytes that SQLite's readers lock.
 const SHARED_BYTES: Range<i32> = 0x4000_0002..0x4000_0200;
-/// A following agent has a read lock on this byte, which SQLite never locks. All releases must agree on it.
+/// A following agent has a read lock on this byte, which SQLite never locks. All releases must
+/// agree on it.
 const MARK_BYTE: Range<i32> = 0x4f57_0000..0x4f57_0001;
 
 static OPEN: Mutex<Vec<Descriptor>> = Mutex::new(Vec::new());
@@ -26,7 +29,10 @@ struct Descriptor {
     is_marked: bool,
 }
 
-fn with_descriptor<T>(path: &Path, work: impl FnOnce(&mut Descriptor) -> io::Result<T>) -> io::Result<T> {
+fn with_descriptor<T>(
+    path: &Path,
+    work: impl FnOnce(&mut Descriptor) -> io::Result<T>,
+) -> io::Result<T> {
     let mut open = OPEN.lock().unwrap_or_else(PoisonError::into_inner);
     let id = place(path);
     if let Some(known) = open.iter_mut().find(|one| Some(one.id) == id) {
@@ -35,22 +41,31 @@ fn with_descriptor<T>(path: &Path, work: impl FnOnce(&mut Descriptor) -> io::Res
     open.retain(|one| one.is_marked || one.file.metadata().is_ok_and(|file| file.nlink() > 0));
     let file = File::open(path)?;
     let found = file.metadata()?;
-    work(open.push_mut(Descriptor { id: (found.dev(), found.ino()), file, is_marked: false }))
+    work(open.push_mut(Descriptor {
+        id: (found.dev(), found.ino()),
+        file,
+        is_marked: false,
+    }))
 }
 
 /// Whether another process has a SQLite lock on the file.
 pub(super) fn is_open_elsewhere(path: &Path) -> bool {
-    with_descriptor(path, |one| byte_locks::is_locked_by_another_process(&one.file, SHARED_BYTES))
-        .unwrap_or(false)
+    with_descriptor(path, |one| {
+        byte_locks::is_locked_by_another_process(&one.file, SHARED_BYTES)
+    })
+    .unwrap_or(false)
 }
 
 /// Whether another process follows the file.
 pub(crate) fn is_marked_elsewhere(path: &Path) -> bool {
-    with_descriptor(path, |one| byte_locks::is_locked_by_another_descriptor(&one.file, MARK_BYTE))
-        .unwrap_or(false)
+    with_descriptor(path, |one| {
+        byte_locks::is_locked_by_another_descriptor(&one.file, MARK_BYTE)
+    })
+    .unwrap_or(false)
 }
 
-/// Shows other agents that this one follows a file, until it is dropped or the process ends. It blocks no SQLite connection.
+/// Shows other agents that this one follows a file, until it is dropped or the process ends. It
+/// blocks no SQLite connection.
 pub(crate) struct Mark {
     id: (u64, u64),
 }
@@ -63,7 +78,8 @@ impl Mark {
             if one.is_marked {
                 return Ok(None);
             }
-            // A read-only descriptor allows only shared locks. Of two agents that lock before they look, at least one sees the other.
+            // A read-only descriptor allows only shared locks. Of two agents that lock before they
+            // look, at least one sees the other.
             byte_locks::lock(&one.file, MARK_BYTE)?;
             if byte_locks::is_locked_by_another_descriptor(&one.file, MARK_BYTE)? {
                 return byte_locks::unlock(&one.file, MARK_BYTE).map(|()| None);
@@ -71,10 +87,12 @@ impl Mark {
             one.is_marked = true;
             Ok(Some(one.id))
         });
-        taken.map(|id| id.map(|id| Self { id })).map_err(|error| match error.kind() {
-            io::ErrorKind::PermissionDenied => DbError::NotPermitted(path.to_owned()),
-            _ => DbError::unusable(path, format!("cannot be locked: {error}")),
-        })
+        taken
+            .map(|id| id.map(|id| Self { id }))
+            .map_err(|error| match error.kind() {
+                io::ErrorKind::PermissionDenied => DbError::NotPermitted(path.to_owned()),
+                _ => DbError::unusable(path, format!("cannot be locked: {error}")),
+            })
     }
 
     /// False once the file was replaced.

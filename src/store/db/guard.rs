@@ -1,7 +1,9 @@
-//! Notices that the `-wal` or `-shm` of one of the agent's databases was deleted or replaced, and keeps what they held.
+//! Notices that the `-wal` or `-shm` of one of the agent's databases was deleted or replaced, and
+//! keeps what they held.
 //!
-//! Other programs then use the new files, and the agent the old ones. Each would overwrite the other's commits, so this process stops
-//! using the database until it restarts. The guard's connection outlives all others, which keeps them from checkpointing as they close.
+//! Other programs then use the new files, and the agent the old ones. Each would overwrite the
+//! other's commits, so this process stops using the database until it restarts. The guard's
+//! connection outlives all others, which keeps them from checkpointing as they close.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
@@ -34,7 +36,10 @@ impl Hold {
         connection
             .query_row("PRAGMA schema_version", [], |_| Ok(()))
             .map_err(|error| DbError::new(path, error))?;
-        Ok(Self { side_files: SideFiles::of(path), connection: Mutex::new(connection) })
+        Ok(Self {
+            side_files: SideFiles::of(path),
+            connection: Mutex::new(connection),
+        })
     }
 }
 
@@ -52,10 +57,14 @@ pub(crate) fn rescued_path(path: &Path) -> PathBuf {
     beside(path, ".rescued")
 }
 
-/// Fails if this process guards the database, and one of its side files is not the one that was opened.
+/// Fails if this process guards the database, and one of its side files is not the one that was
+/// opened.
 pub(super) fn check(path: &Path) -> Result<(), String> {
     let guards = GUARDS.lock().unwrap_or_else(PoisonError::into_inner);
-    let guard = guards.iter().filter_map(Weak::upgrade).find(|guard| guard.path == path);
+    let guard = guards
+        .iter()
+        .filter_map(Weak::upgrade)
+        .find(|guard| guard.path == path);
     drop(guards);
     guard.map_or(Ok(()), |guard| guard.check())
 }
@@ -64,18 +73,25 @@ impl Guard {
     /// Guards the database until the value is dropped.
     pub(crate) fn start(path: &Path, writers: Writers) -> Result<Arc<Self>, DbError> {
         let hold = match Hold::take(path) {
-            // A restored file is not in WAL mode yet, and a producer's transaction can delay the change.
+            // A restored file is not in WAL mode yet, and a producer's transaction can delay the
+            // change.
             Err(DbError::Locked { .. }) if writers == Writers::Applications => OnceLock::new(),
             hold => hold?.into(),
         };
-        let guard = Arc::new(Self { path: path.to_owned(), writers, hold, fault: OnceLock::new() });
+        let guard = Arc::new(Self {
+            path: path.to_owned(),
+            writers,
+            hold,
+            fault: OnceLock::new(),
+        });
         let mut guards = GUARDS.lock().unwrap_or_else(PoisonError::into_inner);
         guards.retain(|guard| guard.strong_count() > 0);
         guards.push(Arc::downgrade(&guard));
         Ok(guard)
     }
 
-    /// Call this when the agent stops. If it returns true, drop the guard only after every other connection.
+    /// Call this when the agent stops. If it returns true, drop the guard only after every other
+    /// connection.
     pub(crate) fn must_close_last(&self) -> bool {
         let was_known = self.fault.get().is_some();
         if was_known {
@@ -94,7 +110,8 @@ impl Guard {
         if self.fault.get().is_none()
             && let Some(file) = self.hold.get().and_then(|hold| hold.side_files.replaced())
         {
-            // Other threads wait here, so nobody is told to restart the agent before the commits are saved.
+            // Other threads wait here, so nobody is told to restart the agent before the commits
+            // are saved.
             self.fault.get_or_init(|| {
                 self.save();
                 self.explain(file)
@@ -118,18 +135,31 @@ impl Guard {
 
     /// Only our descriptor still reaches a deleted WAL.
     fn save(&self) {
-        let Some(hold) = self.hold.get().filter(|hold| hold.side_files.has_lost_wal()) else { return };
-        let connection = hold.connection.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(hold) = self
+            .hold
+            .get()
+            .filter(|hold| hold.side_files.has_lost_wal())
+        else {
+            return;
+        };
+        let connection = hold
+            .connection
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let mut saved = Err(super::other("another program has begun a new WAL"));
         if self.writers == Writers::Agent || hold.side_files.allow_checkpoint() {
-            // Not `wal::make_durable`: a program that opens the database just now would rebuild the shared index from its empty WAL.
+            // Not `wal::make_durable`: a program that opens the database just now would rebuild the
+            // shared index from its empty WAL.
             saved = super::begin_new_log(&connection);
         }
         if self.writers == Writers::Applications {
             saved = saved.or_else(|_| self.copy_aside(&connection));
         }
         if let Err(error) = saved {
-            log::error!("{}: cannot save the commits in its deleted WAL: {error}", self.path.display());
+            log::error!(
+                "{}: cannot save the commits in its deleted WAL: {error}",
+                self.path.display()
+            );
         }
     }
 

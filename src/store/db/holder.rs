@@ -1,23 +1,33 @@
-//! Names the processes that lock a database, for error messages. Reads `/proc/locks`, and opens no database.
+//! Names the processes that lock a database, for error messages. Reads `/proc/locks`, and opens no
+//! database.
 //!
-//! SQLite locks byte ranges. In `-shm`, byte 120 is the write lock, 121 the checkpoint lock, and 123 to 127 are read marks. In the
-//! main file, a WRITE lock at 2^30 is exclusive. The shared locks that every connection holds block nobody, and are ignored.
+//! SQLite locks byte ranges. In `-shm`, byte 120 is the write lock, 121 the checkpoint lock, and
+//! 123 to 127 are read marks. In the main file, a WRITE lock at 2^30 is exclusive. The shared locks
+//! that every connection holds block nobody, and are ignored.
 
 use std::path::Path;
 
 use super::{beside, lock_list, place};
 
-/// Describes the other processes that lock the database, as `; held by pid 12 [sqlite3] (write lock)`. Empty if none is visible.
+/// Describes the other processes that lock the database, as
+/// `; held by pid 12 [sqlite3] (write lock)`. Empty if none is visible.
 pub fn in_words(path: &Path) -> String {
     let list = lock_list::read();
     let mut holders = parse(&list, place(path), place(&beside(path, "-shm")));
     holders.retain(|(pid, _)| *pid != std::process::id());
-    let named: Vec<String> =
-        holders.iter().map(|(pid, lock)| format!("{} ({lock})", process(*pid))).collect();
-    if named.is_empty() { String::new() } else { format!("; held by {}", named.join(", ")) }
+    let named: Vec<String> = holders
+        .iter()
+        .map(|(pid, lock)| format!("{} ({lock})", process(*pid)))
+        .collect();
+    if named.is_empty() {
+        String::new()
+    } else {
+        format!("; held by {}", named.join(", "))
+    }
 }
 
-/// The other processes that have a reader's lock on the database, but no lock on its `-shm` file. In WAL mode, a connection has both.
+/// The other processes that have a reader's lock on the database, but no lock on its `-shm` file.
+/// In WAL mode, a connection has both.
 pub(super) fn without_index(path: &Path) -> Vec<u32> {
     let list = lock_list::read();
     let holders = |file: Id| {
@@ -41,10 +51,14 @@ pub(super) fn without_index(path: &Path) -> Vec<u32> {
 pub fn of_folder(path: &Path) -> Option<String> {
     let list = lock_list::read();
     let place = Some(place(path)?);
-    list.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>().as_slice() {
-        &[_, "FLOCK", _, _, pid, id, ..] if file_id(id) == place => pid.parse().ok().map(process),
-        _ => None,
-    })
+    list.lines().find_map(
+        |line| match line.split_whitespace().collect::<Vec<_>>().as_slice() {
+            &[_, "FLOCK", _, _, pid, id, ..] if file_id(id) == place => {
+                pid.parse().ok().map(process)
+            }
+            _ => None,
+        },
+    )
 }
 
 /// Formats a process as `pid 12 [sqlite3]`. The name is omitted if this user cannot read it.
@@ -52,7 +66,11 @@ fn process(pid: u32) -> String {
     let command = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
     // A process chooses its own name, which must not inject line breaks.
     let command: String = command.trim().chars().filter(|c| !c.is_control()).collect();
-    if command.is_empty() { format!("pid {pid}") } else { format!("pid {pid} [{command}]") }
+    if command.is_empty() {
+        format!("pid {pid}")
+    } else {
+        format!("pid {pid} [{command}]")
+    }
 }
 
 type Id = Option<(u64, u64)>;
@@ -60,10 +78,15 @@ type Id = Option<(u64, u64)>;
 fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
     let mut holders = Vec::new();
     for line in list.lines() {
-        // A line looks like `1: POSIX  ADVISORY  WRITE 1234 08:01:5678 120 120`. If the process is still waiting, `->` follows the `1:`.
+        // A line looks like `1: POSIX  ADVISORY  WRITE 1234 08:01:5678 120 120`. If the process is
+        // still waiting, `->` follows the `1:`.
         let words: Vec<&str> = line.split_whitespace().collect();
-        let &[_, _, _, kind, pid, id, from, to] = words.as_slice() else { continue };
-        let (Ok(pid), Some(id), Ok(from)) = (pid.parse(), file_id(id), from.parse::<u64>()) else { continue };
+        let &[_, _, _, kind, pid, id, from, to] = words.as_slice() else {
+            continue;
+        };
+        let (Ok(pid), Some(id), Ok(from)) = (pid.parse(), file_id(id), from.parse::<u64>()) else {
+            continue;
+        };
         let to = to.parse::<u64>().unwrap_or(u64::MAX);
         let covers = |byte: u64| from <= byte && byte <= to;
         let lock = match kind {
@@ -81,12 +104,16 @@ fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
     holders
 }
 
-/// Parses an id such as `08:01:5678` (major and minor in hexadecimal, then the inode) into device and inode.
+/// Parses an id such as `08:01:5678` (major and minor in hexadecimal, then the inode) into device
+/// and inode.
 fn file_id(text: &str) -> Option<(u64, u64)> {
     let mut parts = text.split(':');
     let mut hex = || u32::from_str_radix(parts.next()?, 16).ok();
     let (major, minor) = (hex()?, hex()?);
-    Some((rustix::fs::makedev(major, minor), parts.next()?.parse().ok()?))
+    Some((
+        rustix::fs::makedev(major, minor),
+        parts.next()?.parse().ok()?,
+    ))
 }
 
 #[cfg(test)]
@@ -109,7 +136,11 @@ mod tests {
 9: garbage";
         assert_eq!(
             parse(list, Some((dev, 6)), Some((dev, 7))),
-            [(11, "write lock"), (12, "open read transaction"), (13, "exclusive lock on the file"),]
+            [
+                (11, "write lock"),
+                (12, "open read transaction"),
+                (13, "exclusive lock on the file"),
+            ]
         );
         assert_eq!(parse(list, None, None), []);
     }

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statfs, statx};
 
-/// File systems whose locks or mapped memory may not reach every program, by the magic numbers of statfs(2).
+/// File systems whose locks or mapped memory may not reach every program, by the magic numbers of
+/// statfs(2).
 const UNSHARED: [(u32, &str); 10] = [
     (0x6969, "NFS"),
     (0x517b, "SMB"),
@@ -21,8 +22,11 @@ const UNSHARED: [(u32, &str); 10] = [
 
 /// What is wrong with the place of this database. Each text follows its path.
 pub(crate) fn warnings(path: &Path) -> Vec<String> {
-    let file_system =
-        statfs(path).ok().and_then(|found| UNSHARED.iter().find(|(magic, _)| *magic == found.f_type as u32));
+    let file_system = statfs(path).ok().and_then(|found| {
+        UNSHARED
+            .iter()
+            .find(|(magic, _)| *magic == found.f_type as u32)
+    });
     let unshared = file_system.map(|(_, name)| {
         format!(
             "is on {name}, which may not share locks and memory between programs. Messages can be lost, and the database damaged. \
@@ -43,13 +47,25 @@ fn is_mount_point(path: &Path) -> bool {
         .is_ok_and(|found| found.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
 }
 
-/// A warning if the side files that the agent creates get another group than the database, and may lock its owner out.
+/// A warning if the side files that the agent creates get another group than the database, and may
+/// lock its owner out.
 pub(crate) fn group_warning(path: &Path) -> Option<String> {
     const SET_GROUP_ID: u32 = 0o2000;
-    let (file, folder) = (std::fs::metadata(path).ok()?, std::fs::metadata(path.parent()?).ok()?);
-    let (user, group) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
-    let new_group = if folder.mode() & SET_GROUP_ID == 0 { group } else { folder.gid() };
-    let is_usable = user == 0 || user == file.uid() || new_group == file.gid() || file.mode() & 0o002 != 0;
+    let (file, folder) = (
+        std::fs::metadata(path).ok()?,
+        std::fs::metadata(path.parent()?).ok()?,
+    );
+    let (user, group) = (
+        rustix::process::geteuid().as_raw(),
+        rustix::process::getegid().as_raw(),
+    );
+    let new_group = if folder.mode() & SET_GROUP_ID == 0 {
+        group
+    } else {
+        folder.gid()
+    };
+    let is_usable =
+        user == 0 || user == file.uid() || new_group == file.gid() || file.mode() & 0o002 != 0;
     (!is_usable).then(|| {
         "has another group than the files that the agent creates beside it, which can lock the application out. Give its folder the \
          same group, and run `chmod g+s` on the folder"

@@ -1,5 +1,5 @@
-//! Reads `/proc/locks`. The kernel gives one page for each read, and finds the next by counting locks. If an earlier lock ends between
-//! two reads, the first one of the next page is skipped.
+//! Reads `/proc/locks`. The kernel gives one page for each read, and finds the next by counting
+//! locks. If an earlier lock ends between two reads, the first one of the next page is skipped.
 
 use std::fs::File;
 use std::io::{Read, Result};
@@ -9,11 +9,13 @@ const PAGE: usize = 4096;
 /// A line for each lock on this machine, some of them several times. Empty if the list is hidden.
 pub(super) fn read() -> String {
     let mut list = Vec::new();
-    let _ = read_into(&mut list, || File::open("/proc/locks")); // what was read before an error still counts
+    // what was read before an error still counts
+    let _ = read_into(&mut list, || File::open("/proc/locks"));
     String::from_utf8_lossy(&list).into_owned()
 }
 
-/// A long list is read three times, with its pages ending at different places. That makes a miss unlikely, though not impossible.
+/// A long list is read three times, with its pages ending at different places. That makes a miss
+/// unlikely, though not impossible.
 fn read_into<R: Read>(list: &mut Vec<u8>, mut open: impl FnMut() -> Result<R>) -> Result<()> {
     let mut page = [0; PAGE];
     for first_bytes in [PAGE, PAGE / 3, 2 * PAGE / 3] {
@@ -45,7 +47,8 @@ mod tests {
     impl Read for Busy {
         fn read(&mut self, page: &mut [u8]) -> Result<usize> {
             let end = LOCKS.min(self.0 + page.len() / LINE);
-            let text = String::from_iter((self.0..end).map(|lock| format!("{lock:0$}\n", LINE - 1)));
+            let text =
+                String::from_iter((self.0..end).map(|lock| format!("{lock:0$}\n", LINE - 1)));
             self.0 = end + 10;
             text.as_bytes().read(page)
         }

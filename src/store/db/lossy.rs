@@ -4,8 +4,8 @@ use rusqlite::types::{FromSql, ValueRef};
 use rusqlite::{Row, RowIndex};
 
 pub(crate) trait Lossy {
-    /// Like `get`, but replaces invalid UTF-8, and reads a value that does not convert to `T` as NULL or 0. A message's row is validated
-    /// strictly before it is sent.
+    /// Like `get`, but replaces invalid UTF-8, and reads a value that does not convert to `T` as
+    /// NULL or 0. A message's row is validated strictly before it is sent.
     fn lossy<T: FromSql>(&self, column: impl RowIndex) -> rusqlite::Result<T>;
 }
 

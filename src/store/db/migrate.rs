@@ -1,7 +1,8 @@
 //! Format versions, and the migrations between them: one append-only list per store.
 //!
-//! Version 1 is release 0.1.0, and each entry of a list leads to the next version. To change a schema, append a file to its list and
-//! make the same change in `schema.sql` or `schema.postgres.sql`. Never edit a released migration.
+//! Version 1 is release 0.1.0, and each entry of a list leads to the next version. To change a
+//! schema, append a file to its list and make the same change in `schema.sql` or
+//! `schema.postgres.sql`. Never edit a released migration.
 
 use std::path::Path;
 
@@ -47,10 +48,12 @@ pub(crate) const INBOX: Store = Store {
 
 pub(crate) const DECLARED_STATE: &str = include_str!("migrations/inbox/0018_declared_state.sql");
 
-/// `outbox.db`, and the same tables in an application's file. The relay must keep working with every version.
+/// `outbox.db`, and the same tables in an application's file. The relay must keep working with
+/// every version.
 pub(crate) const OUTBOX: Store = Store {
     meta_table: "outbox_meta",
-    // A framework may recreate the tables from a schema dump, without the row that holds the version. Release 0.1.0 accepts such files.
+    // A framework may recreate the tables from a schema dump, without the row that holds the
+    // version. Release 0.1.0 accepts such files.
     unmarked_version: Some(1),
     migrations: Migrations(&[
         include_str!("migrations/outbox/0002_conflict_index.sql"),
@@ -66,15 +69,17 @@ pub(crate) const OUTBOX: Store = Store {
 pub(crate) const OUTBOX_INITIAL: &str = include_str!("migrations/outbox/0001_initial.sql");
 pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001_initial.sql");
 
-/// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.
+/// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again
+/// repairs the triggers.
 pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
 
-/// A key in `outbox_meta`, set if the file had lost triggers before its migration from version 1. Until the file is repaired, the agent
-/// tolerates the same drift as in version 1.
+/// A key in `outbox_meta`, set if the file had lost triggers before its migration from version 1.
+/// Until the file is repaired, the agent tolerates the same drift as in version 1.
 pub(crate) const INHERITED_DRIFT: &str = "inherited_drift";
 
-/// The migrations of the shared outbox. The relay must keep working with every version. Agents of release 0.2.0 or later stop at a version
-/// that they do not know, so each migration of a later release begins with `PERFORM onceward.require_agents('RELEASE')`.
+/// The migrations of the shared outbox. The relay must keep working with every version. Agents of
+/// release 0.2.0 or later stop at a version that they do not know, so each migration of a later
+/// release begins with `PERFORM onceward.require_agents('RELEASE')`.
 pub(crate) const POSTGRES: Migrations = Migrations(&[
     include_str!("migrations/postgres/0002_schema_version.sql"),
     include_str!("migrations/postgres/0003_requests.sql"),
@@ -91,14 +96,18 @@ impl Migrations {
 
     /// The migrations that follow `version`, each with the version that it leads to.
     pub(crate) fn after(&self, version: u32) -> impl Iterator<Item = (u32, &'static str)> {
-        (2..).zip(self.0.iter().copied()).filter(move |(next, _)| *next > version)
+        (2..)
+            .zip(self.0.iter().copied())
+            .filter(move |(next, _)| *next > version)
     }
 
     /// Parses a stored version, and refuses one that this program does not know.
     pub(crate) fn supported(&self, stored: Option<&str>) -> Result<u32, String> {
         let latest = self.latest();
         match stored.and_then(|text| text.parse().ok()) {
-            None | Some(0) => Err("its format version is missing or unreadable. Restore a backup".into()),
+            None | Some(0) => {
+                Err("its format version is missing or unreadable. Restore a backup".into())
+            }
             Some(version) if version > latest => Err(format!(
                 "has format version {version}, but this program supports versions up to {latest}. Install a newer Onceward"
             )),
@@ -109,16 +118,25 @@ impl Migrations {
 
 /// A kind of SQLite database.
 pub(crate) struct Store {
-    /// The table that holds the version, under the key `schema`. `PRAGMA user_version` is left to the application.
+    /// The table that holds the version, under the key `schema`. `PRAGMA user_version` is left to
+    /// the application.
     meta_table: &'static str,
     unmarked_version: Option<u32>,
     pub(crate) migrations: Migrations,
 }
 
 impl Store {
-    /// Opens a file of any supported version. Any other file is refused before anything is written to it.
+    /// Opens a file of any supported version. Any other file is refused before anything is written
+    /// to it.
     pub(crate) fn open(&self, path: &Path, purpose: Use) -> Result<Connection, DbError> {
-        let connection = super::open(path, if purpose == Use::Own { Use::Application } else { purpose })?;
+        let connection = super::open(
+            path,
+            if purpose == Use::Own {
+                Use::Application
+            } else {
+                purpose
+            },
+        )?;
         self.check(&connection, path)?;
         if purpose == Use::Own {
             super::prepare_own(&connection).map_err(|error| DbError::new(path, error))?;
@@ -126,7 +144,8 @@ impl Store {
         Ok(connection)
     }
 
-    /// Like [`Self::version`], but after an error, closing the connection leaves the file and its WAL untouched.
+    /// Like [`Self::version`], but after an error, closing the connection leaves the file and its
+    /// WAL untouched.
     pub(crate) fn check(&self, connection: &Connection, path: &Path) -> Result<u32, DbError> {
         self.version(connection).map_err(|error| {
             super::skip_checkpoint_on_close(connection);
@@ -140,27 +159,47 @@ impl Store {
     }
 
     /// Like [`Self::version`], for a renamed outbox.
-    pub(crate) fn version_of(&self, connection: &Connection, table: &TableName) -> rusqlite::Result<u32> {
-        let sql =
-            format!("SELECT CAST(value AS TEXT) FROM {} WHERE key = 'schema'", table.rename(self.meta_table));
-        let stored: Option<Option<String>> =
-            connection.prepare_cached(&sql)?.query_row([], |row| row.get(0)).optional()?;
+    pub(crate) fn version_of(
+        &self,
+        connection: &Connection,
+        table: &TableName,
+    ) -> rusqlite::Result<u32> {
+        let sql = format!(
+            "SELECT CAST(value AS TEXT) FROM {} WHERE key = 'schema'",
+            table.rename(self.meta_table)
+        );
+        let stored: Option<Option<String>> = connection
+            .prepare_cached(&sql)?
+            .query_row([], |row| row.get(0))
+            .optional()?;
         match (stored, self.unmarked_version) {
             (None, Some(version)) => Ok(version),
-            (stored, _) => self.migrations.supported(stored.flatten().as_deref()).map_err(super::other),
+            (stored, _) => self
+                .migrations
+                .supported(stored.flatten().as_deref())
+                .map_err(super::other),
         }
     }
 
-    /// Stores the latest format version in a file that was recovered from a damaged database, unless the file already has a version.
+    /// Stores the latest format version in a file that was recovered from a damaged database,
+    /// unless the file already has a version.
     pub(crate) fn assume_latest(&self, connection: &Connection) -> rusqlite::Result<()> {
-        let sql = format!("INSERT OR IGNORE INTO {} (key, value) VALUES ('schema', ?1)", self.meta_table);
-        connection.execute(&sql, [self.migrations.latest()]).map(drop)
+        let sql = format!(
+            "INSERT OR IGNORE INTO {} (key, value) VALUES ('schema', ?1)",
+            self.meta_table
+        );
+        connection
+            .execute(&sql, [self.migrations.latest()])
+            .map(drop)
     }
 
-    /// The SQL that migrates from `version` to the latest version. If run on a newer file, it does not lower the stored version.
+    /// The SQL that migrates from `version` to the latest version. If run on a newer file, it does
+    /// not lower the stored version.
     pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
-        let mut statements = self.statements_between(version, self.migrations.latest(), has_opt_outs);
-        // Only `outbox.db` has opt-outs. The agent migrates that file without repairing it, so record whether it has lost triggers.
+        let mut statements =
+            self.statements_between(version, self.migrations.latest(), has_opt_outs);
+        // Only `outbox.db` has opt-outs. The agent migrates that file without repairing it, so
+        // record whether it has lost triggers.
         if has_opt_outs && version == 1 {
             statements += &format!(
                 "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \
@@ -170,16 +209,29 @@ impl Store {
         statements
     }
 
-    pub(crate) fn statements_between(&self, version: u32, target: u32, has_opt_outs: bool) -> String {
+    pub(crate) fn statements_between(
+        &self,
+        version: u32,
+        target: u32,
+        has_opt_outs: bool,
+    ) -> String {
         let table = self.meta_table;
         let step = |(next, sql)| {
-            let sql = if sql == SUPPRESS_LOG && !has_opt_outs { "" } else { sql };
+            let sql = if sql == SUPPRESS_LOG && !has_opt_outs {
+                ""
+            } else {
+                sql
+            };
             format!(
                 "{sql}INSERT INTO {table} (key, value) VALUES ('schema', {next})\n  \
                  ON CONFLICT (key) DO UPDATE SET value = {next} WHERE CAST(value AS INTEGER) < {next};\n"
             )
         };
-        self.migrations.after(version).take_while(|(next, _)| *next <= target).map(step).collect()
+        self.migrations
+            .after(version)
+            .take_while(|(next, _)| *next <= target)
+            .map(step)
+            .collect()
     }
 
     /// Applies all pending migrations in one transaction. Returns the previous version.
@@ -188,7 +240,10 @@ impl Store {
         if version == latest {
             return Ok(version);
         }
-        let activity = format!("migrating {} from format version {version} to {latest}", path.display());
+        let activity = format!(
+            "migrating {} from format version {version} to {latest}",
+            path.display()
+        );
         log::info!("{activity}");
         let migrated = systemd::extending_timeout(&activity, || {
             define_digest(connection, "digest_of_name", mark::name_digest)?;
@@ -196,9 +251,13 @@ impl Store {
             let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
             // Another process may have migrated the file before we had the lock.
             let version = self.version(&tx)?;
-            // Recognise `outbox.db` by this key, not by its table `suppress`: an application may have its own table of that name.
+            // Recognise `outbox.db` by this key, not by its table `suppress`: an application may
+            // have its own table of that name.
             let has_opt_outs = tx
-                .prepare(&format!("SELECT 1 FROM {} WHERE key = 'opt_outs'", self.meta_table))?
+                .prepare(&format!(
+                    "SELECT 1 FROM {} WHERE key = 'opt_outs'",
+                    self.meta_table
+                ))?
                 .exists([])?;
             tx.execute_batch(&self.statements(version, has_opt_outs))?;
             kill::point("migrate-before-commit").map_err(|_| super::simulated_disk_full())?;

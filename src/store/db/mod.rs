@@ -1,6 +1,7 @@
 //! Opens SQLite files and classifies their errors.
 //!
-//! Only SQLite may open a database file. Closing any other descriptor of that file would release SQLite's locks, allowing two writers.
+//! Only SQLite may open a database file. Closing any other descriptor of that file would release
+//! SQLite's locks, allowing two writers.
 
 pub(crate) mod boot;
 pub(crate) mod descriptors;
@@ -31,7 +32,8 @@ pub(crate) use self::named_row::NamedRow;
 pub(crate) use self::raw_text::RawText;
 use crate::model::reason::ReasonCode;
 
-/// Builds a struct from a row. Each field is read leniently from the column of the same name, unless a value is given.
+/// Builds a struct from a row. Each field is read leniently from the column of the same name,
+/// unless a value is given.
 macro_rules! from_row {
     ($row:ident => $name:ident { $($field:ident $(: $value:expr)?),+ }) => {
         Ok($name { $($field: $crate::store::db::from_row!(@ $row $field $($value)?)),+ })
@@ -44,8 +46,8 @@ pub(crate) use from_row;
 /// How long to wait for another connection's lock.
 pub const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A commit writes a whole page for each table and index that it touches, mostly to change a few bytes. So pages are as small as they
-/// can be while a few typical rows still fit.
+/// A commit writes a whole page for each table and index that it touches, mostly to change a few
+/// bytes. So pages are as small as they can be while a few typical rows still fit.
 pub(crate) const INBOX_PAGE_BYTES: u32 = 2_048;
 pub(crate) const OUTBOX_PAGE_BYTES: u32 = 1_024;
 /// In files that release 0.2.0 or an earlier one has created.
@@ -65,7 +67,8 @@ pub enum DbError {
     Locked {
         /// The file.
         path: PathBuf,
-        /// A suffix for the error message, such as `; held by pid 12 [sqlite3]`. Empty if the process is unknown.
+        /// A suffix for the error message, such as `; held by pid 12 [sqlite3]`. Empty if the
+        /// process is unknown.
         holder: String,
     },
     /// The file is damaged, has an unsupported version, or is not an Onceward database.
@@ -120,7 +123,10 @@ impl DbError {
 
     /// Creates a [`Self::Unusable`].
     pub fn unusable(path: &Path, reason: impl Into<String>) -> Self {
-        Self::Unusable { path: path.to_owned(), reason: reason.into() }
+        Self::Unusable {
+            path: path.to_owned(),
+            reason: reason.into(),
+        }
     }
 }
 
@@ -170,7 +176,9 @@ pub enum Use {
 pub fn check_file(path: &Path) -> Result<(), DbError> {
     match std::fs::metadata(path) {
         Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, "is empty. Restore a backup")),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Err(DbError::Missing(path.to_owned())),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            Err(DbError::Missing(path.to_owned()))
+        }
         Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
             Err(DbError::NotPermitted(path.to_owned()))
         }
@@ -189,12 +197,13 @@ fn open_unguarded(path: &Path, purpose: Use) -> Result<Connection, DbError> {
     let flags = match purpose {
         Use::Reading => OpenFlags::SQLITE_OPEN_READ_ONLY,
         _ if is_writable(path) => OpenFlags::SQLITE_OPEN_READ_WRITE,
-        // SQLite would open it for reading, and leave side files that the file's owner cannot write.
+        // SQLite would open it for reading, and leave side files that the file's owner cannot
+        // write.
         _ => return Err(DbError::NotPermitted(path.to_owned())),
     };
     let failed = |source| DbError::new(path, source);
-    let connection =
-        Connection::open_with_flags(path, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX).map_err(failed)?;
+    let connection = Connection::open_with_flags(path, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX)
+        .map_err(failed)?;
     side_files::prepare(&connection, path, purpose)?;
     prepare(connection, purpose).map_err(failed)
 }
@@ -204,14 +213,19 @@ pub fn create(path: &Path, schema: &str) -> Result<Connection, DbError> {
     create_with_pages(path, schema, INBOX_PAGE_BYTES)
 }
 
-pub(crate) fn create_with_pages(path: &Path, schema: &str, page_bytes: u32) -> Result<Connection, DbError> {
+pub(crate) fn create_with_pages(
+    path: &Path,
+    schema: &str,
+    page_bytes: u32,
+) -> Result<Connection, DbError> {
     let made = || {
         let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE;
         let connection = Connection::open_with_flags(path, flags)?;
         connection.pragma_update(None, "page_size", page_bytes)?; // no effect on an existing file
         let mut connection = prepare(connection, Use::Own)?;
         let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        let tables: i64 = tx.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
+        let tables: i64 =
+            tx.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
         if tables == 0 {
             tx.execute_batch(schema)?;
         }
@@ -224,7 +238,8 @@ pub(crate) fn create_with_pages(path: &Path, schema: &str, page_bytes: u32) -> R
 fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection> {
     connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.set_prepared_statement_cache_capacity(192);
-    // Enable the query planner stability guarantee. Without it, SQLite plans some statements again whenever their bound values change.
+    // Enable the query planner stability guarantee. Without it, SQLite plans some statements again
+    // whenever their bound values change.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection
         .execute_batch("PRAGMA temp_store = MEMORY; PRAGMA mmap_size = 0; PRAGMA cache_size = -2000; PRAGMA secure_delete = ON")?;
@@ -235,18 +250,24 @@ fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection>
 }
 
 fn prepare_own(connection: &Connection) -> rusqlite::Result<()> {
-    let journal: String = connection.query_row("PRAGMA journal_mode = WAL", [], |row| row.get(0))?;
+    let journal: String =
+        connection.query_row("PRAGMA journal_mode = WAL", [], |row| row.get(0))?;
     if journal != "wal" {
-        return Err(other("cannot enable WAL mode. Check that the file is on a local file system"));
+        return Err(other(
+            "cannot enable WAL mode. Check that the file is on a local file system",
+        ));
     }
-    connection
-        .execute_batch("PRAGMA synchronous = FULL; PRAGMA cache_size = -4000; PRAGMA foreign_keys = OFF")?;
+    connection.execute_batch(
+        "PRAGMA synchronous = FULL; PRAGMA cache_size = -4000; PRAGMA foreign_keys = OFF",
+    )?;
     let _: i64 = connection.query_row("PRAGMA wal_autocheckpoint = 2000", [], |row| row.get(0))?;
-    let _: i64 = connection.query_row("PRAGMA journal_size_limit = 33554432", [], |row| row.get(0))?;
+    let _: i64 =
+        connection.query_row("PRAGMA journal_size_limit = 33554432", [], |row| row.get(0))?;
     Ok(())
 }
 
-/// Copies the WAL into the database and truncates it. Fails as locked while a reader still uses the WAL.
+/// Copies the WAL into the database and truncates it. Fails as locked while a reader still uses the
+/// WAL.
 pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
     let is_busy = connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
     if is_busy {
@@ -260,15 +281,22 @@ pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
 pub(crate) fn keep_files_open(reader: &Connection) -> rusqlite::Result<()> {
     let journal: String = reader.pragma_query_value(None, "journal_mode", |row| row.get(0))?;
     if journal != "wal" {
-        // This keeps the shared lock. Otherwise each transaction would look for a journal and a WAL.
+        // This keeps the shared lock. Otherwise each transaction would look for a journal and a
+        // WAL.
         reader.query_row("PRAGMA main.locking_mode = EXCLUSIVE", [], |_| Ok(()))?;
     }
     reader.query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(()))
 }
 
-/// Fails if the file is damaged. Use a read-only connection, which ignores CHECK constraints: PARKED rows may violate them.
+/// Fails if the file is damaged. Use a read-only connection, which ignores CHECK constraints:
+/// PARKED rows may violate them.
 pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
-    match connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get::<_, String>(0))?.as_str() {
+    match connection
+        .query_row("PRAGMA integrity_check(1)", [], |row| {
+            row.get::<_, String>(0)
+        })?
+        .as_str()
+    {
         "ok" => Ok(()),
         fault => Err(other(format!("is damaged: {}", fault.replace('\n', " ")))),
     }
@@ -283,7 +311,10 @@ pub(crate) fn try_truncate_wal(connection: &Connection) -> rusqlite::Result<()> 
 }
 
 pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
-    matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
+    matches!(
+        error.sqlite_error_code(),
+        Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked)
+    )
 }
 
 /// Leaves the file and its WAL untouched when this connection closes.
@@ -294,13 +325,17 @@ pub(crate) fn skip_checkpoint_on_close(connection: &Connection) {
 /// The section of `schema.sql` that follows `-- part: ` and the given name.
 pub fn schema(part: &str) -> &'static str {
     let all = include_str!("../../../schema.sql");
-    all.split("-- part: ").find_map(|text| text.strip_prefix(part)).unwrap_or_default()
+    all.split("-- part: ")
+        .find_map(|text| text.strip_prefix(part))
+        .unwrap_or_default()
 }
 
 /// The device and inode of a file, read without opening it.
 pub fn place(path: &Path) -> Option<(u64, u64)> {
     use std::os::unix::fs::MetadataExt;
-    std::fs::metadata(path).ok().map(|meta| (meta.dev(), meta.ino()))
+    std::fs::metadata(path)
+        .ok()
+        .map(|meta| (meta.dev(), meta.ino()))
 }
 
 /// Detects that an open database was moved, replaced or deleted, which would lose further writes.
@@ -313,10 +348,14 @@ pub struct FilePlace {
 impl FilePlace {
     /// Records the identity of a file that was just opened.
     pub fn of(path: &Path) -> Self {
-        Self { path: path.to_owned(), id: place(path) }
+        Self {
+            path: path.to_owned(),
+            id: place(path),
+        }
     }
 
-    /// Fails if the path now names another file, or none. In an agent, it also fails if a `-wal` or `-shm` file was replaced.
+    /// Fails if the path now names another file, or none. In an agent, it also fails if a `-wal` or
+    /// `-shm` file was replaced.
     pub fn check(&self) -> Result<(), String> {
         match place(&self.path) {
             id if id == self.id => guard::check(&self.path),

@@ -1,5 +1,6 @@
-//! Reads wide rows by column name on hot paths. `Row::get("name")` asks SQLite for the name of every earlier column, which is
-//! about 130 calls for a row of 16 columns. [`NamedRow`] asks for each name once.
+//! Reads wide rows by column name on hot paths. `Row::get("name")` asks SQLite for the name of
+//! every earlier column, which is about 130 calls for a row of 16 columns. [`NamedRow`] asks for
+//! each name once.
 
 use rusqlite::types::{FromSql, ValueRef};
 use rusqlite::{Error, Result, Row};
@@ -34,13 +35,21 @@ impl<'a> NamedRow<'a> {
     }
 
     pub(crate) fn columns(&self) -> impl Iterator<Item = (&'a str, Result<ValueRef<'a>>)> {
-        self.names.iter().enumerate().map(|(index, name)| (*name, self.row.get_ref(index)))
+        self.names
+            .iter()
+            .enumerate()
+            .map(|(index, name)| (*name, self.row.get_ref(index)))
     }
 
     fn index(&self, column: &str) -> Result<usize> {
-        // Only an application's table can spell a name differently, and the exact comparison is much cheaper.
+        // Only an application's table can spell a name differently, and the exact comparison is
+        // much cheaper.
         let exact = self.names.iter().position(|name| *name == column);
-        let index = exact.or_else(|| self.names.iter().position(|name| name.eq_ignore_ascii_case(column)));
+        let index = exact.or_else(|| {
+            self.names
+                .iter()
+                .position(|name| name.eq_ignore_ascii_case(column))
+        });
         index.ok_or_else(|| Error::InvalidColumnName(column.to_owned()))
     }
 }

@@ -12,17 +12,20 @@ use scheduled_thread_pool::ScheduledThreadPool;
 use super::{DbError, FilePlace, Use};
 
 const IDLE_CONNECTIONS_MAX: u32 = 4;
-/// The most connections, far more than the server has threads. A thread may hold several, so waiting for a free one could deadlock.
+/// The most connections, far more than the server has threads. A thread may hold several, so
+/// waiting for a free one could deadlock.
 const SIZE_MAX: u32 = 1_024;
 
 /// Read-only connections to one file.
 pub struct Pool {
     path: PathBuf,
-    /// The file's identity (device and inode) at the first [`Self::get`], and the connections to that file.
+    /// The file's identity (device and inode) at the first [`Self::get`], and the connections to
+    /// that file.
     opened: OnceLock<(FilePlace, r2d2::Pool<Manager>)>,
 }
 
-// No panic can leave the pool inconsistent, but r2d2's trait objects keep the compiler from inferring these traits.
+// No panic can leave the pool inconsistent, but r2d2's trait objects keep the compiler from
+// inferring these traits.
 impl UnwindSafe for Pool {}
 impl RefUnwindSafe for Pool {}
 impl UnwindSafe for Reader<'_> {}
@@ -30,8 +33,8 @@ impl UnwindSafe for Reader<'_> {}
 /// A connection that returns to its pool when it is dropped.
 pub struct Reader<'a>(&'a r2d2::Pool<Manager>, PooledConnection<Manager>);
 
-/// Hands out empty slots, in which [`Pool::get`] opens the connections. If r2d2 opened them, it would do so on its own thread, retry until
-/// a timeout, and reduce the [`DbError`] to text.
+/// Hands out empty slots, in which [`Pool::get`] opens the connections. If r2d2 opened them, it
+/// would do so on its own thread, retry until a timeout, and reduce the [`DbError`] to text.
 struct Manager;
 
 impl ManageConnection for Manager {
@@ -48,17 +51,22 @@ impl ManageConnection for Manager {
 
     /// Discards a connection with an open transaction, which would keep the WAL from shrinking.
     fn has_broken(&self, slot: &mut Self::Connection) -> bool {
-        slot.as_ref().is_none_or(|connection| !connection.is_autocommit())
+        slot.as_ref()
+            .is_none_or(|connection| !connection.is_autocommit())
     }
 }
 
 impl Pool {
     /// Creates a pool without opening the file or starting a thread.
     pub fn new(path: &Path) -> Self {
-        Self { path: path.to_owned(), opened: OnceLock::new() }
+        Self {
+            path: path.to_owned(),
+            opened: OnceLock::new(),
+        }
     }
 
-    /// Returns an idle or new connection. Fails if the file was replaced, because SQLite would apply the old file's WAL to the new file.
+    /// Returns an idle or new connection. Fails if the file was replaced, because SQLite would
+    /// apply the old file's WAL to the new file.
     pub fn get(&self) -> Result<Reader<'_>, DbError> {
         super::check_file(&self.path)?;
         let (place, readers) = self.opened.get_or_init(|| {
@@ -69,23 +77,34 @@ impl Pool {
                 .max_lifetime(None)
                 .error_handler(Box::new(NopErrorHandler))
                 .thread_pool(Arc::new(
-                    ScheduledThreadPool::builder().num_threads(1).thread_name_pattern("pool").build(),
+                    ScheduledThreadPool::builder()
+                        .num_threads(1)
+                        .thread_name_pattern("pool")
+                        .build(),
                 ))
                 .build_unchecked(Manager);
             (FilePlace::of(&self.path), readers)
         });
-        place.check().map_err(|why| DbError::unusable(&self.path, why))?;
-        let mut slot = readers.get().map_err(|error| DbError::unusable(&self.path, error.to_string()))?;
+        place
+            .check()
+            .map_err(|why| DbError::unusable(&self.path, why))?;
+        let mut slot = readers
+            .get()
+            .map_err(|error| DbError::unusable(&self.path, error.to_string()))?;
         if slot.is_none() {
             *slot = Some(super::open(&self.path, Use::Reading)?);
         }
         Ok(Reader(readers, slot))
     }
 
-    /// Returns an idle connection, if there is one. It reads the original file even if another file has replaced it at that path.
+    /// Returns an idle connection, if there is one. It reads the original file even if another file
+    /// has replaced it at that path.
     pub(crate) fn idle(&self) -> Option<Reader<'_>> {
         let (_, readers) = self.opened.get()?;
-        readers.try_get().filter(|slot| slot.is_some()).map(|slot| Reader(readers, slot))
+        readers
+            .try_get()
+            .filter(|slot| slot.is_some())
+            .map(|slot| Reader(readers, slot))
     }
 }
 

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use rusqlite::types::{FromSql, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
 
-/// The bytes of a column. Reading never fails: NULL becomes empty text, and a number becomes its digits.
+/// The bytes of a column. Reading never fails: NULL becomes empty text, and a number becomes its
+/// digits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct RawText(Vec<u8>);
 

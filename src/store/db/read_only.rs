@@ -1,7 +1,8 @@
 //! Reads an application's database with read permission alone, and creates nothing beside it.
 //!
-//! A plain read-only connection would create a missing `-wal` and `-shm`, or fail if it cannot. So each read takes SQLite's shared lock
-//! first, which keeps an existing WAL in place. A database in WAL mode that has none is read as an immutable file.
+//! A plain read-only connection would create a missing `-wal` and `-shm`, or fail if it cannot. So
+//! each read takes SQLite's shared lock first, which keeps an existing WAL in place. A database in
+//! WAL mode that has none is read as an immutable file.
 
 use std::io::ErrorKind;
 use std::os::unix::ffi::OsStrExt;
@@ -16,7 +17,8 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, ffi};
 use super::{BUSY_TIMEOUT, DbError, beside, descriptors, place, side_files};
 use crate::base::clock;
 
-/// Outlasts the moment in which a program has created only some of the side files, or has not set their mode yet.
+/// Outlasts the moment in which a program has created only some of the side files, or has not set
+/// their mode yet.
 const SETTLING_TIME: Duration = Duration::from_millis(250);
 /// A WAL that is younger than this probably belongs to a connection for one request.
 const NEW_WAL_AGE: Duration = Duration::from_millis(100);
@@ -32,7 +34,8 @@ enum Failure {
     Lasting(DbError),
 }
 
-/// Runs `read` in one snapshot of committed data, and closes the file. Keep it short: in rollback mode, writers wait for it.
+/// Runs `read` in one snapshot of committed data, and closes the file. Keep it short: in rollback
+/// mode, writers wait for it.
 pub(crate) fn snapshot<T>(
     path: &Path,
     read: impl Fn(&Connection) -> rusqlite::Result<T>,
@@ -44,7 +47,10 @@ pub(crate) fn snapshot<T>(
             Ok(value) => return Ok(value),
             Err(Failure::Busy) if waited < BUSY_TIMEOUT => {}
             Err(Failure::Busy) => {
-                return Err(DbError::Locked { path: path.to_owned(), holder: super::holder::in_words(path) });
+                return Err(DbError::Locked {
+                    path: path.to_owned(),
+                    holder: super::holder::in_words(path),
+                });
             }
             Err(Failure::Passing(timeout, _)) if waited < timeout => {}
             Err(Failure::Passing(_, error) | Failure::Lasting(error)) => return Err(error),
@@ -53,7 +59,10 @@ pub(crate) fn snapshot<T>(
     }
 }
 
-fn attempt<T>(path: &Path, read: &impl Fn(&Connection) -> rusqlite::Result<T>) -> Result<T, Failure> {
+fn attempt<T>(
+    path: &Path,
+    read: &impl Fn(&Connection) -> rusqlite::Result<T>,
+) -> Result<T, Failure> {
     let failed = |error| classify(path, error);
     super::check_file(path).map_err(Failure::Lasting)?;
     let id = place(path);
@@ -63,16 +72,24 @@ fn attempt<T>(path: &Path, read: &impl Fn(&Connection) -> rusqlite::Result<T>) -
     let has_wal = || side_file(path, "-wal", file.wal()).map(|wal| wal.is_some());
     let result = if has_wal()? || !file.is_in_wal_mode().map_err(failed)? {
         // SQLite itself refuses a hot journal here.
-        connection.execute_batch("BEGIN").and_then(|()| read(&connection))
+        connection
+            .execute_batch("BEGIN")
+            .and_then(|()| read(&connection))
     } else {
         if descriptors::is_open_elsewhere(path) {
-            return Err(Failure::Passing(SETTLING_TIME, DbError::unusable(path, side_files::NOT_SHARED)));
+            return Err(Failure::Passing(
+                SETTLING_TIME,
+                DbError::unusable(path, side_files::NOT_SHARED),
+            ));
         }
         if !side_file(path, "-journal", file.journal())?
             .map_or(Ok(true), |mut journal| journal.is_blank())
             .map_err(failed)?
         {
-            return Err(Failure::Passing(SETTLING_TIME, DbError::unusable(path, HOT_JOURNAL)));
+            return Err(Failure::Passing(
+                SETTLING_TIME,
+                DbError::unusable(path, HOT_JOURNAL),
+            ));
         }
         let result = open(path, "immutable=1").and_then(|immutable| read(&immutable));
         // Only a checkpoint changes the file, and it needs a WAL, which our lock would have kept.
@@ -88,9 +105,13 @@ fn attempt<T>(path: &Path, read: &impl Fn(&Connection) -> rusqlite::Result<T>) -
 }
 
 fn open(path: &Path, parameter: &str) -> rusqlite::Result<Connection> {
-    let uri = format!("file:{}?{parameter}", percent_encode(path.as_os_str().as_bytes(), NON_ALPHANUMERIC));
-    let flags =
-        OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    let uri = format!(
+        "file:{}?{parameter}",
+        percent_encode(path.as_os_str().as_bytes(), NON_ALPHANUMERIC)
+    );
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY
+        | OpenFlags::SQLITE_OPEN_URI
+        | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(uri, flags)?;
     // SQLite's busy handler would release our lock, and then not check the journal mode again.
     connection.busy_timeout(Duration::ZERO)?;
@@ -106,7 +127,10 @@ fn side_file<'a>(
 ) -> Result<Option<SideFile<'a>>, Failure> {
     let side = beside(path, end);
     match opened {
-        None if !side.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound) => {
+        None if !side
+            .symlink_metadata()
+            .is_err_and(|error| error.kind() == ErrorKind::NotFound) =>
+        {
             Err(Failure::Passing(SETTLING_TIME, DbError::NotPermitted(side)))
         }
         opened => Ok(opened),
@@ -115,16 +139,21 @@ fn side_file<'a>(
 
 fn classify(path: &Path, error: rusqlite::Error) -> Failure {
     let passing = |error| Failure::Passing(SETTLING_TIME, error);
-    let Some(ffi::Error { code, extended_code }) = error.sqlite_error().copied() else {
+    let Some(ffi::Error {
+        code,
+        extended_code,
+    }) = error.sqlite_error().copied()
+    else {
         return Failure::Lasting(DbError::unusable(path, error.to_string()));
     };
     match code {
-        ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::FileLockingProtocolFailed => {
-            Failure::Busy
-        }
+        ErrorCode::DatabaseBusy
+        | ErrorCode::DatabaseLocked
+        | ErrorCode::FileLockingProtocolFailed => Failure::Busy,
         ErrorCode::ReadOnly | ErrorCode::CannotOpen | ErrorCode::PermissionDenied => {
             let is_denied = |file: &Path| {
-                rustix::fs::access(file, rustix::fs::Access::READ_OK) == Err(rustix::io::Errno::ACCESS)
+                rustix::fs::access(file, rustix::fs::Access::READ_OK)
+                    == Err(rustix::io::Errno::ACCESS)
             };
             let denied = ["", "-wal", "-shm", "-journal"]
                 .map(|end| beside(path, end))
@@ -147,7 +176,8 @@ fn classify(path: &Path, error: rusqlite::Error) -> Failure {
     }
 }
 
-/// Gives a short-lived connection time to close. If it closed during a read, it could not checkpoint and delete its WAL.
+/// Gives a short-lived connection time to close. If it closed during a read, it could not
+/// checkpoint and delete its WAL.
 pub(crate) fn wait_for_brief_writer(path: &Path) {
     let wal = beside(path, "-wal");
     let is_new = || {
@@ -155,10 +185,13 @@ pub(crate) fn wait_for_brief_writer(path: &Path) {
             .and_then(|wal| wal.created())
             .is_ok_and(|at| at.elapsed().is_ok_and(|age| age < NEW_WAL_AGE))
     };
-    (0..NEW_WAL_WAIT_MS).take_while(|_| is_new()).for_each(|_| onceward_wal::sleep_ms(1));
+    (0..NEW_WAL_WAIT_MS)
+        .take_while(|_| is_new())
+        .for_each(|_| onceward_wal::sleep_ms(1));
 }
 
-/// Syncs every commit that an earlier [`snapshot`] has seen, whatever the writer's `synchronous` setting. It holds no lock.
+/// Syncs every commit that an earlier [`snapshot`] has seen, whatever the writer's `synchronous`
+/// setting. It holds no lock.
 pub(crate) fn sync(path: &Path) -> Result<(), DbError> {
     let failed = |error| DbError::unusable(path, format!("cannot be synced: {error}"));
     let connection = open(path, "readonly_shm=1").map_err(failed)?;
@@ -170,7 +203,8 @@ pub(crate) fn sync(path: &Path) -> Result<(), DbError> {
         Ok(side) => side.map_or(Ok(()), |mut side| side.sync()).map_err(failed),
         Err(_) => Err(DbError::NotPermitted(beside(path, end))),
     };
-    // In the order in which a commit moves: a checkpoint copies the WAL into the database, and a rollback journal ends last.
+    // In the order in which a commit moves: a checkpoint copies the WAL into the database, and a
+    // rollback journal ends last.
     sync_beside("-wal", &|| file.wal())?;
     file.sync().map_err(failed)?;
     sync_beside("-journal", &|| file.journal())?;
@@ -184,7 +218,9 @@ pub(crate) fn sync(path: &Path) -> Result<(), DbError> {
             Err(DbError::NotPermitted(folder.to_owned()))
         }
         // Some file systems cannot sync a folder.
-        Err(error) if error.kind() != ErrorKind::InvalidInput => Err(failed(super::other(error.to_string()))),
+        Err(error) if error.kind() != ErrorKind::InvalidInput => {
+            Err(failed(super::other(error.to_string())))
+        }
         _ => Ok(()),
     }
 }

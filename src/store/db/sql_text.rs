@@ -1,8 +1,10 @@
-//! Splits SQL into tokens, to compare definitions regardless of comments, spacing, case and quoting. It is not a parser.
+//! Splits SQL into tokens, to compare definitions regardless of comments, spacing, case and
+//! quoting. It is not a parser.
 
 use std::ops::Range;
 
-/// One token: a word or identifier (in lower case, without its quotes), a string literal as written, or a punctuation mark.
+/// One token: a word or identifier (in lower case, without its quotes), a string literal as
+/// written, or a punctuation mark.
 #[derive(Clone, Debug)]
 pub(crate) struct Token {
     pub(crate) text: String,
@@ -14,8 +16,11 @@ pub(crate) fn tokens(sql: &str) -> Vec<Token> {
     let (mut tokens, mut start) = (Vec::new(), 0);
     while let Some(first) = sql[start..].chars().next() {
         let rest = &sql[start..];
-        let through =
-            |skip: usize, end: &str| rest[skip..].find(end).map_or(rest.len(), |at| skip + at + end.len());
+        let through = |skip: usize, end: &str| {
+            rest[skip..]
+                .find(end)
+                .map_or(rest.len(), |at| skip + at + end.len())
+        };
         let raw = &rest[..match first {
             '-' if rest.starts_with("--") => through(2, "\n"),
             '/' if rest.starts_with("/*") => through(2, "*/"),
@@ -28,7 +33,9 @@ pub(crate) fn tokens(sql: &str) -> Vec<Token> {
         let span = start..start + raw.len();
         start = span.end;
         let text = match first {
-            _ if first.is_whitespace() || raw.starts_with("--") || raw.starts_with("/*") => continue,
+            _ if first.is_whitespace() || raw.starts_with("--") || raw.starts_with("/*") => {
+                continue;
+            }
             '\'' | '$' => raw.to_owned(),
             _ => raw.trim_matches(['"', '`', '[', ']']).to_ascii_lowercase(),
         };
@@ -46,10 +53,14 @@ pub(crate) fn normalize(sql: &str) -> String {
 }
 
 pub(crate) fn source<'a>(sql: &'a str, tokens: &[Token]) -> &'a str {
-    tokens.first().zip(tokens.last()).map_or("", |(first, last)| &sql[first.span.start..last.span.end])
+    tokens
+        .first()
+        .zip(tokens.last())
+        .map_or("", |(first, last)| &sql[first.span.start..last.span.end])
 }
 
-/// The comma-separated items in the first pair of parentheses, such as the columns of a CREATE TABLE.
+/// The comma-separated items in the first pair of parentheses, such as the columns of a CREATE
+/// TABLE.
 pub(crate) fn list_items(tokens: &[Token]) -> Vec<&[Token]> {
     let (mut items, mut depth, mut start) = (Vec::new(), 0, 0);
     for (at, token) in tokens.iter().enumerate() {
@@ -83,7 +94,10 @@ mod tests {
     #[test]
     fn spelling_is_ignored_except_in_literals() {
         for (sql, normal) in [
-            ("ON \"Outbox\"(`id`,[Kind]) -- it's\n/* ; */ x", "on outbox ( id , kind ) x"),
+            (
+                "ON \"Outbox\"(`id`,[Kind]) -- it's\n/* ; */ x",
+                "on outbox ( id , kind ) x",
+            ),
             ("= 'A -- b' AS $$ X; $$", "= 'A -- b' as $$ X; $$"),
             ("메모 'open", "메모 'open"),
         ] {
@@ -94,7 +108,10 @@ mod tests {
     #[test]
     fn list_items_keep_nested_commas() {
         let sql = "CREATE TABLE t (a DEFAULT (max(1, 2)), -- x, y\n b DEFAULT ',') WITH (c)";
-        let items: Vec<&str> = list_items(&tokens(sql)).iter().map(|item| source(sql, item)).collect();
+        let items: Vec<&str> = list_items(&tokens(sql))
+            .iter()
+            .map(|item| source(sql, item))
+            .collect();
         assert_eq!(items, ["a DEFAULT (max(1, 2))", "b DEFAULT ','"]);
     }
 }

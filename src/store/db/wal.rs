@@ -1,15 +1,18 @@
-//! Makes all visible commits of a database durable, after a sync that may have failed. This does not wait for readers.
+//! Makes all visible commits of a database durable, after a sync that may have failed. This does
+//! not wait for readers.
 //!
-//! When a sync fails, Linux keeps the data in its cache but marks it clean, so later syncs succeed without writing it. The WAL then
-//! has a hole on disk, and a power cut discards every commit after the hole. This module writes the same bytes again to mark them dirty.
+//! When a sync fails, Linux keeps the data in its cache but marks it clean, so later syncs succeed
+//! without writing it. The WAL then has a hole on disk, and a power cut discards every commit after
+//! the hole. This module writes the same bytes again to mark them dirty.
 //!
-//! This module then makes SQLite rebuild the wal-index. (After a crash, SQLite does so by itself only if no other process has the database
-//! open.) The rebuild has two effects:
+//! This module then makes SQLite rebuild the wal-index. (After a crash, SQLite does so by itself
+//! only if no other process has the database open.) The rebuild has two effects:
 //!
-//! - The next checkpoint copies every frame again. A checkpoint that stops at a reader's snapshot does not sync the database file, so
-//!   a later failed sync can lose pages that the index counts as copied.
-//! - A commit that was interrupted during its sync becomes visible instead of being overwritten. Litestream reads the WAL without the
-//!   index, so it may already have replicated that commit.
+//! - The next checkpoint copies every frame again. A checkpoint that stops at a reader's snapshot
+//!   does not sync the database file, so a later failed sync can lose pages that the index counts
+//!   as copied.
+//! - A commit that was interrupted during its sync becomes visible instead of being overwritten.
+//!   Litestream reads the WAL without the index, so it may already have replicated that commit.
 
 use std::path::Path;
 
@@ -22,7 +25,8 @@ const FRAME_HEADER_BYTES: usize = 24;
 /// Why the commits in a WAL are not known to be durable.
 #[derive(Debug)]
 pub(crate) enum RewriteError {
-    /// The WAL no longer has the frames that its index lists: the kernel has dropped data that never reached the disk.
+    /// The WAL no longer has the frames that its index lists: the kernel has dropped data that
+    /// never reached the disk.
     Damaged,
     /// A lock or I/O error. A later attempt may succeed.
     Sqlite(rusqlite::Error),
@@ -37,15 +41,16 @@ impl From<rusqlite::Error> for RewriteError {
 impl From<RewriteError> for rusqlite::Error {
     fn from(error: RewriteError) -> Self {
         match error {
-            RewriteError::Damaged => {
-                super::other("its WAL has lost committed data. Check the disk, then restore a backup")
-            }
+            RewriteError::Damaged => super::other(
+                "its WAL has lost committed data. Check the disk, then restore a backup",
+            ),
             RewriteError::Sqlite(error) => error,
         }
     }
 }
 
-/// Verifies, rewrites and syncs all commits in the WAL. Fails with SQLITE_BUSY at once if another connection is writing.
+/// Verifies, rewrites and syncs all commits in the WAL. Fails with SQLITE_BUSY at once if another
+/// connection is writing.
 pub(crate) fn try_make_durable(connection: &mut Connection) -> Result<(), RewriteError> {
     connection.busy_timeout(std::time::Duration::ZERO)?;
     let result = make_durable(connection);
@@ -57,7 +62,8 @@ pub(crate) fn try_make_durable(connection: &mut Connection) -> Result<(), Rewrit
 pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteError> {
     let result = rewrite(connection);
     match result {
-        // Truncating frees disk space, unless a reader uses the WAL. A failure loses nothing, because the WAL is durable.
+        // Truncating frees disk space, unless a reader uses the WAL. A failure loses nothing,
+        // because the WAL is durable.
         Ok(()) => drop(super::try_truncate_wal(connection)),
         // A checkpoint would copy the damaged frames into the database without verifying them.
         Err(RewriteError::Damaged) => super::skip_checkpoint_on_close(connection),
@@ -69,8 +75,12 @@ pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteErr
 /// The size of the commits since the WAL was last restarted. The file can be larger.
 pub(crate) fn used_bytes(path: &Path) -> Option<u64> {
     let reader = super::open(path, super::Use::Reading).ok()?;
-    let frames: u32 = reader.query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get("log")).ok()?;
-    let page_bytes: u32 = reader.query_row("PRAGMA page_size", [], |row| row.get(0)).ok()?;
+    let frames: u32 = reader
+        .query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get("log"))
+        .ok()?;
+    let page_bytes: u32 = reader
+        .query_row("PRAGMA page_size", [], |row| row.get(0))
+        .ok()?;
     Some(u64::from(frames) * (u64::from(page_bytes) + FRAME_HEADER_BYTES as u64))
 }
 
@@ -79,18 +89,26 @@ fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
     let last_commit = wal.last_commit();
     let mut has_last_commit = last_commit.frame == 0;
     let Some(header) = Header::read(&wal)? else {
-        // The WAL has no valid header. That is harmless if it should have no commits, because the next commit writes and syncs a new one.
-        return if has_last_commit { Ok(()) } else { Err(RewriteError::Damaged) };
+        // The WAL has no valid header. That is harmless if it should have no commits, because the
+        // next commit writes and syncs a new one.
+        return if has_last_commit {
+            Ok(())
+        } else {
+            Err(RewriteError::Damaged)
+        };
     };
     wal.write_at(&header.0, 0)?;
     let mut frame = vec![0; FRAME_HEADER_BYTES + header.page_bytes()];
     let (mut offset, mut checksum) = (HEADER_BYTES as i64, header.checksum());
     for number in 1.. {
         wal.read_at(&mut frame, offset)?;
-        let Some(next) = header.verify(&frame, checksum) else { break };
+        let Some(next) = header.verify(&frame, checksum) else {
+            break;
+        };
         wal.write_at(&frame, offset)?;
         (offset, checksum) = (offset + frame.len() as i64, next);
-        // Frames from an earlier WAL or a failed commit can be valid too, so compare the checksum as well as the frame number.
+        // Frames from an earlier WAL or a failed commit can be valid too, so compare the checksum
+        // as well as the frame number.
         has_last_commit |= number == last_commit.frame && checksum == last_commit.checksum;
     }
     if !has_last_commit {
@@ -110,22 +128,35 @@ pub(super) struct Position {
 
 impl Position {
     pub(super) fn at_end(wal: &LockedWal<'_>) -> rusqlite::Result<Self> {
-        Ok(Self { salt: Header::read(wal)?.map(|header| header.salt()), frame: wal.last_commit().frame })
+        Ok(Self {
+            salt: Header::read(wal)?.map(|header| header.salt()),
+            frame: wal.last_commit().frame,
+        })
     }
 
-    /// Moves to the end, and returns the pages of the frames in between. The caller must keep a read transaction open from the
-    /// first position on: the WAL then restarts only before it has a newer frame, so none is missed.
+    /// Moves to the end, and returns the pages of the frames in between. The caller must keep a
+    /// read transaction open from the first position on: the WAL then restarts only before it has a
+    /// newer frame, so none is missed.
     pub(super) fn advance(&mut self, wal: &LockedWal<'_>) -> rusqlite::Result<Vec<u32>> {
         let former = std::mem::replace(self, Self::at_end(wal)?);
-        let first = if former.salt == self.salt { former.frame } else { 0 };
+        let first = if former.salt == self.salt {
+            former.frame
+        } else {
+            0
+        };
         if first == self.frame {
             return Ok(Vec::new());
         }
-        let header = Header::read(wal)?.filter(|_| first < self.frame).ok_or(RewriteError::Damaged)?;
+        let header = Header::read(wal)?
+            .filter(|_| first < self.frame)
+            .ok_or(RewriteError::Damaged)?;
         let frame_bytes = (FRAME_HEADER_BYTES + header.page_bytes()) as i64;
         let page_of = |frame: u32| {
             let mut number = [0; 4];
-            wal.read_at(&mut number, HEADER_BYTES as i64 + i64::from(frame) * frame_bytes)?;
+            wal.read_at(
+                &mut number,
+                HEADER_BYTES as i64 + i64::from(frame) * frame_bytes,
+            )?;
             Ok(u32::from_be_bytes(number))
         };
         (first..self.frame).map(page_of).collect()
@@ -157,7 +188,8 @@ impl Header {
         checksum_at(&self.0, 24)
     }
 
-    /// The frame's checksum, if the frame belongs to this WAL and continues from the checksum `previous`.
+    /// The frame's checksum, if the frame belongs to this WAL and continues from the checksum
+    /// `previous`.
     fn verify(&self, frame: &[u8], previous: [u32; 2]) -> Option<[u32; 2]> {
         let checksum = self.add_to_checksum(previous, &frame[..8]);
         let checksum = self.add_to_checksum(checksum, &frame[FRAME_HEADER_BYTES..]);
@@ -167,10 +199,18 @@ impl Header {
 
     fn add_to_checksum(&self, [mut first, mut second]: [u32; 2], bytes: &[u8]) -> [u32; 2] {
         // The lowest bit of the magic number selects the byte order.
-        let decode = if self.0[3] & 1 == 1 { u32::from_be_bytes } else { u32::from_le_bytes };
+        let decode = if self.0[3] & 1 == 1 {
+            u32::from_be_bytes
+        } else {
+            u32::from_le_bytes
+        };
         for &[a, b, c, d, e, f, g, h] in bytes.as_chunks().0 {
-            first = first.wrapping_add(decode([a, b, c, d])).wrapping_add(second);
-            second = second.wrapping_add(decode([e, f, g, h])).wrapping_add(first);
+            first = first
+                .wrapping_add(decode([a, b, c, d]))
+                .wrapping_add(second);
+            second = second
+                .wrapping_add(decode([e, f, g, h]))
+                .wrapping_add(first);
         }
         [first, second]
     }
@@ -193,10 +233,16 @@ mod tests {
     /// A writer with one commit, and a reader that keeps the WAL from being truncated.
     fn database(path: &std::path::Path, page_bytes: u32) -> (Connection, Connection) {
         let schema = format!("PRAGMA page_size = {page_bytes}; CREATE TABLE t (x)");
-        Connection::open(path).and_then(|new| new.execute_batch(&schema)).expect("created");
+        Connection::open(path)
+            .and_then(|new| new.execute_batch(&schema))
+            .expect("created");
         let [writer, reader] = [(); 2].map(|()| db::open(path, Use::Own).expect("opens"));
-        writer.execute_batch("INSERT INTO t VALUES (1)").expect("inserted");
-        reader.execute_batch("BEGIN; SELECT * FROM t").expect("reads");
+        writer
+            .execute_batch("INSERT INTO t VALUES (1)")
+            .expect("inserted");
+        reader
+            .execute_batch("BEGIN; SELECT * FROM t")
+            .expect("reads");
         (writer, reader)
     }
 
@@ -206,7 +252,9 @@ mod tests {
             let folder = tempfile::tempdir().expect("a folder");
             let (mut writer, reader) = database(&folder.path().join("db"), page_bytes);
             let sum = || reader.query_row("SELECT sum(x) FROM t", [], |row| row.get::<_, i64>(0));
-            writer.execute_batch("PRAGMA wal_checkpoint; INSERT INTO t VALUES (2)").expect("inserted");
+            writer
+                .execute_batch("PRAGMA wal_checkpoint; INSERT INTO t VALUES (2)")
+                .expect("inserted");
             try_make_durable(&mut writer).expect("rewritten");
             assert_eq!(sum(), Ok(1));
             reader.execute_batch("COMMIT").expect("ended");
@@ -222,24 +270,41 @@ mod tests {
         let _other = database(&folder.path().join("other"), 4_096);
         let frames = std::fs::read(folder.path().join("other-wal")).expect("read");
         std::fs::write(folder.path().join("db-wal"), frames).expect("written");
-        assert!(matches!(try_make_durable(&mut writer), Err(RewriteError::Damaged)));
+        assert!(matches!(
+            try_make_durable(&mut writer),
+            Err(RewriteError::Damaged)
+        ));
     }
 
     #[test]
     fn a_position_yields_the_pages_written_since_also_across_a_restart() {
-        for checkpoint in ["", "PRAGMA wal_checkpoint(PASSIVE)", "PRAGMA wal_checkpoint(TRUNCATE)"] {
+        for checkpoint in [
+            "",
+            "PRAGMA wal_checkpoint(PASSIVE)",
+            "PRAGMA wal_checkpoint(TRUNCATE)",
+        ] {
             let folder = tempfile::tempdir().expect("a folder");
             let (mut writer, reader) = database(&folder.path().join("db"), 4_096);
-            reader.execute_batch(&format!("COMMIT; {checkpoint}; BEGIN; SELECT * FROM t")).expect("reads");
-            let mut position = Position::at_end(&LockedWal::new(&mut writer).expect("locked")).expect("read");
+            reader
+                .execute_batch(&format!("COMMIT; {checkpoint}; BEGIN; SELECT * FROM t"))
+                .expect("reads");
+            let mut position =
+                Position::at_end(&LockedWal::new(&mut writer).expect("locked")).expect("read");
             for (sql, pages) in [
                 ("", &[][..]),
-                ("INSERT INTO t VALUES (2); PRAGMA wal_checkpoint; PRAGMA user_version = 1", &[2, 1]),
+                (
+                    "INSERT INTO t VALUES (2); PRAGMA wal_checkpoint; PRAGMA user_version = 1",
+                    &[2, 1],
+                ),
                 ("PRAGMA wal_checkpoint; INSERT INTO t VALUES (3)", &[2]),
             ] {
                 writer.execute_batch(sql).expect("written");
                 let wal = LockedWal::new(&mut writer).expect("locked");
-                assert_eq!(position.advance(&wal).expect("read"), pages, "{checkpoint}: {sql}");
+                assert_eq!(
+                    position.advance(&wal).expect("read"),
+                    pages,
+                    "{checkpoint}: {sql}"
+                );
             }
         }
     }
@@ -250,6 +315,8 @@ mod tests {
         let (writer, mut other) = database(&folder.path().join("db"), 4_096);
         other.execute_batch("COMMIT").expect("ended");
         writer.execute_batch("BEGIN IMMEDIATE").expect("locked");
-        assert!(db::is_busy(&try_make_durable(&mut other).expect_err("locked").into()));
+        assert!(db::is_busy(
+            &try_make_durable(&mut other).expect_err("locked").into()
+        ));
     }
 }

@@ -6,7 +6,9 @@ use rusqlite::{Connection, Result};
 
 /// Makes a consistent snapshot. Fails on a damaged file.
 pub(crate) fn copy_rows(database: &Connection, to: &Path) -> Result<()> {
-    database.execute("VACUUM INTO ?1", [to.to_string_lossy()]).map(drop)
+    database
+        .execute("VACUUM INTO ?1", [to.to_string_lossy()])
+        .map(drop)
 }
 
 /// In memory, the temporary copy would exceed the service's limit.

@@ -1,7 +1,8 @@
 //! Lets a query read an inbox from before format 18, because read-only commands do not migrate.
 //!
-//! Such a query must write the table `fact` as `FROM fact`, and the columns `role` and `parent` with the table name `inbox` or `copy`.
-//! They are replaced by the expressions from which the migration fills them.
+//! Such a query must write the table `fact` as `FROM fact`, and the columns `role` and `parent`
+//! with the table name `inbox` or `copy`. They are replaced by the expressions from which the
+//! migration fills them.
 
 use rusqlite::{CachedStatement, Connection, Result};
 
@@ -9,7 +10,9 @@ use crate::store::db::migrate::{DECLARED_STATE, INBOX};
 
 /// Costs nothing extra in the current format.
 pub(super) fn prepare<'a>(inbox: &'a Connection, sql: &str) -> Result<CachedStatement<'a>> {
-    inbox.prepare_cached(sql).or_else(|_| inbox.prepare_cached(&adapt(inbox, sql)?))
+    inbox
+        .prepare_cached(sql)
+        .or_else(|_| inbox.prepare_cached(&adapt(inbox, sql)?))
 }
 
 pub(super) fn adapt(inbox: &Connection, sql: &str) -> Result<String> {
@@ -28,7 +31,8 @@ pub(super) fn adapt(inbox: &Connection, sql: &str) -> Result<String> {
 
 /// The lines of the migration between `-- begin NAME` and `-- end`.
 fn marked(name: &str) -> &'static str {
-    let (_, rest) =
-        DECLARED_STATE.split_once(&format!("-- begin {name}\n")).expect("the migration has this mark");
+    let (_, rest) = DECLARED_STATE
+        .split_once(&format!("-- begin {name}\n"))
+        .expect("the migration has this mark");
     rest.split_once("-- end").map_or(rest, |(lines, _)| lines)
 }

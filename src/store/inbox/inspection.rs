@@ -1,4 +1,5 @@
-//! Facts that the agent stores only so that plain SQL can read them: its heartbeat, its problems, local days and normalised numbers.
+//! Facts that the agent stores only so that plain SQL can read them: its heartbeat, its problems,
+//! local days and normalised numbers.
 
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ use crate::store::inbox::{Meta, meta, remove_meta, set_meta};
 /// `v_agent` calls an agent SILENT after 150 seconds without a heartbeat.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(60);
 const DAY_MS: i64 = 86_400_000;
-/// The calendar is extended to 400 days ahead when fewer than 366 are left, and begins at most about ten years ago.
+/// The calendar is extended to 400 days ahead when fewer than 366 are left, and begins at most
+/// about ten years ago.
 const DAYS_AHEAD_MIN: i64 = 366;
 const DAYS_AHEAD: i64 = 400;
 const DAYS_BACK_MAX: i64 = 3_700;
@@ -70,19 +72,43 @@ pub(crate) fn mark_stopped(inbox: &Connection) -> rusqlite::Result<()> {
     remove_meta(inbox, Meta::Running).map(drop)
 }
 
-/// The value of `inbox.phone`: the number in E.164, or the normalised id. `None` for a wiped message.
-pub(in crate::store::inbox) fn phone(recipient: &str, payload: &str, region: Region) -> Option<String> {
+/// The value of `inbox.phone`: the number in E.164, or the normalised id. `None` for a wiped
+/// message.
+pub(in crate::store::inbox) fn phone(
+    recipient: &str,
+    payload: &str,
+    region: Region,
+) -> Option<String> {
     Some(recipient)
         .filter(|text| !text.is_empty())
-        .and_then(|text| recipient::keys_with_payload(text, payload, region).into_iter().next())
+        .and_then(|text| {
+            recipient::keys_with_payload(text, payload, region)
+                .into_iter()
+                .next()
+        })
 }
 
-pub(crate) fn store_problems(inbox: &Connection, problems: &[StoredProblem]) -> rusqlite::Result<()> {
+pub(crate) fn store_problems(
+    inbox: &Connection,
+    problems: &[StoredProblem],
+) -> rusqlite::Result<()> {
     inbox.execute("DELETE FROM problem", [])?;
-    let mut insert =
-        inbox.prepare_cached("INSERT OR IGNORE INTO problem VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)")?;
-    for StoredProblem { kind, subject, severity, since_ms, count, what, to_do, suspends } in problems {
-        insert.execute(params![kind, subject, severity, since_ms, count, what, to_do, suspends])?;
+    let mut insert = inbox
+        .prepare_cached("INSERT OR IGNORE INTO problem VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)")?;
+    for StoredProblem {
+        kind,
+        subject,
+        severity,
+        since_ms,
+        count,
+        what,
+        to_do,
+        suspends,
+    } in problems
+    {
+        insert.execute(params![
+            kind, subject, severity, since_ms, count, what, to_do, suspends
+        ])?;
     }
     Ok(())
 }
@@ -93,17 +119,27 @@ pub(crate) fn store_heartbeat(inbox: &Connection, now_ms: i64) -> rusqlite::Resu
     set_meta(inbox, Meta::Seen, &now_ms.to_string())
 }
 
-/// Makes `calendar` cover the first message, today, and the next year. Rebuilds it after a change of zone.
-pub(crate) fn extend_calendar(inbox: &Connection, zone: &TimeZone, now_ms: i64) -> rusqlite::Result<()> {
+/// Makes `calendar` cover the first message, today, and the next year. Rebuilds it after a change
+/// of zone.
+pub(crate) fn extend_calendar(
+    inbox: &Connection,
+    zone: &TimeZone,
+    now_ms: i64,
+) -> rusqlite::Result<()> {
     let offset = || clock::local(now_ms, zone).strftime("%:z").to_string();
     let name = zone.iana_name().map_or_else(offset, str::to_owned);
     if meta(inbox, Meta::TimeZone)?.as_ref() != Some(&name) {
         inbox.execute("DELETE FROM calendar", [])?;
         set_meta(inbox, Meta::TimeZone, &name)?;
     }
-    let first_ms: Option<i64> =
-        inbox.query_row("SELECT (SELECT taken_at_ms FROM inbox ORDER BY id)", [], |row| row.lossy(0))?;
-    let from_ms = first_ms.unwrap_or(now_ms).clamp(now_ms - DAYS_BACK_MAX * DAY_MS, now_ms - DAY_MS);
+    let first_ms: Option<i64> = inbox.query_row(
+        "SELECT (SELECT taken_at_ms FROM inbox ORDER BY id)",
+        [],
+        |row| row.lossy(0),
+    )?;
+    let from_ms = first_ms
+        .unwrap_or(now_ms)
+        .clamp(now_ms - DAYS_BACK_MAX * DAY_MS, now_ms - DAY_MS);
     let mut covers = inbox.prepare_cached(
         "SELECT 1 FROM calendar WHERE starts_ms BETWEEN ?1 - 2 * ?2 AND ?1 AND ?1 < ends_ms",
     )?;
@@ -116,9 +152,18 @@ pub(crate) fn extend_calendar(inbox: &Connection, zone: &TimeZone, now_ms: i64) 
     }
     let days = clock::local(from_ms, zone).date().series(1.day());
     let starts = days.map_while(|day| {
-        Some((day, DateTime::from(day).to_zoned_datetime(zone.clone()).ok()?.timestamp().as_millisecond()))
+        Some((
+            day,
+            DateTime::from(day)
+                .to_zoned_datetime(zone.clone())
+                .ok()?
+                .timestamp()
+                .as_millisecond(),
+        ))
     });
-    let starts: Vec<_> = starts.take_while(|(_, ms)| *ms < now_ms + DAYS_AHEAD * DAY_MS).collect();
+    let starts: Vec<_> = starts
+        .take_while(|(_, ms)| *ms < now_ms + DAYS_AHEAD * DAY_MS)
+        .collect();
     let mut insert = inbox.prepare_cached("INSERT OR IGNORE INTO calendar VALUES (?1, ?2, ?3)")?;
     for ((day, starts_ms), (_, ends_ms)) in starts.iter().zip(starts.iter().skip(1)) {
         insert.execute(params![starts_ms, ends_ms, day.to_string()])?;
@@ -126,7 +171,8 @@ pub(crate) fn extend_calendar(inbox: &Connection, zone: &TimeZone, now_ms: i64) 
     Ok(())
 }
 
-/// Once after the migration that added `inbox.phone`: fills it for the messages that still have their recipient.
+/// Once after the migration that added `inbox.phone`: fills it for the messages that still have
+/// their recipient.
 pub(crate) fn fill_missing_phones(inbox: &Connection, region: Region) -> rusqlite::Result<()> {
     if !remove_meta(inbox, Meta::PhonesMissing)? {
         return Ok(());
@@ -137,8 +183,12 @@ pub(crate) fn fill_missing_phones(inbox: &Connection, region: Region) -> rusqlit
     let mut update = inbox.prepare("UPDATE inbox SET phone = ?2 WHERE id = ?1")?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
-        let (recipient, payload): (String, String) = (row.lossy("recipient")?, row.lossy("payload")?);
-        update.execute(params![row.get::<_, i64>("id")?, phone(&recipient, &payload, region)])?;
+        let (recipient, payload): (String, String) =
+            (row.lossy("recipient")?, row.lossy("payload")?);
+        update.execute(params![
+            row.get::<_, i64>("id")?,
+            phone(&recipient, &payload, region)
+        ])?;
     }
     Ok(())
 }

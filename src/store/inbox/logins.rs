@@ -1,4 +1,5 @@
-//! Logins for the web page. A login begins as a single-use link, which becomes a browser session when opened.
+//! Logins for the web page. A login begins as a single-use link, which becomes a browser session
+//! when opened.
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use serde::{Deserialize, Serialize};
@@ -61,11 +62,20 @@ impl Turn<'_> {
     }
 
     pub(crate) fn allow_sending_lists(&self, digest: &str) -> rusqlite::Result<()> {
-        self.execute("UPDATE page_login SET may_send_lists = 1 WHERE digest = ?1", [digest]).map(drop)
+        self.execute(
+            "UPDATE page_login SET may_send_lists = 1 WHERE digest = ?1",
+            [digest],
+        )
+        .map(drop)
     }
 
     /// Adds a single-use link that expires at `until_ms`.
-    pub fn add_login_link(&self, digest: &str, login: &Login, until_ms: i64) -> rusqlite::Result<()> {
+    pub fn add_login_link(
+        &self,
+        digest: &str,
+        login: &Login,
+        until_ms: i64,
+    ) -> rusqlite::Result<()> {
         self.execute("DELETE FROM page_login WHERE until_ms < ?1", [self.now_ms])?;
         self.execute(
             "INSERT INTO page_login (digest, is_link, who, may_act, until_ms) VALUES (?1, 1, ?2, ?3, ?4)",
@@ -74,8 +84,14 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Turns a link into a session, given the digests of both. False if the link is used or expired.
-    pub fn open_login_link(&self, link: &str, browser: &str, until_ms: i64) -> rusqlite::Result<bool> {
+    /// Turns a link into a session, given the digests of both. False if the link is used or
+    /// expired.
+    pub fn open_login_link(
+        &self,
+        link: &str,
+        browser: &str,
+        until_ms: i64,
+    ) -> rusqlite::Result<bool> {
         let opened = self.execute(
             "UPDATE page_login SET digest = ?2, is_link = 0, until_ms = ?3, id = ?5 WHERE digest = ?1 AND is_link = 1 AND until_ms > ?4",
             params![link, browser, until_ms, self.now_ms, login_id(link)],
@@ -87,7 +103,10 @@ impl Turn<'_> {
 /// The unexpired session with the digest `browser`.
 pub fn login(inbox: &Connection, browser: &str, now_ms: i64) -> rusqlite::Result<Option<Login>> {
     let session = find_login(inbox, browser, now_ms)?.filter(|login| !login.is_link);
-    Ok(session.map(|login| Login { who: login.who, may_act: login.may_act }))
+    Ok(session.map(|login| Login {
+        who: login.who,
+        may_act: login.may_act,
+    }))
 }
 
 pub(crate) fn find_login(

@@ -85,7 +85,8 @@ keys! {
 
     // Destinations.
     DestinationNames = "destination names" => Merged,
-    /// Without it, no lookup retries a message by itself whose request may have gone to another account.
+    /// Without it, no lookup retries a message by itself whose request may have gone to another
+    /// account.
     AccountOf = "account of " => Dropped,
     AccountSince = "account since " => Backup,
     LastPause = "last pause of " => Newer,
@@ -131,7 +132,14 @@ impl Meta {
     /// SQL: whether `key` is this one, with any subject.
     pub(crate) fn sql(self) -> String {
         let spelling = self.as_str();
-        format!("key GLOB '{spelling}{}'", if spelling.ends_with([' ', ':']) { "*" } else { "" })
+        format!(
+            "key GLOB '{spelling}{}'",
+            if spelling.ends_with([' ', ':']) {
+                "*"
+            } else {
+                ""
+            }
+        )
     }
 
     /// The subject and the value of each key of this kind.
@@ -177,5 +185,8 @@ pub(super) fn set_meta(inbox: &Connection, key: impl Into<Key>, value: &str) -> 
 
 /// Returns whether it existed.
 pub(super) fn remove_meta(inbox: &Connection, key: impl Into<Key>) -> Result<bool> {
-    Ok(inbox.prepare_cached("DELETE FROM meta WHERE key = ?1")?.execute([key.into()])? == 1)
+    Ok(inbox
+        .prepare_cached("DELETE FROM meta WHERE key = ?1")?
+        .execute([key.into()])?
+        == 1)
 }

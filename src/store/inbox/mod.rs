@@ -1,4 +1,5 @@
-//! The agent's database, `inbox.db`. Only the dispatcher writes to it, in one transaction per [`Turn`].
+//! The agent's database, `inbox.db`. Only the dispatcher writes to it, in one transaction per
+//! [`Turn`].
 //!
 //! - `queue`: ingest, scheduling, claims and outcomes.
 //! - `results`: delivery reports, lookups and the state of vendor accounts.
@@ -59,12 +60,12 @@ pub(crate) use self::queries::filter::Selection;
 pub use self::queries::filter::{Filter, Matches, has_key, named};
 pub use self::queries::ledger;
 pub use self::queries::overview::{
-    DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations, ended_on, loads,
-    sources, wait_for_clock,
+    DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations,
+    ended_on, loads, sources, wait_for_clock,
 };
 pub use self::queries::record::{
-    Attempt, AuditEntry, KeptReport, Record, actions, ahead, attempts, first_in_line, other_content, records,
-    reports,
+    Attempt, AuditEntry, KeptReport, Record, actions, ahead, attempts, first_in_line,
+    other_content, records, reports,
 };
 pub use self::queue::changes::{
     StatusChange, UNDELIVERED, changes_after, last_change, last_changes_of, reason_in_outbox,
@@ -82,7 +83,8 @@ pub(crate) use self::queue::signal::Signal;
 pub(crate) use self::recovery::adopt::last_adoption_ms;
 pub use self::recovery::adopt::unfinished;
 pub(crate) use self::recovery::identity::{
-    RESTORE_TOKEN, Witnessed, adopted_up_to, machine, predates_adoption, restore_token, set_restore_token,
+    RESTORE_TOKEN, Witnessed, adopted_up_to, machine, predates_adoption, restore_token,
+    set_restore_token,
 };
 pub use self::recovery::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
@@ -91,7 +93,9 @@ pub use self::results::account::AccountBalance;
 pub(crate) use self::results::account::{AccountFacts, AccountState};
 pub(crate) use self::results::lookups::{LookupFindings, related_ids};
 pub use self::results::reports::ReportsTaken;
-pub use self::shared::ownership::{MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
+pub use self::shared::ownership::{
+    MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from,
+};
 pub(crate) use self::sources::{OWN, SourceKind};
 use crate::base::kill;
 use crate::model::lifecycle::Status;
@@ -112,7 +116,8 @@ pub struct Inbox {
     last: Sequences,
     /// `None` in tests, and until an agent starts.
     witness: Option<Witness>,
-    /// A sync of the WAL may have failed, so later commits are not durable until the WAL is rewritten. See [`wal`].
+    /// A sync of the WAL may have failed, so later commits are not durable until the WAL is
+    /// rewritten. See [`wal`].
     wal_in_doubt: bool,
     /// The region of numbers without a country code.
     pub(crate) region: Region,
@@ -124,7 +129,8 @@ const FILE_REPLACED: &str =
 /// The value of `tally.day` in the rows that hold all-time totals. These totals never decrease.
 pub const EVER: &str = "";
 
-const ADD_TO_TALLY: &str = "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)
+const ADD_TO_TALLY: &str =
+    "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)
                          ON CONFLICT (day, destination, status) DO UPDATE SET count = count + ?4";
 
 /// The sequence numbers of a turn and of its last status change.
@@ -138,29 +144,37 @@ impl Inbox {
     /// Opens an existing inbox for writing, and migrates it to the current format.
     pub fn open(path: &Path) -> Result<Self, DbError> {
         let mut connection = INBOX.open(path, Use::Own)?;
-        let durable = match boot::record(path).inspect_err(|_| db::skip_checkpoint_on_close(&connection))? {
-            LastWrite::BeforeThisBoot => {
-                let _ = db::try_truncate_wal(&connection); // only frees disk space
-                Ok(())
-            }
-            // The previous process may have ended after a failed sync.
-            LastWrite::PossiblyThisBoot => wal::try_make_durable(&mut connection),
-        };
+        let durable =
+            match boot::record(path).inspect_err(|_| db::skip_checkpoint_on_close(&connection))? {
+                LastWrite::BeforeThisBoot => {
+                    let _ = db::try_truncate_wal(&connection); // only frees disk space
+                    Ok(())
+                }
+                // The previous process may have ended after a failed sync.
+                LastWrite::PossiblyThisBoot => wal::try_make_durable(&mut connection),
+            };
         let wal_in_doubt = match durable {
             Ok(()) => false,
             Err(damaged @ RewriteError::Damaged) => return Err(DbError::new(path, damaged.into())),
             Err(RewriteError::Sqlite(_)) => true, // the dispatcher retries before its first turn
         };
-        let mut inbox = Self { wal_in_doubt, ..Self::new(path, connection)? };
+        let mut inbox = Self {
+            wal_in_doubt,
+            ..Self::new(path, connection)?
+        };
         INBOX.migrate(&mut inbox.connection, path)?;
         Ok(inbox)
     }
 
-    /// Reads the last turn from `connection`. Call this after the WAL is rewritten, because that can recover one more committed turn.
+    /// Reads the last turn from `connection`. Call this after the WAL is rewritten, because that
+    /// can recover one more committed turn.
     fn new(path: &Path, connection: Connection) -> Result<Self, DbError> {
         let last = connection
             .query_row("SELECT number, change FROM turn", [], |row| {
-                Ok(Sequences { turn: row.get("number")?, change: row.get("change")? })
+                Ok(Sequences {
+                    turn: row.get("number")?,
+                    change: row.get("change")?,
+                })
             })
             .map_err(|error| DbError::new(path, error))?;
         Ok(Self {
@@ -174,7 +188,8 @@ impl Inbox {
         })
     }
 
-    /// Makes the next reconnect verify and rewrite the WAL. Call this after a failed write that may have left a hole in it.
+    /// Makes the next reconnect verify and rewrite the WAL. Call this after a failed write that may
+    /// have left a hole in it.
     pub(crate) fn distrust_wal(&mut self) {
         self.wal_in_doubt = true;
     }
@@ -192,7 +207,11 @@ impl Inbox {
         if !(self.last.turn..=self.last.turn + 1).contains(&reopened.last.turn) {
             return Err(DbError::unusable(&self.path, FILE_REPLACED));
         }
-        *self = Self { witness: self.witness.take(), region: self.region, ..reopened };
+        *self = Self {
+            witness: self.witness.take(),
+            region: self.region,
+            ..reopened
+        };
         Ok(())
     }
 
@@ -201,8 +220,9 @@ impl Inbox {
         INBOX.open(path, Use::Reading)
     }
 
-    /// Opens a reader inside a running agent. Fails if the file has been replaced, because closing a connection to the new file would
-    /// release the agent's locks on the `-shm` file, which the old and new files share.
+    /// Opens a reader inside a running agent. Fails if the file has been replaced, because closing
+    /// a connection to the new file would release the agent's locks on the `-shm` file, which the
+    /// old and new files share.
     pub(crate) fn reopen_reader(path: &Path, place: &FilePlace) -> Result<Connection, DbError> {
         place.check().map_err(|why| DbError::unusable(path, why))?;
         Self::open_reader(path)
@@ -211,8 +231,13 @@ impl Inbox {
     /// Begins a turn. `day` is the local date under which results are tallied.
     pub fn begin(&mut self, now_ms: i64, day: &str) -> rusqlite::Result<Turn<'_>> {
         let changes_before = self.connection.total_changes();
-        let tx = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        let next = Sequences { turn: self.last.turn + 1, ..self.last };
+        let tx = self
+            .connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let next = Sequences {
+            turn: self.last.turn + 1,
+            ..self.last
+        };
         Ok(Turn {
             tx,
             now_ms,
@@ -284,14 +309,17 @@ impl Turn<'_> {
 
     /// Forces a real commit, to test that the file is writable.
     pub fn prove(&self) -> rusqlite::Result<()> {
-        self.execute("UPDATE turn SET number = number", []).map(drop)
+        self.execute("UPDATE turn SET number = number", [])
+            .map(drop)
     }
 
     /// Runs `work` in a savepoint, so that its failure does not roll back the rest of the turn.
     pub fn alone<T>(&self, work: impl FnOnce(&Self) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
         self.prepare_cached("SAVEPOINT one")?.execute([])?;
-        let (signals_before, tallies_before) =
-            (self.signals.borrow().len(), self.tally_deltas.borrow().clone());
+        let (signals_before, tallies_before) = (
+            self.signals.borrow().len(),
+            self.tally_deltas.borrow().clone(),
+        );
         let done = work(self);
         if let Err(error) = &done {
             if db::is_about_the_file(error) {
@@ -311,17 +339,30 @@ impl Turn<'_> {
             return self.tx.rollback();
         }
         for (destination, status, count) in self.tally_deltas.take() {
-            let days: &[&str] = if count > 0 { &[&self.day, EVER] } else { &[&self.day] };
+            let days: &[&str] = if count > 0 {
+                &[&self.day, EVER]
+            } else {
+                &[&self.day]
+            };
             for day in days {
-                self.tx.prepare_cached(ADD_TO_TALLY)?.execute(params![day, destination, status, count])?;
+                self.tx.prepare_cached(ADD_TO_TALLY)?.execute(params![
+                    day,
+                    destination,
+                    status,
+                    count
+                ])?;
             }
         }
         let next = self.next.get();
         // Updating the witness before `adopt` would make a copy look like the original.
-        let witness = self.witness.filter(|_| matches!(needs_adopt(&self.tx), Ok(None)));
+        let witness = self
+            .witness
+            .filter(|_| matches!(needs_adopt(&self.tx), Ok(None)));
         let follows = self
             .tx
-            .prepare_cached("UPDATE turn SET number = ?1, checked = ?1, change = ?2 WHERE number = ?3")?
+            .prepare_cached(
+                "UPDATE turn SET number = ?1, checked = ?1, change = ?2 WHERE number = ?3",
+            )?
             .execute([next.turn, next.change, self.last.turn])?;
         if follows != 1 {
             return Err(db::other(FILE_REPLACED));
@@ -336,9 +377,16 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Changes a message's status; false if it is no longer `from`. A message that waits for a retry after an unknown outcome
-    /// can only become SENT or ERROR: any other change makes it ERROR, and returns false.
-    pub fn move_on(&self, id: i64, from: Status, to: Status, reason: Option<&str>) -> rusqlite::Result<bool> {
+    /// Changes a message's status; false if it is no longer `from`. A message that waits for a
+    /// retry after an unknown outcome can only become SENT or ERROR: any other change makes it
+    /// ERROR, and returns false.
+    pub fn move_on(
+        &self,
+        id: i64,
+        from: Status,
+        to: Status,
+        reason: Option<&str>,
+    ) -> rusqlite::Result<bool> {
         if !matches!(to, Status::Sent | Status::Error)
             && !from.is_finished()
             && self.retry_doubt(id)?.is_some()
@@ -388,7 +436,8 @@ impl Turn<'_> {
     }
 }
 
-/// Whether an administrator has granted the group read access to `inbox.db`. The file's mode is the only record of that.
+/// Whether an administrator has granted the group read access to `inbox.db`. The file's mode is the
+/// only record of that.
 pub(crate) fn is_readable_by_group(state_dir: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt;
     std::fs::metadata(path(state_dir)).is_ok_and(|file| file.permissions().mode() & 0o040 != 0)

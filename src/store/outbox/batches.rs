@@ -1,5 +1,6 @@
-//! How batches are stored. A batch's messages are ordinary rows with the keys `batch:NAME:DIGEST`. The keys derive from the batch's
-//! definition, so every database that has them also stores the definition, under `batch:NAME`. Backups and replicas then have both.
+//! How batches are stored. A batch's messages are ordinary rows with the keys `batch:NAME:DIGEST`.
+//! The keys derive from the batch's definition, so every database that has them also stores the
+//! definition, under `batch:NAME`. Backups and replicas then have both.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,11 +14,13 @@ use crate::store::db::{self, Use};
 use crate::store::inbox;
 use crate::store::inbox::lists::batches::PREFIX;
 
-/// The settings of a batch, from its first upload or its last update. Has no personal data, and is never deleted.
+/// The settings of a batch, from its first upload or its last update. Has no personal data, and is
+/// never deleted.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) name: String,
-    /// The secret from which the digests in the keys are computed. Nobody can derive a phone number from a key without it.
+    /// The secret from which the digests in the keys are computed. Nobody can derive a phone number
+    /// from a key without it.
     pub(crate) secret: String,
     pub(crate) source: String,
     /// The name of the host on which the first upload ran.
@@ -41,10 +44,12 @@ pub(crate) struct Definition {
     pub(crate) expires_at_ms: Option<i64>,
     #[serde(default)]
     pub(crate) written: Written,
-    /// The confirmation of the last update, which may be repeated although that update has changed the batch.
+    /// The confirmation of the last update, which may be repeated although that update has changed
+    /// the batch.
     #[serde(default)]
     pub(crate) last_update: Option<String>,
-    /// A restore has merged two batches with this name, so some rows have keys that `secret` does not give.
+    /// A restore has merged two batches with this name, so some rows have keys that `secret` does
+    /// not give.
     #[serde(default)]
     pub(crate) has_lost_secret: bool,
     /// Its latest send time, as of the last upload. Releases before 0.4.0 do not record it.
@@ -73,7 +78,8 @@ pub(crate) struct Written {
     pub(crate) at_columns: Vec<String>,
     pub(crate) before: Option<String>,
     pub(crate) expires: Option<String>,
-    /// Only a text with variables, or a reminder to several numbers. Any other may be about a person.
+    /// Only a text with variables, or a reminder to several numbers. Any other may be about a
+    /// person.
     pub(crate) text: Option<String>,
     pub(crate) subject: Option<String>,
     pub(crate) column: Option<String>,
@@ -99,12 +105,19 @@ impl Definition {
     }
 
     pub(crate) fn key_columns(&self) -> Vec<String> {
-        self.key_column.iter().chain(&self.further_key_columns).cloned().collect()
+        self.key_column
+            .iter()
+            .chain(&self.further_key_columns)
+            .cloned()
+            .collect()
     }
 
     /// Includes the current one, which is all that an earlier release has stored.
     pub(crate) fn all_leads(&self) -> BTreeSet<Lead> {
-        let current = self.written.before.clone().map(|before| Lead { before, at: self.at.clone() });
+        let current = self.written.before.clone().map(|before| Lead {
+            before,
+            at: self.at.clone(),
+        });
         self.leads.iter().cloned().chain(current).collect()
     }
 
@@ -114,24 +127,38 @@ impl Definition {
 
     /// The conditions that every upload has had, if they are all stored. Otherwise empty.
     pub(crate) fn own_conditions(&self) -> &[String] {
-        let Written { conditions, filtered, has_varied, .. } = &self.written;
+        let Written {
+            conditions,
+            filtered,
+            has_varied,
+            ..
+        } = &self.written;
         // An upload makes two revisions.
         let has_varied = has_varied.unwrap_or(self.revision > 2);
-        if has_varied || conditions.len() != filtered.len() { &[] } else { conditions }
+        if has_varied || conditions.len() != filtered.len() {
+            &[]
+        } else {
+            conditions
+        }
     }
 
     pub(crate) fn to_json(&self) -> String {
         serde_json::to_string(self).expect("it consists of strings and numbers")
     }
 
-    /// Parses the definitions, and skips damaged ones. A batch that has keys but no definition accepts no upload.
+    /// Parses the definitions, and skips damaged ones. A batch that has keys but no definition
+    /// accepts no upload.
     pub(crate) fn parse_all(stored: &[String]) -> Vec<Self> {
-        stored.iter().filter_map(|json| serde_json::from_str(json).ok()).collect()
+        stored
+            .iter()
+            .filter_map(|json| serde_json::from_str(json).ok())
+            .collect()
     }
 }
 
-/// The batch definitions to store in the shared outbox `source`: those of its own batches, which it may have lost, and those of the batches
-/// in this agent's `outbox.db`, so that no other agent starts the same batch again.
+/// The batch definitions to store in the shared outbox `source`: those of its own batches, which it
+/// may have lost, and those of the batches in this agent's `outbox.db`, so that no other agent
+/// starts the same batch again.
 pub(crate) fn to_share(
     inbox: &Connection,
     state_dir: &Path,

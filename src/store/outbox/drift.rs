@@ -1,6 +1,8 @@
-//! Schema drift: how an outbox differs from the schema of its format version, typically after a framework has recreated its tables.
+//! Schema drift: how an outbox differs from the schema of its format version, typically after a
+//! framework has recreated its tables.
 //!
-//! Each store describes both schemas as a [`Shape`]. Objects that only the actual schema has belong to the application.
+//! Each store describes both schemas as a [`Shape`]. Objects that only the actual schema has belong
+//! to the application.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -46,15 +48,21 @@ pub struct Drift {
     /// The format version that the schema was compared with.
     pub(crate) version: u32,
     pub(crate) differences: Vec<Difference>,
-    /// The schema was repaired, and the agent has yet to compare its queued messages with their rows.
+    /// The schema was repaired, and the agent has yet to compare its queued messages with their
+    /// rows.
     pub(crate) was_repaired: bool,
-    /// Sending continues despite these differences, because they cannot cause a duplicate and release 0.1.0 accepted them.
+    /// Sending continues despite these differences, because they cannot cause a duplicate and
+    /// release 0.1.0 accepted them.
     pub(crate) is_tolerated: bool,
 }
 
 impl Object {
     pub(crate) fn new(kind: Kind, table: &str, name: &str) -> Self {
-        Self { kind, table: table.to_owned(), name: name.to_owned() }
+        Self {
+            kind,
+            table: table.to_owned(),
+            name: name.to_owned(),
+        }
     }
 
     pub(crate) fn table(name: &str) -> Self {
@@ -72,11 +80,17 @@ impl Drift {
                 is_missing: !actual.contains_key(object),
             })
             .collect();
-        Self { version, differences, was_repaired: false, is_tolerated: false }
+        Self {
+            version,
+            differences,
+            was_repaired: false,
+            is_tolerated: false,
+        }
     }
 
-    /// Compares `actual` with each of `versions`, and returns the smallest drift. Of equally close versions, it chooses the earliest. The
-    /// version must be guessed because a schema dump omits the row that stores it.
+    /// Compares `actual` with each of `versions`, and returns the smallest drift. Of equally close
+    /// versions, it chooses the earliest. The version must be guessed because a schema dump omits
+    /// the row that stores it.
     pub(crate) fn from_closest<E>(
         versions: RangeInclusive<u32>,
         actual: &Shape,
@@ -88,13 +102,17 @@ impl Drift {
             if closest.is_empty() {
                 break;
             }
-            closest = std::cmp::min_by_key(closest, compare(version)?, |drift| drift.differences.len());
+            closest =
+                std::cmp::min_by_key(closest, compare(version)?, |drift| drift.differences.len());
         }
         Ok(closest)
     }
 
     pub(crate) fn add_missing_row(&mut self, table: &str, name: &str) {
-        self.differences.push(Difference { object: Object::new(Kind::Row, table, name), is_missing: true });
+        self.differences.push(Difference {
+            object: Object::new(Kind::Row, table, name),
+            is_missing: true,
+        });
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -115,7 +133,8 @@ impl Drift {
     }
 
     pub(crate) fn lacks_table(&self, name: &str) -> bool {
-        self.objects().any(|object| object.kind == Kind::Table && object.name == name)
+        self.objects()
+            .any(|object| object.kind == Kind::Table && object.name == name)
     }
 
     pub(crate) fn reason(&self, source: &str) -> Option<String> {
@@ -136,9 +155,14 @@ impl Drift {
 
 impl fmt::Display for Drift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let is_implied = |object: &Object| object.kind != Kind::Table && self.lacks_table(&object.table);
-        let mut parts: Vec<String> =
-            self.differences.iter().filter(|one| !is_implied(&one.object)).map(ToString::to_string).collect();
+        let is_implied =
+            |object: &Object| object.kind != Kind::Table && self.lacks_table(&object.table);
+        let mut parts: Vec<String> = self
+            .differences
+            .iter()
+            .filter(|one| !is_implied(&one.object))
+            .map(ToString::to_string)
+            .collect();
         if parts.len() > MAX_LISTED {
             let more = parts.drain(MAX_LISTED..).count();
             parts.push(format!("and {more} more"));
@@ -150,7 +174,11 @@ impl fmt::Display for Drift {
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Object { kind, table, name } = &self.object;
-        f.write_str(if self.is_missing { "missing " } else { "changed " })?;
+        f.write_str(if self.is_missing {
+            "missing "
+        } else {
+            "changed "
+        })?;
         match kind {
             Kind::Table => write!(f, "table {name}"),
             Kind::Column => write!(f, "column {table}.{name}"),

@@ -1,5 +1,6 @@
-//! The tables that applications insert into, behind the [`Outbox`] trait. `sqlite/` serves one agent, `shared/` and `postgres/` several.
-//! `follow/` fills a SQLite outbox from a table that the agent only reads.
+//! The tables that applications insert into, behind the [`Outbox`] trait. `sqlite/` serves one
+//! agent, `shared/` and `postgres/` several. `follow/` fills a SQLite outbox from a table that the
+//! agent only reads.
 
 pub(crate) mod batches;
 pub(crate) mod drift;
@@ -26,7 +27,8 @@ use crate::store::inbox::{InitialStatus, Record, SourceKind, StatusChange};
 pub struct Look {
     /// The number of the last status change written back. If it decreases, the outbox was restored.
     pub last_change: i64,
-    /// The number of rows to ingest, up to about 1,000. A shared outbox counts all of this agent's claims, but at most two other new rows.
+    /// The number of rows to ingest, up to about 1,000. A shared outbox counts all of this agent's
+    /// claims, but at most two other new rows.
     pub waiting: u32,
     /// The agent's lease. `None` unless the outbox is shared.
     pub permission: Option<Permission>,
@@ -63,8 +65,8 @@ pub struct Compared {
 pub struct Wanted<'a> {
     /// Maximum number of rows.
     pub most: u32,
-    /// Shared outboxes only: destinations for which this agent needs no more messages now. It leaves their rows to other agents, except for
-    /// rows that have expired.
+    /// Shared outboxes only: destinations for which this agent needs no more messages now. It
+    /// leaves their rows to other agents, except for rows that have expired.
     pub busy: &'a [String],
     /// Shared outboxes only: the routes that map a row's kind to its destination.
     pub routes: &'a [Route],
@@ -79,7 +81,8 @@ pub struct Row {
     pub place: Place,
     /// Its content. The destination may still be empty.
     pub message: Message,
-    /// Overrides the initial status, for example if a column is invalid or another agent may have sent the message.
+    /// Overrides the initial status, for example if a column is invalid or another agent may have
+    /// sent the message.
     pub initial: Option<InitialStatus>,
 }
 
@@ -114,18 +117,21 @@ impl Place {
 pub trait Outbox: Send {
     /// Polls for work, without changing any message.
     fn look(&mut self) -> Result<Look, DbError>;
-    /// In one transaction: marks `taken` rows PUBLISHED, writes statuses back, and claims new rows. A commit that claims rows is synced,
-    /// together with all earlier commits. A claimed row is returned again until it is marked PUBLISHED.
+    /// In one transaction: marks `taken` rows PUBLISHED, writes statuses back, and claims new rows.
+    /// A commit that claims rows is synced, together with all earlier commits. A claimed row is
+    /// returned again until it is marked PUBLISHED.
     fn exchange(
         &mut self,
         taken: &[Taken],
         changes: &[StatusChange],
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError>;
-    /// Reconciles a shared outbox with one batch of inbox records, and restores the rows that the outbox has lost. `told` is the batch's
-    /// last change number. `last` marks the final batch, which has every message that could still be sent.
+    /// Reconciles a shared outbox with one batch of inbox records, and restores the rows that the
+    /// outbox has lost. `told` is the batch's last change number. `last` marks the final batch,
+    /// which has every message that could still be sent.
     ///
-    /// `runs` has one id for each start of this agent, the current one last. Returns `None` if the outbox detects a copy of this agent.
+    /// `runs` has one id for each start of this agent, the current one last. Returns `None` if the
+    /// outbox detects a copy of this agent.
     fn compare(
         &mut self,
         _runs: &[String],
@@ -135,14 +141,15 @@ pub trait Outbox: Send {
     ) -> Result<Option<Compared>, DbError> {
         Ok(Some(Compared::default()))
     }
-    /// The maximum number of rows and of status changes in the next exchange, if this outbox needs short transactions now.
+    /// The maximum number of rows and of status changes in the next exchange, if this outbox needs
+    /// short transactions now.
     fn batch_limit(&self) -> Option<u32> {
         None
     }
     /// Deletes some rows that finished before `before_ms`. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
-    /// Like [`Self::delete_old`], but keeps a row if `is_retained` returns true for its message id. This protects rows that only look old
-    /// because a wrong clock set their time.
+    /// Like [`Self::delete_old`], but keeps a row if `is_retained` returns true for its message id.
+    /// This protects rows that only look old because a wrong clock set their time.
     fn delete_old_except(
         &mut self,
         before_ms: i64,
@@ -165,8 +172,8 @@ pub trait Outbox: Send {
     fn as_file(&mut self) -> Option<&mut sqlite::SqliteOutbox> {
         None
     }
-    /// The look, in one transaction, if the schema is intact, no request is unanswered and no opt-out has changed. After `None`, ask for
-    /// each of these.
+    /// The look, in one transaction, if the schema is intact, no request is unanswered and no
+    /// opt-out has changed. After `None`, ask for each of these.
     #[doc(hidden)]
     fn glance(&mut self) -> Result<Option<Look>, DbError> {
         Ok(None)
@@ -186,7 +193,8 @@ pub trait Outbox: Send {
     fn acknowledge_repair(&mut self) -> Result<(), DbError> {
         Ok(())
     }
-    /// Closes the file if it is an application's. Then blocks until an application commits, the waker fires or `longest` has passed.
+    /// Closes the file if it is an application's. Then blocks until an application commits, the
+    /// waker fires or `longest` has passed.
     fn wait(&mut self, longest: Duration);
 }
 

@@ -1,4 +1,5 @@
-//! Reads the opt-out list from `outbox.db`. If that file is moved or replaced while the agent runs, nothing is sent.
+//! Reads the opt-out list from `outbox.db`. If that file is moved or replaced while the agent runs,
+//! nothing is sent.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -38,7 +39,8 @@ impl OptOutList {
         checked.map_err(|why| DbError::unusable(&self.path, why))
     }
 
-    /// Reads the list's current [`Head`], which differs after every change of the list. The result is never cached.
+    /// Reads the list's current [`Head`], which differs after every change of the list. The result
+    /// is never cached.
     pub(crate) fn head(&self) -> Result<Head, DbError> {
         if self.place.get().is_none() {
             db::check_file(&self.path)?;
@@ -46,8 +48,12 @@ impl OptOutList {
         }
         self.check_place()?;
         let mut slot = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut reader = slot.take().map_or_else(|| HeadReader::open(&self.path), Ok)?;
-        let head = reader.read().map_err(|error| DbError::new(&self.path, error))?;
+        let mut reader = slot
+            .take()
+            .map_or_else(|| HeadReader::open(&self.path), Ok)?;
+        let head = reader
+            .read()
+            .map_err(|error| DbError::new(&self.path, error))?;
         *slot = Some(reader);
         Ok(head)
     }

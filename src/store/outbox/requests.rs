@@ -1,15 +1,17 @@
-//! The relay's view of the table `outbox_request`. An unmigrated outbox lacks this table, but the relay still writes cancellations and new
-//! send times ([`Revised`]s) to the rows of `outbox`.
+//! The relay's view of the table `outbox_request`. An unmigrated outbox lacks this table, but the
+//! relay still writes cancellations and new send times ([`Revised`]s) to the rows of `outbox`.
 
 use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, Revised, VALID_TIMES};
 
-/// Which unanswered requests to read. Those of one key are always read together, so that no message is sent between two of them.
+/// Which unanswered requests to read. Those of one key are always read together, so that no message
+/// is sent between two of them.
 #[derive(Clone, Copy)]
 pub enum Selection<'a> {
     /// The requests for every key that occurs among the N oldest requests.
     Oldest(u32),
-    /// The requests for these keys, which were just claimed. A shared outbox also returns earlier cancellations answered TOO_LATE.
+    /// The requests for these keys, which were just claimed. A shared outbox also returns earlier
+    /// cancellations answered TOO_LATE.
     Keys(&'a [&'a str]),
 }
 
@@ -17,19 +19,26 @@ pub enum Selection<'a> {
 pub trait RequestTable {
     /// The requests that this agent has to apply, in commit order for each key.
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError>;
-    /// Writes answers and the resulting row changes (`revisions`) in one transaction. Returns how many answers were written.
+    /// Writes answers and the resulting row changes (`revisions`) in one transaction. Returns how
+    /// many answers were written.
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError>;
     /// Deletes some requests that were answered before `before_ms`. True if there may be more.
     fn delete_answered(&mut self, before_ms: i64) -> Result<bool, DbError>;
 }
 
-/// The `request_id` that a mirror gives to a row of a followed table. Stored, so it must never change.
+/// The `request_id` that a mirror gives to a row of a followed table. Stored, so it must never
+/// change.
 pub(super) fn id_of_log_row(id: i64, created_at_ms: i64, digest: i64) -> String {
     format!("{id:x}-{created_at_ms:x}-{digest:016x}")
 }
 
 /// The time in such an id, or `i64::MAX` if the row had no valid one.
 pub(super) fn time_of_log_row(request_id: &str) -> i64 {
-    let time_ms = request_id.split('-').nth(1).and_then(|digits| i64::from_str_radix(digits, 16).ok());
-    time_ms.filter(|ms| VALID_TIMES.contains(ms)).unwrap_or(i64::MAX)
+    let time_ms = request_id
+        .split('-')
+        .nth(1)
+        .and_then(|digits| i64::from_str_radix(digits, 16).ok());
+    time_ms
+        .filter(|ms| VALID_TIMES.contains(ms))
+        .unwrap_or(i64::MAX)
 }

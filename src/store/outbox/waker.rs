@@ -25,14 +25,22 @@ impl Wakers {
     /// Creates and registers a waker.
     pub fn add(&self) -> std::io::Result<Waker> {
         let waker = Waker::new()?;
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(Arc::downgrade(&waker.0));
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(Arc::downgrade(&waker.0));
         Ok(waker)
     }
 
     /// Wakes every relay, and forgets those that have ended.
     pub fn wake_all(&self) {
         let mut wakers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        wakers.retain(|waker| waker.upgrade().inspect(|waker| Waker(waker.clone()).wake()).is_some());
+        wakers.retain(|waker| {
+            waker
+                .upgrade()
+                .inspect(|waker| Waker(waker.clone()).wake())
+                .is_some()
+        });
     }
 }
 
@@ -40,10 +48,15 @@ impl Waker {
     /// Creates an unsignalled waker.
     pub fn new() -> std::io::Result<Self> {
         let fd = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
-        Ok(Self(Arc::new(Inner { fd, woken: AtomicBool::new(false), stopped: AtomicBool::new(false) })))
+        Ok(Self(Arc::new(Inner {
+            fd,
+            woken: AtomicBool::new(false),
+            stopped: AtomicBool::new(false),
+        })))
     }
 
-    /// Wakes the thread now, or as soon as it waits. Costs nothing if it was woken since the last [`Waker::reset`].
+    /// Wakes the thread now, or as soon as it waits. Costs nothing if it was woken since the last
+    /// [`Waker::reset`].
     pub fn wake(&self) {
         if !self.0.woken.swap(true, Ordering::SeqCst) {
             self.interrupt();
@@ -55,7 +68,8 @@ impl Waker {
         let _ = rustix::io::write(&self.0.fd, &1u64.to_ne_bytes());
     }
 
-    /// Makes [`Waker::wake`] do nothing until the next [`Waker::reset`], because the thread is about to look for work anyway.
+    /// Makes [`Waker::wake`] do nothing until the next [`Waker::reset`], because the thread is
+    /// about to look for work anyway.
     pub(crate) fn mute(&self) {
         self.0.woken.store(true, Ordering::SeqCst);
     }

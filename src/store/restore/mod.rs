@@ -1,4 +1,5 @@
-//! The statements of a restore. `operations/maintenance/restore/` decides their order, and reports what they could not read.
+//! The statements of a restore. `operations/maintenance/restore/` decides their order, and reports
+//! what they could not read.
 
 pub(crate) mod rules;
 pub(crate) mod salvage;
@@ -19,7 +20,9 @@ pub(crate) fn pair(outbox: &Connection, inbox: &Connection) -> rusqlite::Result<
     )?;
     trace::note_backup_rows(
         inbox,
-        outbox.query_row("SELECT coalesce(max(id), 0) FROM outbox", [], |row| row.get(0))?,
+        outbox.query_row("SELECT coalesce(max(id), 0) FROM outbox", [], |row| {
+            row.get(0)
+        })?,
     )
 }
 
@@ -48,7 +51,9 @@ pub(crate) fn drop_triggers(outbox: &Connection) -> rusqlite::Result<DroppedTrig
         |row| Ok((row.get(0)?, row.get(1)?)),
     )?;
     outbox.execute_batch(&drop.unwrap_or_default())?;
-    Ok(DroppedTriggers { definitions: create.unwrap_or_default() })
+    Ok(DroppedTriggers {
+        definitions: create.unwrap_or_default(),
+    })
 }
 
 /// Whether the replaced outbox has the backup's agent, and at least as many of its status changes.

@@ -1,6 +1,8 @@
-//! What a restore does with each table of the files that it replaces. Whatever they know that prevents a send or a loss survives.
+//! What a restore does with each table of the files that it replaces. Whatever they know that
+//! prevents a send or a loss survives.
 //!
-//! The SQL runs on the restored file, with the replaced one attached as `replaced`. The rules run in the order in which they are listed.
+//! The SQL runs on the restored file, with the replaced one attached as `replaced`. The rules run
+//! in the order in which they are listed.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -19,9 +21,11 @@ pub(crate) struct Table {
 }
 
 pub(crate) enum Rule {
-    /// [`crate::store::inbox::recovery::merge`] combines both copies of each message, and fills the table `merged` for later rules.
+    /// [`crate::store::inbox::recovery::merge`] combines both copies of each message, and fills the
+    /// table `merged` for later rules.
     Messages,
-    /// `suppress` gets every opt-out that either replaced file has, and the agent rebuilds its index from that.
+    /// `suppress` gets every opt-out that either replaced file has, and the agent rebuilds its
+    /// index from that.
     OptOuts,
     /// Takes what the backup lacks.
     Union(&'static str),
@@ -31,12 +35,17 @@ pub(crate) enum Rule {
     UnionAndNewer(&'static str, &'static str),
     /// Applies the rule of each [`Meta`] key, and then these as [`Rule::UnionAndNewer`] does.
     Keys(&'static str, &'static str),
-    /// The rule of another table covers it, or nothing in it prevents a send or a loss. The entry says which.
+    /// The rule of another table covers it, or nothing in it prevents a send or a loss. The entry
+    /// says which.
     Nothing,
 }
 
 impl Rule {
-    pub(crate) fn apply(&self, restored: &rusqlite::Connection, is_newer: bool) -> rusqlite::Result<()> {
+    pub(crate) fn apply(
+        &self,
+        restored: &rusqlite::Connection,
+        is_newer: bool,
+    ) -> rusqlite::Result<()> {
         restored.execute_batch(&self.sql(is_newer))
     }
 
@@ -55,7 +64,10 @@ impl Rule {
 }
 
 fn key_rule(key: Meta, is_newer: bool) -> String {
-    let (is_key, into) = (key.sql(), "INTO main.meta SELECT key, value FROM replaced.meta WHERE");
+    let (is_key, into) = (
+        key.sql(),
+        "INTO main.meta SELECT key, value FROM replaced.meta WHERE",
+    );
     match key.on_restore() {
         OnRestore::Union => format!("INSERT OR IGNORE {into} {is_key};"),
         OnRestore::Newer if is_newer => format!("INSERT OR REPLACE {into} {is_key};"),
@@ -67,7 +79,8 @@ fn key_rule(key: Meta, is_newer: bool) -> String {
     }
 }
 
-/// For the rules of an outbox. Each function takes the restored and the replaced file's revision of a row.
+/// For the rules of an outbox. Each function takes the restored and the replaced file's revision of
+/// a row.
 pub(crate) fn define_functions(outbox: &Connection) -> rusqlite::Result<()> {
     let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
     let both = |call: &rusqlite::functions::Context<'_>| {
@@ -78,7 +91,8 @@ pub(crate) fn define_functions(outbox: &Connection) -> rusqlite::Result<()> {
     })?;
     outbox.create_scalar_function("fork_reason", 2, flags, move |call| {
         both(call).map(|(ours, theirs)| {
-            (ours.partial_cmp(&theirs).is_none() && !ours.merged(&theirs).is_removal()).then_some(FORKED)
+            (ours.partial_cmp(&theirs).is_none() && !ours.merged(&theirs).is_removal())
+                .then_some(FORKED)
         })
     })?;
     outbox.create_scalar_function("merged_revision", 2, flags, move |call| {
@@ -90,8 +104,8 @@ const fn table(name: &'static str, rule: Rule) -> Table {
     Table { name, rule }
 }
 
-/// Two arguments of `json_set`: the path of an array, and its items in both definitions of a batch. Release 0.3.0 has stored only the
-/// `$current` item of a `definition`.
+/// Two arguments of `json_set`: the path of an array, and its items in both definitions of a batch.
+/// Release 0.3.0 has stored only the `$current` item of a `definition`.
 #[rustfmt::skip]
 macro_rules! items_of_both {
     ($table:literal, $path:literal, $current:literal) => {
@@ -105,8 +119,9 @@ macro_rules! items_of_both {
     };
 }
 
-/// The definition of each batch with the higher revision, in a table of keys and values, with the lead times and deadlines of both. If the
-/// files have started a batch separately, one of its two secrets is lost.
+/// The definition of each batch with the higher revision, in a table of keys and values, with the
+/// lead times and deadlines of both. If the files have started a batch separately, one of its two
+/// secrets is lost.
 macro_rules! batches {
     ($table:literal) => {
         concat!(
@@ -184,7 +199,8 @@ pub(crate) const INBOX: &[Table] = &[
         "INSERT OR IGNORE INTO main.wiped_recipient (message_id, digest, at_ms)
          SELECT new_message_id, digest, at_ms FROM replaced.wiped_recipient JOIN merged ON old_message_id = message_id",
     )),
-    // Also the marks that the replaced messages show by their state, unless the backup has the same row for them.
+    // Also the marks that the replaced messages show by their state, unless the backup has the same
+    // row for them.
     table("mark", Rule::Union(
         "INSERT OR IGNORE INTO main.mark SELECT * FROM replaced.mark;
          INSERT OR IGNORE INTO main.mark
@@ -197,8 +213,9 @@ pub(crate) const INBOX: &[Table] = &[
           WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')
              OR dedup_key || '-' IN (SELECT rtrim(dedup_key, '0123456789abcdef') FROM main.mark WHERE kind = 'ERASED')",
     )),
-    // Never for a message that is wiped. A row without a message may have been erased since the backup. A message that is as the replaced
-    // file has it gets that file's row. If the files disagree about any other, it may have the text of either.
+    // Never for a message that is wiped. A row without a message may have been erased since the
+    // backup. A message that is as the replaced file has it gets that file's row. If the files
+    // disagree about any other, it may have the text of either.
     table("sheet_row", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.sheet_row SELECT * FROM replaced.sheet_row;
          UPDATE main.sheet_row SET (appointment, name, name_digest) = (r.appointment, r.name, r.name_digest)
@@ -224,8 +241,8 @@ pub(crate) const INBOX: &[Table] = &[
          SELECT name, paused_at_ms, paused_note FROM replaced.destination WHERE paused_at_ms IS NOT NULL
          ON CONFLICT DO UPDATE SET paused_at_ms = excluded.paused_at_ms, paused_note = excluded.paused_note",
     )),
-    // The backup's cursors stay, so that the vendor's lists are read again from there. By the accounts, the next start recognises a
-    // destination that has another name in the backup.
+    // The backup's cursors stay, so that the vendor's lists are read again from there. By the
+    // accounts, the next start recognises a destination that has another name in the backup.
     table("vendor_account", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.vendor_account (destination, account) SELECT destination, account FROM replaced.vendor_account",
         "UPDATE main.vendor_account SET trouble = r.trouble, is_reported = r.is_reported, reports_from_ms = r.reports_from_ms,
@@ -268,7 +285,8 @@ pub(crate) const INBOX: &[Table] = &[
     table("page_login", Rule::Nothing), // all logins end, so that no revoked one returns
 ];
 
-/// SQL that ranks the status of the outbox row with this alias. A row that an update removed from its list may return, so it still waits.
+/// SQL that ranks the status of the outbox row with this alias. A row that an update removed from
+/// its list may return, so it still waits.
 macro_rules! progress {
     ($row:literal) => {
         concat!(
@@ -285,7 +303,8 @@ macro_rules! progress {
     };
 }
 
-/// SQL: the restored row `outbox` and the replaced row `r` stand for one message. A wiped row has no content to compare.
+/// SQL: the restored row `outbox` and the replaced row `r` stand for one message. A wiped row has
+/// no content to compare.
 macro_rules! same_message {
     () => {
         "r.dedup_key = outbox.dedup_key
@@ -308,7 +327,14 @@ macro_rules! revisions {
 /// SQL: the rows `outbox` and `r` are one message that may still go.
 macro_rules! both_wait {
     () => {
-        concat!(same_message!(), " AND ", progress!("outbox"), " < 2 AND ", progress!("r"), " < 2")
+        concat!(
+            same_message!(),
+            " AND ",
+            progress!("outbox"),
+            " < 2 AND ",
+            progress!("r"),
+            " < 2"
+        )
     };
 }
 
@@ -359,7 +385,8 @@ pub(crate) const OUTBOX: &[Table] = &[
          SELECT dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms, expires_at_ms,
                 traceparent, created_at_ms, status, message_id, reason, updated_at_ms
            FROM replaced.outbox AS r WHERE NOT EXISTS (SELECT 1 FROM main.outbox WHERE dedup_key = r.dedup_key) ORDER BY id"),
-        // An application may change or delete a row until it is ingested. A missing row may also have been lost, so it is only held.
+        // An application may change or delete a row until it is ingested. A missing row may also
+        // have been lost, so it is only held.
         concat!(
         "UPDATE main.outbox SET (kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms, expires_at_ms) =
                 (r.kind, r.recipient, r.payload, r.class, r.destination, r.ordering_key, r.priority, r.not_before_ms, r.expires_at_ms)
@@ -386,7 +413,8 @@ pub(crate) const OUTBOX: &[Table] = &[
     ))),
 ];
 
-/// What a mirror has besides [`OUTBOX`]. It applies only to an intact file, because a record without its message would hide a row.
+/// What a mirror has besides [`OUTBOX`]. It applies only to an intact file, because a record
+/// without its message would hide a row.
 #[rustfmt::skip]
 pub(crate) const MIRROR: &[Table] = &[
     table("log_row", Rule::UnionAndNewer(
@@ -405,14 +433,26 @@ mod tests {
 
     #[test]
     fn every_table_has_exactly_one_rule() {
-        for (parts, rules) in [(&["inbox"][..], INBOX), (&["outbox", "opt-outs"][..], OUTBOX)] {
+        for (parts, rules) in [
+            (&["inbox"][..], INBOX),
+            (&["outbox", "opt-outs"][..], OUTBOX),
+        ] {
             let connection = rusqlite::Connection::open_in_memory().unwrap();
-            parts.iter().for_each(|part| connection.execute_batch(db::schema(part)).unwrap());
-            let mut select =
-                connection.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").unwrap();
-            let tables: BTreeSet<String> =
-                select.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect();
-            assert_eq!(tables, rules.iter().map(|table| table.name.to_owned()).collect());
+            parts
+                .iter()
+                .for_each(|part| connection.execute_batch(db::schema(part)).unwrap());
+            let mut select = connection
+                .prepare("SELECT name FROM sqlite_schema WHERE type = 'table'")
+                .unwrap();
+            let tables: BTreeSet<String> = select
+                .query_map([], |row| row.get(0))
+                .unwrap()
+                .map(Result::unwrap)
+                .collect();
+            assert_eq!(
+                tables,
+                rules.iter().map(|table| table.name.to_owned()).collect()
+            );
             assert_eq!(tables.len(), rules.len());
         }
     }

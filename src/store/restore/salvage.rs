@@ -1,4 +1,5 @@
-//! Copies what is still readable in a database into a sound file, so that the merge never meets a damaged page.
+//! Copies what is still readable in a database into a sound file, so that the merge never meets a
+//! damaged page.
 
 use std::path::Path;
 
@@ -13,18 +14,28 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
     let from = &Connection::open_with_flags(from, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
     // Otherwise SQLite reads nothing from a file that is shorter than its header says.
     from.execute_batch("PRAGMA writable_schema = ON")?;
-    let verdict = from.query_row("PRAGMA integrity_check(1)", [], |row| row.get::<_, String>(0));
+    let verdict = from.query_row("PRAGMA integrity_check(1)", [], |row| {
+        row.get::<_, String>(0)
+    });
     if verdict.is_ok_and(|verdict| verdict == "ok") {
-        return from.execute("VACUUM INTO ?1", [to.to_string_lossy()]).map(|_| None);
+        return from
+            .execute("VACUUM INTO ?1", [to.to_string_lossy()])
+            .map(|_| None);
     }
     // The list of tables can be damaged too.
-    let mut select = from
-        .prepare("SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'")?;
-    let tables: Vec<(String, String)> =
-        select.query_map([], |row| Ok((row.get("name")?, row.get("sql")?)))?.map_while(Result::ok).collect();
+    let mut select = from.prepare(
+        "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'",
+    )?;
+    let tables: Vec<(String, String)> = select
+        .query_map([], |row| Ok((row.get("name")?, row.get("sql")?)))?
+        .map_while(Result::ok)
+        .collect();
     let mut select =
         from.prepare("SELECT sql FROM sqlite_schema WHERE type <> 'table' AND sql IS NOT NULL")?;
-    let others: Vec<String> = select.query_map([], |row| row.get(0))?.map_while(Result::ok).collect();
+    let others: Vec<String> = select
+        .query_map([], |row| row.get(0))?
+        .map_while(Result::ok)
+        .collect();
     let mut copy = Connection::open(to)?;
     let tx = copy.transaction()?;
     let mut incomplete = Vec::new();
@@ -48,11 +59,16 @@ pub(crate) fn columns(database: &Connection) -> rusqlite::Result<Option<String>>
 /// Returns whether all rows were read.
 fn copy_table(from: &Connection, to: &Connection, name: &str) -> rusqlite::Result<bool> {
     let table = format!("\"{}\"", name.replace('"', "\"\""));
-    let mut rows = Rows { from, to, table: &table, last_rowid: i64::MIN, has_lost_some: false };
+    let mut rows = Rows {
+        from,
+        to,
+        table: &table,
+        last_rowid: i64::MIN,
+        has_lost_some: false,
+    };
     if to.prepare(&format!("SELECT rowid FROM {table}")).is_err() {
         // Without row ids there is no way past a damaged page, except from the other end.
-        let key =
-            "SELECT group_concat('\"' || name || '\" DESC' ORDER BY pk) FROM pragma_table_info(?1) WHERE pk";
+        let key = "SELECT group_concat('\"' || name || '\" DESC' ORDER BY pk) FROM pragma_table_info(?1) WHERE pk";
         let key: String = to.query_row(key, [name], |row| row.get(0))?;
         if !rows.copy(&format!("SELECT 0, * FROM {table}"))? {
             rows.copy(&format!("SELECT 0, * FROM {table} ORDER BY {key}"))?;
@@ -61,12 +77,16 @@ fn copy_table(from: &Connection, to: &Connection, name: &str) -> rusqlite::Resul
     }
     let (mut after, mut failures) = (Some(i64::MIN), 0_u32);
     while let Some(start) = after {
-        if rows
-            .copy(&format!("SELECT rowid, * FROM {table} NOT INDEXED WHERE rowid > {start} ORDER BY rowid"))?
-        {
+        if rows.copy(&format!(
+            "SELECT rowid, * FROM {table} NOT INDEXED WHERE rowid > {start} ORDER BY rowid"
+        ))? {
             break;
         }
-        failures = if rows.last_rowid > start { 0 } else { failures + 1 };
+        failures = if rows.last_rowid > start {
+            0
+        } else {
+            failures + 1
+        };
         let step = 2_i64.checked_pow(failures.saturating_sub(SINGLE_STEPS));
         after = step.and_then(|step| rows.last_rowid.max(start).max(-1).checked_add(step));
     }
@@ -102,9 +122,12 @@ impl Rows<'_> {
                 }
             };
             self.last_rowid = self.last_rowid.max(row.get(0)?);
-            let values = (1..=columns).map(|column| ToSqlOutput::Borrowed(row.get_ref_unwrap(column)));
+            let values =
+                (1..=columns).map(|column| ToSqlOutput::Borrowed(row.get_ref_unwrap(column)));
             match insert.execute(params_from_iter(values)) {
-                Err(error) if error.sqlite_error_code() == Some(ErrorCode::DiskFull) => return Err(error),
+                Err(error) if error.sqlite_error_code() == Some(ErrorCode::DiskFull) => {
+                    return Err(error);
+                }
                 inserted => self.has_lost_some |= inserted.is_err(),
             }
         }

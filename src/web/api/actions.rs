@@ -33,18 +33,24 @@ struct Settlement(Fields);
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route("POST /v1/messages/{id}/hold", "holdMessage", |call| change(call, Action::Hold))
-            .summary("Put a queued message on hold")
-            .body::<Fields>(),
-        route("POST /v1/messages/{id}/release", "releaseMessage", |call| change(call, Action::Release))
-            .summary("Release a HELD or PARKED message")
-            .body::<Fields>(),
+        route("POST /v1/messages/{id}/hold", "holdMessage", |call| {
+            change(call, Action::Hold)
+        })
+        .summary("Put a queued message on hold")
+        .body::<Fields>(),
+        route("POST /v1/messages/{id}/release", "releaseMessage", |call| {
+            change(call, Action::Release)
+        })
+        .summary("Release a HELD or PARKED message")
+        .body::<Fields>(),
         route("POST /v1/messages/{id}/replace", "replaceMessage", replace)
             .summary("Release a correction, and cancel the other versions of its key")
             .body::<Fields>(),
-        route("POST /v1/messages/{id}/cancel", "cancelMessage", |call| change(call, Action::Cancel))
-            .summary("Cancel an unsent message")
-            .body::<Fields>(),
+        route("POST /v1/messages/{id}/cancel", "cancelMessage", |call| {
+            change(call, Action::Cancel)
+        })
+        .summary("Cancel an unsent message")
+        .body::<Fields>(),
         route("POST /v1/messages/{id}/settle", "settleMessage", settle)
             .summary("Settle a message whose outcome is unknown")
             .body::<Settlement>(),
@@ -60,13 +66,26 @@ pub(super) fn route(endpoint: &'static str, operation_id: &'static str, handler:
         .parameter::<String>("id", "A message ID or a deduplication key.")
         .returns::<Changed>(200, "The change is stored.")
         .refuses(404, "The message does not exist.")
-        .refuses(409, "The message's status does not allow this, or several sources have the key.")
+        .refuses(
+            409,
+            "The message's status does not allow this, or several sources have the key.",
+        )
 }
 
 impl Fields {
     fn into_change(self, action: Action, message: String) -> Change {
-        let action = if action == Action::Release && self.now { Action::ReleaseNow } else { action };
-        Change { action, messages: vec![message], source: self.source, note: self.note, ..Change::default() }
+        let action = if action == Action::Release && self.now {
+            Action::ReleaseNow
+        } else {
+            action
+        };
+        Change {
+            action,
+            messages: vec![message],
+            source: self.source,
+            note: self.note,
+            ..Change::default()
+        }
     }
 }
 
@@ -75,24 +94,43 @@ fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
     let replaces = fields.replace && action == Action::Release;
 
     let change = fields.into_change(action, call.subject());
-    changed(if replaces { call.ask(&Replace::new(change))? } else { call.ask(&change)? })
+    changed(if replaces {
+        call.ask(&Replace::new(change))?
+    } else {
+        call.ask(&change)?
+    })
 }
 
 fn replace(call: &Call<'_>) -> Result<Answer, Refusal> {
     let fields: Fields = call.fields()?;
-    changed(call.ask(&Replace::new(fields.into_change(Action::Release, call.subject())))?)
+    changed(call.ask(&Replace::new(
+        fields.into_change(Action::Release, call.subject()),
+    ))?)
 }
 
 fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {
     let Fields { note, source, .. } = call.fields()?;
-    changed(call.ask(&Resend { messages: vec![call.subject()], source, note, ..Resend::default() })?)
+    changed(call.ask(&Resend {
+        messages: vec![call.subject()],
+        source,
+        note,
+        ..Resend::default()
+    })?)
 }
 
 fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
-    let Settlement(Fields { note, source, fate, .. }) = call.fields()?;
-    let fate =
-        fate.ok_or_else(|| Refusal::in_field(Kind::BadData, "fate", "must be sent, failed or not_sent"))?;
-    changed(call.ask(&Settle { messages: vec![call.subject()], source, fate, note })?)
+    let Settlement(Fields {
+        note, source, fate, ..
+    }) = call.fields()?;
+    let fate = fate.ok_or_else(|| {
+        Refusal::in_field(Kind::BadData, "fate", "must be sent, failed or not_sent")
+    })?;
+    changed(call.ask(&Settle {
+        messages: vec![call.subject()],
+        source,
+        fate,
+        note,
+    })?)
 }
 
 pub(super) fn changed(changed: Changed) -> Result<Answer, Refusal> {

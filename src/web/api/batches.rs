@@ -22,24 +22,43 @@ struct Body {
 }
 
 pub(super) fn routes() -> Vec<Route> {
-    let action =
-        |route: Route| route.body::<Body>().returns::<Changed>(200, "The number of changed messages.");
+    let action = |route: Route| {
+        route
+            .body::<Body>()
+            .returns::<Changed>(200, "The number of changed messages.")
+    };
     vec![
         upload_route(),
-        Route::new("GET /v1/batches", "listBatches", |call| call.reply(&ListBatches {}))
-            .summary("Get all lists, newest first")
-            .returns::<Batches>(200, "All lists."),
-        named("GET /v1/batches/{batch}", "getBatch", |call| call.reply(&ShowBatch { name: call.subject() }))
-            .summary("Get the progress of a list")
-            .returns::<Progress>(200, "The list's messages, counted by status."),
-        action(named("POST /v1/batches/{batch}/hold", "holdBatch", |call| change(call, Action::Hold)))
-            .summary("Put the queued messages of a list on hold"),
-        action(named("POST /v1/batches/{batch}/release", "releaseBatch", |call| {
-            change(call, Action::Release)
-        }))
+        Route::new("GET /v1/batches", "listBatches", |call| {
+            call.reply(&ListBatches {})
+        })
+        .summary("Get all lists, newest first")
+        .returns::<Batches>(200, "All lists."),
+        named("GET /v1/batches/{batch}", "getBatch", |call| {
+            call.reply(&ShowBatch {
+                name: call.subject(),
+            })
+        })
+        .summary("Get the progress of a list")
+        .returns::<Progress>(200, "The list's messages, counted by status."),
+        action(named(
+            "POST /v1/batches/{batch}/hold",
+            "holdBatch",
+            |call| change(call, Action::Hold),
+        ))
+        .summary("Put the queued messages of a list on hold"),
+        action(named(
+            "POST /v1/batches/{batch}/release",
+            "releaseBatch",
+            |call| change(call, Action::Release),
+        ))
         .summary("Release the held messages of a list"),
-        action(named("POST /v1/batches/{batch}/cancel", "cancelBatch", |call| change(call, Action::Cancel)))
-            .summary("Cancel the unsent messages of a list"),
+        action(named(
+            "POST /v1/batches/{batch}/cancel",
+            "cancelBatch",
+            |call| change(call, Action::Cancel),
+        ))
+        .summary("Cancel the unsent messages of a list"),
     ]
 }
 
@@ -126,18 +145,38 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
             _ => return Err(unknown_parameter(&name)),
         }
     }
-    let report =
-        options.upload(call.operator, call.body, confirmation.as_deref(), call.who).map_err(Refusal::from);
+    let report = options
+        .upload(call.operator, call.body, confirmation.as_deref(), call.who)
+        .map_err(Refusal::from);
     if let (Err(refusal), Some(_)) = (&report, confirmation) {
         call.note_unused(vec![refusal.as_unused(ORIGIN, Some(&options.key()))]);
     }
     let report = report?;
-    Ok(json(if report.is_stopped_by_rows() { 422 } else { 200 }, &report))
+    Ok(json(
+        if report.is_stopped_by_rows() {
+            422
+        } else {
+            200
+        },
+        &report,
+    ))
 }
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
     let Body { dry_run, note } = call.fields()?;
-    let batch = ShowBatch { name: call.subject() }.find(call.operator)?;
-    let filter = Filter { key: Some(BatchName::pattern(&batch.name)?), ..Filter::default() };
-    call.reply(&Change { action, all: Some(filter), dry_run, note, ..Change::default() })
+    let batch = ShowBatch {
+        name: call.subject(),
+    }
+    .find(call.operator)?;
+    let filter = Filter {
+        key: Some(BatchName::pattern(&batch.name)?),
+        ..Filter::default()
+    };
+    call.reply(&Change {
+        action,
+        all: Some(filter),
+        dry_run,
+        note,
+        ..Change::default()
+    })
 }

@@ -34,7 +34,12 @@ impl Call<'_> {
 
     /// A boolean query parameter. Its name alone means true.
     pub fn flag(&self, name: &str) -> Result<bool, Refusal> {
-        match self.head.parameter(name).map(|value| value.to_ascii_lowercase()).as_deref() {
+        match self
+            .head
+            .parameter(name)
+            .map(|value| value.to_ascii_lowercase())
+            .as_deref()
+        {
             Some("" | "true" | "t" | "1" | "yes" | "y" | "on") => Ok(true),
             Some("false" | "f" | "0" | "no" | "n" | "off") | None => Ok(false),
             Some(_) => Err(bad_parameter(name, "must be true or false")),
@@ -55,7 +60,10 @@ impl Call<'_> {
             // PHP encodes an empty object as `[]`.
             b"" | b"[]" => Ok(ingest::json::parse(b"{}")?),
             // serde would assign the items to the fields by position.
-            [b'[', ..] => Err(Refusal::new(Kind::BadData, "the body must be a JSON object")),
+            [b'[', ..] => Err(Refusal::new(
+                Kind::BadData,
+                "the body must be a JSON object",
+            )),
             body => Ok(ingest::json::parse(body)?),
         }
     }
@@ -74,7 +82,9 @@ impl Call<'_> {
 }
 
 pub(super) fn number<T: FromStr>(name: &str, value: &str) -> Result<T, Refusal> {
-    value.parse().map_err(|_| bad_parameter(name, "is not a number"))
+    value
+        .parse()
+        .map_err(|_| bad_parameter(name, "is not a number"))
 }
 
 pub(super) fn unknown_parameter(name: &str) -> Refusal {

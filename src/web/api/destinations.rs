@@ -11,12 +11,24 @@ use crate::operations::{Pause, Probe, Refusal, Resume, SwitchAllServers};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route::<Flow>("POST /v1/destinations/{destination}/pause", "pauseDestination", pause)
-            .summary("Pause sending"),
-        route::<Flow>("POST /v1/destinations/{destination}/resume", "resumeDestination", resume)
-            .summary("Resume sending"),
-        route::<Flow>("POST /v1/destinations/{destination}/probe", "probeDestination", probe)
-            .summary("Test the connection now"),
+        route::<Flow>(
+            "POST /v1/destinations/{destination}/pause",
+            "pauseDestination",
+            pause,
+        )
+        .summary("Pause sending"),
+        route::<Flow>(
+            "POST /v1/destinations/{destination}/resume",
+            "resumeDestination",
+            resume,
+        )
+        .summary("Resume sending"),
+        route::<Flow>(
+            "POST /v1/destinations/{destination}/probe",
+            "probeDestination",
+            probe,
+        )
+        .summary("Test the connection now"),
         route::<AllServersState>(
             "POST /v1/destinations/{destination}/pause-all-servers",
             "pauseAllServers",
@@ -47,20 +59,31 @@ fn route<T: schemars::JsonSchema>(
 
 fn pause(call: &Call<'_>) -> Result<Answer, Refusal> {
     let Fields { note, .. } = call.fields()?;
-    call.reply(&Pause { destination: Some(call.subject()), note })
+    call.reply(&Pause {
+        destination: Some(call.subject()),
+        note,
+    })
 }
 
 fn resume(call: &Call<'_>) -> Result<Answer, Refusal> {
     call.fields::<Fields>()?;
-    call.reply(&Resume { destination: Some(call.subject()) })
+    call.reply(&Resume {
+        destination: Some(call.subject()),
+    })
 }
 
 fn probe(call: &Call<'_>) -> Result<Answer, Refusal> {
     call.fields::<Fields>()?;
-    call.reply(&Probe { destination: Some(call.subject()) })
+    call.reply(&Probe {
+        destination: Some(call.subject()),
+    })
 }
 
 fn switch_all(call: &Call<'_>, pause: bool) -> Result<Answer, Refusal> {
     let Fields { note, .. } = call.fields()?;
-    call.reply(&SwitchAllServers { pause, destination: Some(call.subject()), note })
+    call.reply(&SwitchAllServers {
+        pause,
+        destination: Some(call.subject()),
+        note,
+    })
 }

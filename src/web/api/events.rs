@@ -32,7 +32,9 @@ pub(super) fn routes() -> Vec<Route> {
 fn list(call: &Call<'_>) -> Result<Answer, Refusal> {
     match call.ask(&parse(call.head)?) {
         Ok(page) => Ok(json(200, &page)),
-        Err(invalid_cursor) if invalid_cursor.kind == Kind::Conflict => Ok(json(410, &invalid_cursor)),
+        Err(invalid_cursor) if invalid_cursor.kind == Kind::Conflict => {
+            Ok(json(410, &invalid_cursor))
+        }
         Err(refusal) => Err(refusal),
     }
 }

@@ -18,10 +18,12 @@ pub(super) fn routes() -> Vec<Route> {
         Route::new("GET /metrics", "getMetrics", metrics)
             .summary("Get Prometheus metrics")
             .returns_text(200, "The metrics in the text exposition format."),
-        Route::new("GET /healthz", "checkLiveness", |_| Ok(Answer::text(200, "ok\n")))
-            .summary("Check liveness")
-            .without_token()
-            .returns_text(200, "The agent is running."),
+        Route::new("GET /healthz", "checkLiveness", |_| {
+            Ok(Answer::text(200, "ok\n"))
+        })
+        .summary("Check liveness")
+        .without_token()
+        .returns_text(200, "The agent is running."),
         Route::new("GET /readyz", "checkReadiness", ready)
             .summary("Check readiness")
             .without_token()
@@ -30,7 +32,10 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 fn status(call: &Call<'_>) -> Result<Answer, Refusal> {
-    call.reply(&GetStatus { destination: call.text("destination"), by_age: call.flag("by_age")? })
+    call.reply(&GetStatus {
+        destination: call.text("destination"),
+        by_age: call.flag("by_age")?,
+    })
 }
 
 fn metrics(call: &Call<'_>) -> Result<Answer, Refusal> {

@@ -20,10 +20,18 @@ struct Body {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route("POST /v1/limits/{limit}/release", "releaseOverLimit", |call| change(call, Action::Release))
-            .summary("Release the messages that a limit holds"),
-        route("POST /v1/limits/{limit}/cancel", "cancelOverLimit", |call| change(call, Action::Cancel))
-            .summary("Cancel the messages that a limit holds"),
+        route(
+            "POST /v1/limits/{limit}/release",
+            "releaseOverLimit",
+            |call| change(call, Action::Release),
+        )
+        .summary("Release the messages that a limit holds"),
+        route(
+            "POST /v1/limits/{limit}/cancel",
+            "cancelOverLimit",
+            |call| change(call, Action::Cancel),
+        )
+        .summary("Cancel the messages that a limit holds"),
     ]
 }
 
@@ -37,5 +45,10 @@ fn route(endpoint: &'static str, operation_id: &'static str, handler: Handler) -
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
     let Body { dry_run, note } = call.fields()?;
-    call.reply(&ChangeOverLimit { limit: Limit::parse(&call.subject())?, action, dry_run, note })
+    call.reply(&ChangeOverLimit {
+        limit: Limit::parse(&call.subject())?,
+        action,
+        dry_run,
+        note,
+    })
 }

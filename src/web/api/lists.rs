@@ -14,11 +14,16 @@ use crate::web::downloads::MessageFile;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        filtered("GET /v1/messages", "listMessages", |call| call.reply(&parse(call, &[])?))
-            .summary("List messages, newest first")
-            .parameter::<i64>("after", "`next` of the previous page.")
-            .parameter::<i64>("limit", "Page size: 50 by default. Large values are capped.")
-            .returns::<Page>(200, "A page of messages."),
+        filtered("GET /v1/messages", "listMessages", |call| {
+            call.reply(&parse(call, &[])?)
+        })
+        .summary("List messages, newest first")
+        .parameter::<i64>("after", "`next` of the previous page.")
+        .parameter::<i64>(
+            "limit",
+            "Page size: 50 by default. Large values are capped.",
+        )
+        .returns::<Page>(200, "A page of messages."),
         filtered("GET /v1/messages.csv", "listMessagesAsCsv", export)
             .summary("Download messages as a spreadsheet")
             .parameter::<bool>("reveal", "Do not mask recipients.")
@@ -30,24 +35,46 @@ fn filtered(endpoint: &'static str, operation_id: &'static str, handler: Handler
     Route::new(endpoint, operation_id, handler)
         .parameter::<Vec<Status>>("state", "Only these statuses.")
         .parameter::<String>("source", "Only this source.")
-        .parameter::<String>("to", "Only this recipient, or numbers that end in these digits.")
-        .parameter::<String>("key", "Only this deduplication key. A trailing `*` matches any text.")
+        .parameter::<String>(
+            "to",
+            "Only this recipient, or numbers that end in these digits.",
+        )
+        .parameter::<String>(
+            "key",
+            "Only this deduplication key. A trailing `*` matches any text.",
+        )
         .parameter::<String>("batch", "Only this list. Excludes `key`.")
         .parameter::<String>("kind", "Only this kind.")
         .parameter::<String>("dest", "Only this destination.")
-        .parameter::<String>("since", "Only messages since this time, such as `2h` or `2026-01-31`.")
-        .parameter::<bool>("undelivered", "Only messages that were reported as undelivered.")
+        .parameter::<String>(
+            "since",
+            "Only messages since this time, such as `2h` or `2026-01-31`.",
+        )
+        .parameter::<bool>(
+            "undelivered",
+            "Only messages that were reported as undelivered.",
+        )
         .parameter::<bool>("trouble", "Only messages that need attention.")
         .refuses(404, "The source or destination does not exist.")
 }
 
 fn export(call: &Call<'_>) -> Result<Answer, Refusal> {
-    if let Some(name) = ["after", "limit"].into_iter().find(|name| call.text(name).is_some()) {
-        return Err(bad_parameter(name, "does not apply to a file, which has all matching messages"));
+    if let Some(name) = ["after", "limit"]
+        .into_iter()
+        .find(|name| call.text(name).is_some())
+    {
+        return Err(bad_parameter(
+            name,
+            "does not apply to a file, which has all matching messages",
+        ));
     }
     let filter = parse(call, &["reveal", "lang"])?.filter;
-    MessageFile { filter, reveal: call.flag("reveal")?, language: call.language()? }
-        .answer(call.operator, call.who)
+    MessageFile {
+        filter,
+        reveal: call.flag("reveal")?,
+        language: call.language()?,
+    }
+    .answer(call.operator, call.who)
 }
 
 /// `others` are the parameters that the caller reads itself.
@@ -59,9 +86,10 @@ fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
         match &*name {
             "state" => {
                 for state in value.split(',') {
-                    filter
-                        .states
-                        .push(Status::parse(state).ok_or_else(|| bad_parameter(&name, "is not a state"))?);
+                    filter.states.push(
+                        Status::parse(state)
+                            .ok_or_else(|| bad_parameter(&name, "is not a state"))?,
+                    );
                 }
             }
             "source" => filter.source = text,
@@ -77,7 +105,9 @@ fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
             "undelivered" => filter.undelivered = call.flag(&name)?,
             "trouble" => filter.trouble = call.flag(&name)?,
             "after" => queue.after = Some(number(&name, &value)?),
-            "limit" => queue.limit = u32::try_from(number::<i64>(&name, &value)?).unwrap_or(u32::MAX),
+            "limit" => {
+                queue.limit = u32::try_from(number::<i64>(&name, &value)?).unwrap_or(u32::MAX)
+            }
             other if others.contains(&other) => {}
             _ => return Err(unknown_parameter(&name)),
         }

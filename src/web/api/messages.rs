@@ -38,8 +38,14 @@ pub(super) fn routes() -> Vec<Route> {
             .returns::<PutWithStatus>(201, "The message is queued.")
             .returns::<PutWithStatus>(200, "The message already exists.")
             .returns::<BatchResult>(200, "A batch always gets this status.")
-            .returns::<PutWithStatus>(409, "The key exists with different content. The new message is HELD.")
-            .returns::<PutWithStatus>(422, "If it is JSON, `field` and `why` describe the problem."),
+            .returns::<PutWithStatus>(
+                409,
+                "The key exists with different content. The new message is HELD.",
+            )
+            .returns::<PutWithStatus>(
+                422,
+                "If it is JSON, `field` and `why` describe the problem.",
+            ),
         Route::new("GET /v1/messages/{id}", "getMessage", show)
             .summary("Get a message and its history")
             .parameter::<String>("id", "A message ID or a deduplication key.")
@@ -52,10 +58,15 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 fn show(call: &Call<'_>) -> Result<Answer, Refusal> {
-    call.reply(&Show { message: call.subject(), source: call.text("source"), reveal: call.flag("reveal")? })
+    call.reply(&Show {
+        message: call.subject(),
+        source: call.text("source"),
+        reveal: call.flag("reveal")?,
+    })
 }
 
-/// For a single message, its result determines the HTTP status. A batch gets 200 and a list of results.
+/// For a single message, its result determines the HTTP status. A batch gets 200 and a list of
+/// results.
 fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     let parsed = ingest::json::body(call.body)
         .map_err(|error| Refusal::new(Kind::BadData, error))
@@ -79,16 +90,25 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
 
     let done = call.ask(&Enqueue { messages }).inspect_err(|refusal| {
         call.note_unused(
-            keys.iter().take(BATCH_NOTED_MAX).map(|key| refusal.as_unused(ORIGIN, key.as_deref())).collect(),
+            keys.iter()
+                .take(BATCH_NOTED_MAX)
+                .map(|key| refusal.as_unused(ORIGIN, key.as_deref()))
+                .collect(),
         );
     })?;
     let mut put = done.messages.iter().cloned();
-    let results: Vec<Put> = results.into_iter().filter_map(|bad| bad.or_else(|| put.next())).collect();
+    let results: Vec<Put> = results
+        .into_iter()
+        .filter_map(|bad| bad.or_else(|| put.next()))
+        .collect();
 
-    let refused = results.iter().zip(&keys).filter_map(|(put, key)| match put {
-        Put::Bad { field, why } => Some(UnusedInput::new(ORIGIN, key.as_deref(), field, why)),
-        _ => None,
-    });
+    let refused = results
+        .iter()
+        .zip(&keys)
+        .filter_map(|(put, key)| match put {
+            Put::Bad { field, why } => Some(UnusedInput::new(ORIGIN, key.as_deref(), field, why)),
+            _ => None,
+        });
     call.note_unused(refused.take(BATCH_NOTED_MAX).collect());
 
     let [one] = results.as_slice() else {

@@ -1,7 +1,7 @@
 //! The public API. One table of routes drives both request handling and the OpenAPI document.
 //!
-//! To add a route, add a [`Route`] to the `routes` function of its subject, and derive `JsonSchema` for its body and response. A handler
-//! builds the same request as the command of the same name.
+//! To add a route, add a [`Route`] to the `routes` function of its subject, and derive `JsonSchema`
+//! for its body and response. A handler builds the same request as the command of the same name.
 
 mod actions;
 mod batches;
@@ -56,14 +56,30 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
 });
 
 pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answer {
-    let segments = head.path().split('/').map(|segment| percent_decode_str(segment).decode_utf8_lossy());
+    let segments = head
+        .path()
+        .split('/')
+        .map(|segment| percent_decode_str(segment).decode_utf8_lossy());
     let segments: Vec<_> = segments.collect();
-    let method = if head.method == "HEAD" { "GET" } else { &head.method };
+    let method = if head.method == "HEAD" {
+        "GET"
+    } else {
+        &head.method
+    };
     let mut allowed = Vec::new();
     for route in ROUTES.iter() {
-        let Some(arguments) = route.arguments(&segments) else { continue };
+        let Some(arguments) = route.arguments(&segments) else {
+            continue;
+        };
         if route.method == method {
-            let call = Call { operator, head, method, arguments, body, who };
+            let call = Call {
+                operator,
+                head,
+                method,
+                arguments,
+                body,
+                who,
+            };
             return (route.handler)(&call).unwrap_or_else(|refusal| refused(&refusal));
         }
         allowed.push(route.method);
@@ -79,7 +95,12 @@ pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -
 /// For an authenticated request whose body was too large, malformed or cut short.
 pub(super) fn note_unread_body(operator: &Operator, head: &Head) {
     if head.method == "POST" && head.path() == "/v1/messages" {
-        let input = UnusedInput::new(ORIGIN, None, "", "the request's body is too large or incomplete");
+        let input = UnusedInput::new(
+            ORIGIN,
+            None,
+            "",
+            "the request's body is too large or incomplete",
+        );
         let _ = NoteUnused(vec![input]).answer(operator, "");
     }
 }

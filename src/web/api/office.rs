@@ -48,12 +48,18 @@ pub(super) fn routes() -> Vec<Route> {
 
 fn usage(call: &Call<'_>, parameters: &[&str]) -> Result<Usage, Refusal> {
     allow_only(call, parameters)?;
-    call.ask(&MonthlyReport { month: call.text("month"), batch: call.text("batch") })
+    call.ask(&MonthlyReport {
+        month: call.text("month"),
+        batch: call.text("batch"),
+    })
 }
 
 fn usage_file(call: &Call<'_>) -> Result<Answer, Refusal> {
     let usage = usage(call, &["month", "batch", "lang"])?;
-    Ok(attachment(&usage.month, Spreadsheet::new(&call.operator.settings, call.language()?).usage(&usage)))
+    Ok(attachment(
+        &usage.month,
+        Spreadsheet::new(&call.operator.settings, call.language()?).usage(&usage),
+    ))
 }
 
 fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
@@ -64,10 +70,20 @@ fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
 fn erase(call: &Call<'_>) -> Result<Answer, Refusal> {
     allow_only(call, &[])?;
     let done = call.ask(&call.fields::<Erase>()?)?;
-    Ok(json(if done.erased && !done.complete { 409 } else { 200 }, &done))
+    Ok(json(
+        if done.erased && !done.complete {
+            409
+        } else {
+            200
+        },
+        &done,
+    ))
 }
 
 fn allow_only(call: &Call<'_>, names: &[&str]) -> Result<(), Refusal> {
-    let unknown = call.head.parameters().find(|(name, _)| !names.contains(&&**name));
+    let unknown = call
+        .head
+        .parameters()
+        .find(|(name, _)| !names.contains(&&**name));
     unknown.map_or(Ok(()), |(name, _)| Err(unknown_parameter(&name)))
 }

@@ -1,4 +1,5 @@
-//! The OpenAPI 3.1 document, generated from the routes and from the types that they parse and serialize.
+//! The OpenAPI 3.1 document, generated from the routes and from the types that they parse and
+//! serialize.
 
 use onceward_wire::Answer;
 use schemars::generate::SchemaSettings;
@@ -43,7 +44,8 @@ fn document() -> Value {
     })
 }
 
-/// A field with a default is optional in a request and present in a response, so each direction has its own generator.
+/// A field with a default is optional in a request and present in a response, so each direction has
+/// its own generator.
 struct Writer {
     inputs: SchemaGenerator,
     outputs: SchemaGenerator,
@@ -56,11 +58,18 @@ impl Writer {
         inputs.inline_subschemas = true;
         let mut outputs = settings.for_serialize();
         outputs.definitions_path = "/components/schemas".into();
-        Self { inputs: inputs.into_generator(), outputs: outputs.into_generator() }
+        Self {
+            inputs: inputs.into_generator(),
+            outputs: outputs.into_generator(),
+        }
     }
 
     fn operation(&mut self, route: &Route) -> Value {
-        let parameters: Vec<Value> = route.parameters.iter().map(|one| self.parameter(route, one)).collect();
+        let parameters: Vec<Value> = route
+            .parameters
+            .iter()
+            .map(|one| self.parameter(route, one))
+            .collect();
         let mut operation = json!({
             "operationId": route.operation_id,
             "summary": route.summary,
@@ -93,7 +102,15 @@ impl Writer {
         body
     }
 
-    fn parameter(&mut self, route: &Route, Parameter { name, description, schema }: &Parameter) -> Value {
+    fn parameter(
+        &mut self,
+        route: &Route,
+        Parameter {
+            name,
+            description,
+            schema,
+        }: &Parameter,
+    ) -> Value {
         let is_in_path = route.path.contains(&format!("{{{name}}}"));
         let mut parameter = json!({
             "name": name,
@@ -124,8 +141,7 @@ impl Writer {
     }
 
     fn event_webhook(&mut self) -> Value {
-        let header =
-            |name| json!({"name": name, "in": "header", "required": true, "schema": {"type": "string"}});
+        let header = |name| json!({"name": name, "in": "header", "required": true, "schema": {"type": "string"}});
         let event = Content::of::<ResultEvent>(JSON, "Signed as Standard Webhooks.");
         json!({
             "operationId": "receiveEvent",
@@ -144,26 +160,43 @@ fn describe(alternatives: &[Content], generator: &mut SchemaGenerator) -> Value 
     for alternative in alternatives {
         let schema = generate(alternative.schema, generator);
         let place = &mut content[alternative.media_type]["schema"];
-        *place = if place.is_null() { schema.into() } else { json!({"anyOf": [place, schema]}) };
+        *place = if place.is_null() {
+            schema.into()
+        } else {
+            json!({"anyOf": [place, schema]})
+        };
     }
-    let descriptions: Vec<&str> = alternatives.iter().map(|alternative| alternative.description).collect();
+    let descriptions: Vec<&str> = alternatives
+        .iter()
+        .map(|alternative| alternative.description)
+        .collect();
     json!({"description": descriptions.join(" ").trim(), "content": content})
 }
 
 fn generate(schema: LazySchema, generator: &mut SchemaGenerator) -> Schema {
     let mut schema = schema(generator);
     schema.ensure_object(); // some generators of clients refuse the schema `true`
-    generator.transforms_mut().for_each(|transform| transform.transform(&mut schema));
+    generator
+        .transforms_mut()
+        .for_each(|transform| transform.transform(&mut schema));
     schema
 }
 
-/// Rewrites what OpenAPI tools handle badly: a choice of constants becomes an `enum`, a tuple becomes an array of fixed length, and
-/// rustdoc links become plain code.
+/// Rewrites what OpenAPI tools handle badly: a choice of constants becomes an `enum`, a tuple
+/// becomes an array of fixed length, and rustdoc links become plain code.
 fn simplify(schema: &mut Schema) {
-    let choices = schema.get("oneOf").and_then(Value::as_array).cloned().unwrap_or_default();
+    let choices = schema
+        .get("oneOf")
+        .and_then(Value::as_array)
+        .cloned()
+        .unwrap_or_default();
     if !choices.is_empty() && choices.iter().all(|choice| choice["const"].is_string()) {
-        let column =
-            |name: &str| choices.iter().map(|choice| choice[name].as_str().unwrap_or_default()).collect();
+        let column = |name: &str| {
+            choices
+                .iter()
+                .map(|choice| choice[name].as_str().unwrap_or_default())
+                .collect()
+        };
         schema.remove("oneOf");
         schema.insert("type".into(), "string".into());
         schema.insert("enum".into(), column("const"));

@@ -15,12 +15,17 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::new("GET /v1/opt-outs", "listOptOuts", list)
             .summary("List opt-outs, newest first")
-            .parameter::<String>("recipient", "Only this recipient's opt-outs, in any spelling.")
+            .parameter::<String>(
+                "recipient",
+                "Only this recipient's opt-outs, in any spelling.",
+            )
             .parameter::<bool>("reveal", "Do not mask recipients.")
             .parameter::<i64>("after", "`next` of the previous page.")
             .parameter::<u32>("limit", "Page size: 50 by default, and capped at 1,000.")
             .returns::<OptOutPage>(200, "A page of opt-outs."),
-        change("POST /v1/opt-outs", "addOptOuts", add).summary("Add opt-outs").body::<AddOptOuts>(),
+        change("POST /v1/opt-outs", "addOptOuts", add)
+            .summary("Add opt-outs")
+            .body::<AddOptOuts>(),
         change("POST /v1/opt-outs/remove", "removeOptOuts", remove)
             .summary("Remove the opt-outs that have exactly this scope")
             .body::<RemoveOptOuts>(),
@@ -30,7 +35,10 @@ pub(super) fn routes() -> Vec<Route> {
 fn change(endpoint: &'static str, operation_id: &'static str, handler: Handler) -> Route {
     Route::new(endpoint, operation_id, handler)
         .returns::<OptOutsChanged>(200, "The change is in effect for all recipients.")
-        .returns::<OptOutsChanged>(422, "The change is in effect except for the recipients in `bad`. Or:")
+        .returns::<OptOutsChanged>(
+            422,
+            "The change is in effect except for the recipients in `bad`. Or:",
+        )
         .refuses(404, "The destination in `covers` does not exist.")
 }
 
@@ -38,7 +46,8 @@ fn list(call: &Call<'_>) -> Result<Answer, Refusal> {
     let mut request = ListOptOuts::default();
     for (name, value) in call.head.parameters() {
         match &*name {
-            // Without its `+`, the number would be another one, and the answer a wrong "not opted out".
+            // Without its `+`, the number would be another one, and the answer a wrong "not opted
+            // out".
             "recipient" if value.starts_with(' ') => {
                 return Err(bad_parameter(&name, "starts with a space; write + as %2B"));
             }

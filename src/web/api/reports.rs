@@ -12,8 +12,10 @@ use crate::operations::Refusal;
 const SECRET: &str = "The destination's `reports.webhook_secret`.";
 
 pub(super) fn routes() -> Vec<Route> {
-    let form =
-        Content::of::<Map<String, Value>>("application/x-www-form-urlencoded", "In the vendor's format.");
+    let form = Content::of::<Map<String, Value>>(
+        "application/x-www-form-urlencoded",
+        "In the vendor's format.",
+    );
     vec![
         route("POST /v1/reports/{destination}", "postSignedReports")
             .summary("Receive delivery reports that are authenticated by a header")
@@ -36,7 +38,10 @@ fn route(endpoint: &'static str, operation_id: &'static str) -> Route {
         .without_token()
         .parameter::<String>("destination", "The destination's name.")
         .returns_text(200, "The reports are stored.")
-        .refuses(404, "The destination has no webhook, or the secret or signature is wrong.")
+        .refuses(
+            404,
+            "The destination has no webhook, or the secret or signature is wrong.",
+        )
 }
 
 fn receive(call: &Call<'_>) -> Result<Answer, Refusal> {

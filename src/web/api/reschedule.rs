@@ -28,18 +28,37 @@ struct Body {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        actions::route("POST /v1/messages/{id}/reschedule", "rescheduleMessage", reschedule)
-            .summary("Move an unsent message to another time")
-            .body::<Body>(),
+        actions::route(
+            "POST /v1/messages/{id}/reschedule",
+            "rescheduleMessage",
+            reschedule,
+        )
+        .summary("Move an unsent message to another time")
+        .body::<Body>(),
     ]
 }
 
 fn reschedule(call: &Call<'_>) -> Result<Answer, Refusal> {
-    let Body { not_before_ms, at, source, note } = call.fields()?;
+    let Body {
+        not_before_ms,
+        at,
+        source,
+        note,
+    } = call.fields()?;
     let not_before_ms = match (not_before_ms, at) {
         (Some(ms), None) => ms,
         (None, Some(text)) => future(&text, &call.operator.settings.agent.timezone)?,
-        _ => return Err(Refusal::new(Kind::BadData, "specify either not_before_ms or at")),
+        _ => {
+            return Err(Refusal::new(
+                Kind::BadData,
+                "specify either not_before_ms or at",
+            ));
+        }
     };
-    call.reply(&Reschedule { message: call.subject(), not_before_ms, source, note })
+    call.reply(&Reschedule {
+        message: call.subject(),
+        not_before_ms,
+        source,
+        note,
+    })
 }

@@ -47,7 +47,11 @@ pub(super) struct Content {
 
 impl Content {
     pub fn of<T: JsonSchema>(media_type: &'static str, description: &'static str) -> Self {
-        Self { media_type, description, schema: SchemaGenerator::subschema_for::<T> }
+        Self {
+            media_type,
+            description,
+            schema: SchemaGenerator::subschema_for::<T>,
+        }
     }
 }
 
@@ -82,7 +86,10 @@ impl Route {
     }
 
     pub fn without_token(self) -> Self {
-        Self { needs_token: false, ..self }
+        Self {
+            needs_token: false,
+            ..self
+        }
     }
 
     pub fn parameter<T: JsonSchema>(self, name: &'static str, description: &'static str) -> Self {
@@ -95,7 +102,11 @@ impl Route {
         description: &'static str,
         schema: LazySchema,
     ) -> Self {
-        self.parameters.push(Parameter { name, description, schema });
+        self.parameters.push(Parameter {
+            name,
+            description,
+            schema,
+        });
         self
     }
 

@@ -1,4 +1,5 @@
-//! Actions on the page. A GET shows a confirmation form, which posts back to the same URL, whose query selects the messages.
+//! Actions on the page. A GET shows a confirmation form, which posts back to the same URL, whose
+//! query selects the messages.
 
 use minijinja::context;
 use minijinja::value::Serde;
@@ -12,7 +13,8 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
 use crate::operations::{
-    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Request, Resend, Resume, Settle, Show,
+    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Request, Resend, Resume,
+    Settle, Show,
 };
 use crate::store::inbox::Load;
 
@@ -20,8 +22,14 @@ const OTHERS_SHOWN: u32 = 10;
 
 impl Visit<'_> {
     pub(super) fn ask(&self) -> Result<Answer, Refusal> {
-        let Some(id) = self.field("id") else { return self.ask_about_all() };
-        let show = Show { message: id.to_owned(), source: None, reveal: false };
+        let Some(id) = self.field("id") else {
+            return self.ask_about_all();
+        };
+        let show = Show {
+            message: id.to_owned(),
+            source: None,
+            reveal: false,
+        };
         let story = show.answer(self.operator, &self.login.who)?;
         let (words, path, one) = (self.words, self.head.path(), &story.message);
         // A stale page can still have the button. A dry run finds the reason.
@@ -29,30 +37,62 @@ impl Visit<'_> {
         let is_offered = |action| story.you_can.iter().any(|choice| choice.action == action);
         let plan = match path {
             "/release" | "/now" if !is_offered("release") => {
-                let action = if path == "/now" { Action::ReleaseNow } else { Action::Release };
-                Change { action, messages, dry_run: true, ..Change::default() }
-                    .apply_to_one(self.operator, who)
+                let action = if path == "/now" {
+                    Action::ReleaseNow
+                } else {
+                    Action::Release
+                };
+                Change {
+                    action,
+                    messages,
+                    dry_run: true,
+                    ..Change::default()
+                }
+                .apply_to_one(self.operator, who)
             }
             "/replace" => self.replacement(id, true)?.apply_to_one(self.operator, who),
-            "/resend" if !is_offered("resend") => {
-                Resend { messages, dry_run: true, ..Resend::default() }.apply_to_one(self.operator, who)
+            "/resend" if !is_offered("resend") => Resend {
+                messages,
+                dry_run: true,
+                ..Resend::default()
             }
+            .apply_to_one(self.operator, who),
             _ => Ok(()),
         };
         if let Err(denial) = plan {
             return self.denied(denial);
         }
         let is_overdue = path == "/replace" && self.way_to_send(id)? == Some(Action::ReleaseNow);
-        let not_before_ms = if path == "/now" || is_overdue { 0 } else { story.details.not_before_ms };
-        let free =
-            one.if_released(not_before_ms, &*self.operator.read()?, &Obstacles::now(self.operator)?)?;
-        let reason = one.reason.as_ref().map(|reason| full_stop(&words.reason(Some(reason))));
-        let what = format!("{} · {}", words.label(one), words.day_at(self.send_time(one)?));
-        let (then, back) =
-            (full_stop(&words.waits(&free, &self.overview)), self.message_url(&one.message_id));
+        let not_before_ms = if path == "/now" || is_overdue {
+            0
+        } else {
+            story.details.not_before_ms
+        };
+        let free = one.if_released(
+            not_before_ms,
+            &*self.operator.read()?,
+            &Obstacles::now(self.operator)?,
+        )?;
+        let reason = one
+            .reason
+            .as_ref()
+            .map(|reason| full_stop(&words.reason(Some(reason))));
+        let what = format!(
+            "{} · {}",
+            words.label(one),
+            words.day_at(self.send_time(one)?)
+        );
+        let (then, back) = (
+            full_stop(&words.waits(&free, &self.overview)),
+            self.message_url(&one.message_id),
+        );
         let (to, fate) = (one.recipient.as_str(), self.field("fate"));
         let sends = matches!(path, "/release" | "/now" | "/replace");
-        let conflict = if sends { self.conflict(&story, false)? } else { None };
+        let conflict = if sends {
+            self.conflict(&story, false)?
+        } else {
+            None
+        };
         Ok(self.render("one.html", context! { may_repeat => one.in_doubt && sends, others => self.other_reminders(one)?, conflict, id, path, fate, to, what, reason, then, back }))
     }
 
@@ -61,40 +101,70 @@ impl Visit<'_> {
         if self.head.path() != "/cancel" || one.batch().is_none() {
             return Ok(Vec::new());
         }
-        let Found::Taken(record) = self.operator.find(&*self.operator.read()?, &one.message_id, None)? else {
+        let Found::Taken(record) =
+            self.operator
+                .find(&*self.operator.read()?, &one.message_id, None)?
+        else {
             return Ok(Vec::new());
         };
         if record.wiped {
             return Ok(Vec::new());
         }
         let states = Action::Cancel.states().to_vec();
-        let filter = Filter { to: Some(record.message.recipient), states, ..Filter::default() };
-        let waiting = Queue { filter, after: None, limit: OTHERS_SHOWN }
-            .answer(self.operator, &self.login.who)?
-            .messages;
-        let others =
-            waiting.iter().filter(|other| other.message_id != one.message_id && other.batch().is_some());
-        Ok(others.map(|other| (self.message_url(&other.message_id), self.words.label(other))).collect())
+        let filter = Filter {
+            to: Some(record.message.recipient),
+            states,
+            ..Filter::default()
+        };
+        let waiting = Queue {
+            filter,
+            after: None,
+            limit: OTHERS_SHOWN,
+        }
+        .answer(self.operator, &self.login.who)?
+        .messages;
+        let others = waiting
+            .iter()
+            .filter(|other| other.message_id != one.message_id && other.batch().is_some());
+        Ok(others
+            .map(|other| (self.message_url(&other.message_id), self.words.label(other)))
+            .collect())
     }
 
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {
         let one = self.field("to");
         let known = self.operator.settings.destinations.iter();
         let known = known.filter(|known| one.is_none_or(|one| one == known.name));
-        let longest = known.map(|known| known.timeout.as_secs()).max().unwrap_or(0);
+        let longest = known
+            .map(|known| known.timeout.as_secs())
+            .max()
+            .unwrap_or(0);
         let load = self.load(one);
-        Ok(self.render("stop.html", context! { one, longest, sending => load.sending, waits => count(load) }))
+        Ok(self.render(
+            "stop.html",
+            context! { one, longest, sending => load.sending, waits => count(load) },
+        ))
     }
 
     pub(super) fn ask_to_start(&self) -> Result<Answer, Refusal> {
         let (one, all) = (self.field("to"), &self.overview);
         // Resuming everything does not resume a destination that has its own pause.
-        let stay = all.destinations.iter().filter(|known| one.is_none() && known.is_stopped_alone());
-        let stay: Vec<(&String, u32)> = stay.map(|known| (&known.name, count(&known.load))).collect();
+        let stay = all
+            .destinations
+            .iter()
+            .filter(|known| one.is_none() && known.is_stopped_alone());
+        let stay: Vec<(&String, u32)> = stay
+            .map(|known| (&known.name, count(&known.load)))
+            .collect();
         let waits = count(self.load(one)).saturating_sub(stay.iter().map(|(_, many)| many).sum());
         let then = one.and_then(|_| self.words.all_stopped(all)).map(full_stop);
-        let everywhere = self.operator.is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
-        Ok(self.render("start.html", context! { one, everywhere, waits, then, stay => Serde(stay) }))
+        let everywhere = self
+            .operator
+            .is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
+        Ok(self.render(
+            "start.html",
+            context! { one, everywhere, waits, then, stay => Serde(stay) },
+        ))
     }
 
     fn load(&self, one: Option<&str>) -> &Load {
@@ -107,8 +177,13 @@ impl Visit<'_> {
         if self.means_all_servers() {
             return self.switch_all_servers(true);
         }
-        let (destination, note) = (self.field("to").map(Into::into), self.field("note").map(Into::into));
-        Pause { destination, note }.answer(self.operator, &self.login.who).map(|_| redirect("/"))
+        let (destination, note) = (
+            self.field("to").map(Into::into),
+            self.field("note").map(Into::into),
+        );
+        Pause { destination, note }
+            .answer(self.operator, &self.login.who)
+            .map(|_| redirect("/"))
     }
 
     pub(super) fn start(&self) -> Result<Answer, Refusal> {
@@ -116,25 +191,43 @@ impl Visit<'_> {
             return self.switch_all_servers(false);
         }
         let destination = self.field("to").map(Into::into);
-        Resume { destination }.answer(self.operator, &self.login.who).map(|_| redirect("/"))
+        Resume { destination }
+            .answer(self.operator, &self.login.who)
+            .map(|_| redirect("/"))
     }
 
     pub(super) fn change(&self, action: Action) -> Result<Answer, Refusal> {
-        let Some(id) = self.field("id") else { return self.change_all(action) };
-        let change = Change { action, messages: vec![id.to_owned()], ..Change::default() };
-        self.go_to(change.apply_to_one(self.operator, &self.login.who), &self.message_url(id))
+        let Some(id) = self.field("id") else {
+            return self.change_all(action);
+        };
+        let change = Change {
+            action,
+            messages: vec![id.to_owned()],
+            ..Change::default()
+        };
+        self.go_to(
+            change.apply_to_one(self.operator, &self.login.who),
+            &self.message_url(id),
+        )
     }
 
     pub(super) fn replace(&self) -> Result<Answer, Refusal> {
         let id = self.field("id").unwrap_or_default();
-        let outcome = self.replacement(id, false)?.apply_to_one(self.operator, &self.login.who);
+        let outcome = self
+            .replacement(id, false)?
+            .apply_to_one(self.operator, &self.login.who);
         self.go_to(outcome, &self.message_url(id))
     }
 
     /// An overdue correction goes at once, as its question has said.
     fn replacement(&self, id: &str, dry_run: bool) -> Result<Replace, Refusal> {
         let action = self.way_to_send(id)?.unwrap_or(Action::Release);
-        Ok(Replace::new(Change { action, messages: vec![id.to_owned()], dry_run, ..Change::default() }))
+        Ok(Replace::new(Change {
+            action,
+            messages: vec![id.to_owned()],
+            dry_run,
+            ..Change::default()
+        }))
     }
 
     pub(super) fn settle(&self) -> Result<Answer, Refusal> {
@@ -152,8 +245,16 @@ impl Visit<'_> {
         };
         let id = self.field("id").unwrap_or_default();
         let (messages, note) = (vec![id.to_owned()], Some(legacy::ASKED.to_owned()));
-        let settle = Settle { messages, source: None, fate, note };
-        self.go_to(settle.apply_to_one(self.operator, &self.login.who), &self.message_url(id))
+        let settle = Settle {
+            messages,
+            source: None,
+            fate,
+            note,
+        };
+        self.go_to(
+            settle.apply_to_one(self.operator, &self.login.who),
+            &self.message_url(id),
+        )
     }
 }
 

@@ -1,4 +1,5 @@
-//! A message that reuses a key with different content. The page shows both, and offers to send this one instead.
+//! A message that reuses a key with different content. The page shows both, and offers to send this
+//! one instead.
 
 use minijinja::{Value, context};
 
@@ -14,14 +15,20 @@ use crate::operations::{Kind, Refusal, Request, Show};
 
 /// The key has no fingerprint if the original never reached this agent.
 pub(super) fn is_conflict(message: &Summary) -> bool {
-    original_key(&message.dedup_key).is_some() || message.reason_code == Some(ReasonCode::OtherContent)
+    original_key(&message.dedup_key).is_some()
+        || message.reason_code == Some(ReasonCode::OtherContent)
 }
 
 impl Visit<'_> {
-    /// The original and a warning, if this is a conflict that can still be sent. `reveal` is audited.
+    /// The original and a warning, if this is a conflict that can still be sent. `reveal` is
+    /// audited.
     pub(super) fn conflict(&self, story: &Story, reveal: bool) -> Result<Option<Value>, Refusal> {
         let message = &story.message;
-        if !is_conflict(message) || !matches!(message.status, Status::Held | Status::Parked | Status::Pending)
+        if !is_conflict(message)
+            || !matches!(
+                message.status,
+                Status::Held | Status::Parked | Status::Pending
+            )
         {
             return Ok(None);
         }
@@ -34,16 +41,29 @@ impl Visit<'_> {
     }
 
     fn original(&self, message: &Summary, reveal: bool) -> Result<Option<Story>, Refusal> {
-        let Some(key) = original_key(&message.dedup_key) else { return Ok(None) };
-        let show = Show { message: key.to_owned(), source: Some(message.source.clone()), reveal };
+        let Some(key) = original_key(&message.dedup_key) else {
+            return Ok(None);
+        };
+        let show = Show {
+            message: key.to_owned(),
+            source: Some(message.source.clone()),
+            reveal,
+        };
         match show.answer(self.operator, &self.login.who) {
             Err(refusal) if refusal.kind == Kind::NotFound => Ok(None),
             story => story.map(Some),
         }
     }
 
-    fn describe_original(&self, Story { message, details, .. }: &Story) -> Result<Value, Refusal> {
-        let (icon, state) = self.words.state(message.status, message.delivery.as_deref());
+    fn describe_original(
+        &self,
+        Story {
+            message, details, ..
+        }: &Story,
+    ) -> Result<Value, Refusal> {
+        let (icon, state) = self
+            .words
+            .state(message.status, message.delivery.as_deref());
         let payload = details.payload.as_deref().filter(|_| !details.wiped);
         let json = payload.and_then(|payload| serde_json::from_str(payload).ok());
         let final_text = details.texts.first().map(|first| first.text.as_str());
@@ -59,23 +79,25 @@ impl Visit<'_> {
         let is_undelivered =
             certain.is_some_and(|original| original.delivery.as_deref() == Some("UNDELIVERED"));
         match certain.map(|original| original.status) {
-            Some(Status::Sent) if is_undelivered => {
-                self.words.say("The original was not delivered.", "원본은 도착하지 않았습니다.")
-            }
+            Some(Status::Sent) if is_undelivered => self.words.say(
+                "The original was not delivered.",
+                "원본은 도착하지 않았습니다.",
+            ),
             Some(Status::Sent | Status::Sending) => self.words.say(
                 "The original has been sent. If you send this one too, both will have gone out.",
                 "원본은 이미 발송되었습니다. 이 메시지도 보내면 둘 다 발송됩니다.",
             ),
-            Some(Status::Pending) => self
-                .words
-                .say("If you send this one too, both will go out.", "이 메시지도 보내면 둘 다 발송됩니다."),
+            Some(Status::Pending) => self.words.say(
+                "If you send this one too, both will go out.",
+                "이 메시지도 보내면 둘 다 발송됩니다.",
+            ),
             Some(Status::Held | Status::Parked) => self.words.say(
                 "The original can still be sent, and then both will go out.",
                 "보류 중인 원본까지 보내면 둘 다 발송됩니다.",
             ),
-            Some(Status::Failed | Status::Skipped | Status::Expired | Status::Cancelled) => {
-                self.words.say("The original was not sent.", "원본은 발송되지 않았습니다.")
-            }
+            Some(Status::Failed | Status::Skipped | Status::Expired | Status::Cancelled) => self
+                .words
+                .say("The original was not sent.", "원본은 발송되지 않았습니다."),
             Some(Status::Error) | None => self.words.say(
                 "The original may have been sent. If you send this one too, both may go out.",
                 "원본이 이미 발송되었을 수 있습니다. 이 메시지도 보내면 둘 다 발송될 수 있습니다.",

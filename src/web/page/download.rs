@@ -8,11 +8,19 @@ use crate::web::downloads::MessageFile;
 
 impl Visit<'_> {
     pub(super) fn download(&self, reveal: bool) -> Result<Answer, Refusal> {
-        MessageFile { filter: self.filter(), reveal, language: self.language() }
-            .answer(self.operator, &self.login.who)
+        MessageFile {
+            filter: self.filter(),
+            reveal,
+            language: self.language(),
+        }
+        .answer(self.operator, &self.login.who)
     }
 
     pub(super) fn language(&self) -> Language {
-        if self.words.ko { Language::Ko } else { Language::En }
+        if self.words.ko {
+            Language::Ko
+        } else {
+            Language::En
+        }
     }
 }

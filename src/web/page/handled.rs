@@ -25,11 +25,17 @@ impl Visit<'_> {
     /// Unused input has no messages to list.
     fn problem_to_handle(&self) -> Option<ProblemKind> {
         let is_input = self.field("problem") == Some(ProblemKind::InputUnused.as_str());
-        is_input.then_some(ProblemKind::InputUnused).or_else(|| self.listed_problem())
+        is_input
+            .then_some(ProblemKind::InputUnused)
+            .or_else(|| self.listed_problem())
     }
 
     /// The values of `inbox.id` of the matching messages that have this problem, newest first.
-    pub(super) fn with_problem(&self, kind: ProblemKind, filter: Filter) -> Result<Vec<i64>, Refusal> {
+    pub(super) fn with_problem(
+        &self,
+        kind: ProblemKind,
+        filter: Filter,
+    ) -> Result<Vec<i64>, Refusal> {
         let reader = self.operator.read()?;
         let open = attention::open(&reader, &[kind], self.words.now_ms, COUNT_MAX)?;
         let ids = Vec::from_iter(open.iter().map(|problem| problem.id));
@@ -41,9 +47,16 @@ impl Visit<'_> {
         if !ProblemKind::TO_HANDLE.contains(&problem.kind) {
             return Ok(context! {});
         }
-        let filter = Filter { destination: problem.destination().map(Into::into), ..Filter::default() };
-        let page =
-            Page::of_ids(self.operator, &self.with_problem(problem.kind, filter)?, None, ROWS_PER_CARD)?;
+        let filter = Filter {
+            destination: problem.destination().map(Into::into),
+            ..Filter::default()
+        };
+        let page = Page::of_ids(
+            self.operator,
+            &self.with_problem(problem.kind, filter)?,
+            None,
+            ROWS_PER_CARD,
+        )?;
         let mut rows = Vec::new();
         for one in &page.messages {
             rows.push(context! {
@@ -51,38 +64,60 @@ impl Visit<'_> {
                 name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()), kind => self.words.kind(one),
             });
         }
-        let to =
-            problem.destination().map(|name| format!("&to={}", super::url_encode(name))).unwrap_or_default();
+        let to = problem
+            .destination()
+            .map(|name| format!("&to={}", super::url_encode(name)))
+            .unwrap_or_default();
         Ok(
             context! { rows, count => problem.count, query => format!("problem={}{to}", problem.kind.as_str()) },
         )
     }
 
     pub(super) fn problems_of(&self, message_id: &str) -> Result<Vec<ProblemKind>, Refusal> {
-        Ok(attention::of_message(&*self.operator.read()?, message_id, self.words.now_ms)?)
+        Ok(attention::of_message(
+            &*self.operator.read()?,
+            message_id,
+            self.words.now_ms,
+        )?)
     }
 
     pub(super) fn ask_if_handled(&self) -> Result<Answer, Refusal> {
         let (words, who) = (self.words, &self.login.who);
         // The action covers only what was wrong when the question was asked.
         let Some(id) = self.field("id") else {
-            let Some(kind) = self.problem_to_handle() else { return self.nothing() };
+            let Some(kind) = self.problem_to_handle() else {
+                return self.nothing();
+            };
             let as_of = inbox::last_change(&*self.operator.read()?)?;
-            let plan = MarkHandled { dry_run: true, ..self.all_handled(kind, as_of, words.now_ms) };
+            let plan = MarkHandled {
+                dry_run: true,
+                ..self.all_handled(kind, as_of, words.now_ms)
+            };
             let values = context! {
                 count => plan.answer(self.operator, who)?.changed, heading => words.problem_heading(kind),
                 is_call => kind == ProblemKind::ToCall, fields => vec![("as_of", as_of), ("until_ms", words.now_ms)],
             };
             return Ok(self.render("handled.html", values));
         };
-        let one = Show { message: id.to_owned(), ..Show::default() }.answer(self.operator, who)?.message;
+        let one = Show {
+            message: id.to_owned(),
+            ..Show::default()
+        }
+        .answer(self.operator, who)?
+        .message;
         let mut problems = self.problems_of(&one.message_id)?;
-        if let Some(listed) = self.listed_problem().filter(|listed| problems.contains(listed)) {
+        if let Some(listed) = self
+            .listed_problem()
+            .filter(|listed| problems.contains(listed))
+        {
             problems = vec![listed];
         }
         let Some(first) = problems.first() else {
-            let plan =
-                MarkHandled { messages: vec![one.message_id], dry_run: true, ..MarkHandled::default() };
+            let plan = MarkHandled {
+                messages: vec![one.message_id],
+                dry_run: true,
+                ..MarkHandled::default()
+            };
             return self.go_to(plan.apply_to_one(self.operator, who), &self.message_url(id));
         };
         let values = context! {
@@ -97,27 +132,59 @@ impl Visit<'_> {
     pub(super) fn mark_handled(&self) -> Result<Answer, Refusal> {
         let (who, note) = (&self.login.who, self.field("note").map(Into::into));
         if let Some(id) = self.field("id") {
-            let problems = self.lines("only").iter().filter_map(|name| ProblemKind::parse(name)).collect();
-            let request =
-                MarkHandled { messages: vec![id.to_owned()], problems, note, ..MarkHandled::default() };
-            return self.go_to(request.apply_to_one(self.operator, who), &self.after_handling(id));
+            let problems = self
+                .lines("only")
+                .iter()
+                .filter_map(|name| ProblemKind::parse(name))
+                .collect();
+            let request = MarkHandled {
+                messages: vec![id.to_owned()],
+                problems,
+                note,
+                ..MarkHandled::default()
+            };
+            return self.go_to(
+                request.apply_to_one(self.operator, who),
+                &self.after_handling(id),
+            );
         }
         let number = |name| self.field(name).and_then(|value| value.parse().ok());
-        let (Some(kind), Some(as_of), Some(until_ms)) =
-            (self.problem_to_handle(), number("as_of"), number("until_ms"))
-        else {
+        let (Some(kind), Some(as_of), Some(until_ms)) = (
+            self.problem_to_handle(),
+            number("as_of"),
+            number("until_ms"),
+        ) else {
             return Err(self.unconfirmed());
         };
-        MarkHandled { note, ..self.all_handled(kind, as_of, until_ms) }.answer(self.operator, who)?;
+        MarkHandled {
+            note,
+            ..self.all_handled(kind, as_of, until_ms)
+        }
+        .answer(self.operator, who)?;
         Ok(redirect("/"))
     }
 
     fn all_handled(&self, kind: ProblemKind, as_of: i64, until_ms: i64) -> MarkHandled {
-        let all = Some(Filter { as_of: Some(as_of), ..self.filter() }.into());
-        MarkHandled { all, problems: vec![kind], until_ms: Some(until_ms), ..MarkHandled::default() }
+        let all = Some(
+            Filter {
+                as_of: Some(as_of),
+                ..self.filter()
+            }
+            .into(),
+        );
+        MarkHandled {
+            all,
+            problems: vec![kind],
+            until_ms: Some(until_ms),
+            ..MarkHandled::default()
+        }
     }
 
     fn after_handling(&self, id: &str) -> String {
-        if self.field("home").is_some() { "/".into() } else { self.message_url(id) }
+        if self.field("home").is_some() {
+            "/".into()
+        } else {
+            self.message_url(id)
+        }
     }
 }

@@ -56,17 +56,28 @@ impl Visit<'_> {
             context! { name => one.name.as_str(), icon, state, oldest, sends => one.sends(), waiting => one.load.waiting,
                        is_stopped => one.is_stopped_alone(), balance => one.balance.as_ref().map(ToString::to_string) }
         });
-        let today = self.operator.count_today(&*self.operator.read()?, words.now_ms)?;
+        let today = self
+            .operator
+            .count_today(&*self.operator.read()?, words.now_ms)?;
         let shut = all.destinations.iter().filter(|one| {
-            matches!(one.condition(), Some(DestinationCondition::Closed | DestinationCondition::Paused))
+            matches!(
+                one.condition(),
+                Some(DestinationCondition::Closed | DestinationCondition::Paused)
+            )
         });
         let is_busy = |load: &Load| load.waiting + load.sending > 0;
         let broken = all.sources.iter().filter(|source| !source.is_ok());
-        let names = shut.clone().map(|one| &one.name).chain(broken.clone().map(|source| &source.name));
+        let names = shut
+            .clone()
+            .map(|one| &one.name)
+            .chain(broken.clone().map(|source| &source.name));
         let names: Vec<&str> = names.map(String::as_str).collect();
         let mut cards = Vec::new();
         for problem in &all.problems {
-            let (card, rows) = (Value::from(Serde(words.problem(problem))), self.card_rows(problem)?);
+            let (card, rows) = (
+                Value::from(Serde(words.problem(problem))),
+                self.card_rows(problem)?,
+            );
             cards.push(context! { messages => rows, ..card });
         }
         let is_other_warning =
@@ -95,42 +106,67 @@ impl Visit<'_> {
             return Some(full_stop(&words.problem(fault).title));
         }
         let at = words.at(all.paused_at_ms?);
-        let note = all.paused_note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();
-        Some(full_stop(&say!(words, "Since {at}{note}", "{at}부터 중지{note}")))
+        let note = all
+            .paused_note
+            .as_ref()
+            .map(|note| format!(": {note}"))
+            .unwrap_or_default();
+        Some(full_stop(&say!(
+            words,
+            "Since {at}{note}",
+            "{at}부터 중지{note}"
+        )))
     }
 
     fn causes(&self) -> Result<Vec<Cause>, Refusal> {
         let (words, mut causes) = (self.words, Vec::new());
-        // Query each state separately: after a restore, thousands of HELD messages would hide the others.
+        // Query each state separately: after a restore, thousands of HELD messages would hide the
+        // others.
         for status in states_of("needs") {
-            let filter = Filter { states: vec![status], ..Filter::default() };
-            let page =
-                Queue { filter, after: None, limit: SCAN_LIMIT }.answer(self.operator, &self.login.who)?;
+            let filter = Filter {
+                states: vec![status],
+                ..Filter::default()
+            };
+            let page = Queue {
+                filter,
+                after: None,
+                limit: SCAN_LIMIT,
+            }
+            .answer(self.operator, &self.login.who)?;
             let mut same: Vec<Cause> = Vec::new();
             for message in page.messages {
                 let mut reason = full_stop(&words.reason(message.reason.as_deref()));
                 let is_known = same.iter().any(|cause| cause.reason == reason);
                 if !is_known && same.len() >= CAUSES_MAX {
-                    reason = words.say("There are other reasons.", "기타 사유입니다.").into();
+                    reason = words
+                        .say("There are other reasons.", "기타 사유입니다.")
+                        .into();
                 }
-                let at = same.iter().position(|cause| cause.reason == reason).unwrap_or_else(|| {
-                    let (icon, state) = words.state(status, None);
-                    let (state, rows) = (state.to_lowercase(), Vec::new());
-                    same.push(Cause {
-                        status,
-                        icon,
-                        state,
-                        reason,
-                        count: 0,
-                        shown: String::new(),
-                        can_go: false,
-                        rows,
+                let at = same
+                    .iter()
+                    .position(|cause| cause.reason == reason)
+                    .unwrap_or_else(|| {
+                        let (icon, state) = words.state(status, None);
+                        let (state, rows) = (state.to_lowercase(), Vec::new());
+                        same.push(Cause {
+                            status,
+                            icon,
+                            state,
+                            reason,
+                            count: 0,
+                            shown: String::new(),
+                            can_go: false,
+                            rows,
+                        });
+                        same.len() - 1
                     });
-                    same.len() - 1
-                });
                 let cause = &mut same[at];
                 cause.count += 1;
-                cause.shown = format!("{}{}", cause.count, if page.next.is_some() { "+" } else { "" });
+                cause.shown = format!(
+                    "{}{}",
+                    cause.count,
+                    if page.next.is_some() { "+" } else { "" }
+                );
                 if cause.rows.len() < ROWS_PER_CAUSE {
                     let way = self.way_to_send(&message.message_id)?;
                     let (can_go, is_overdue) = (way.is_some(), way == Some(Action::ReleaseNow));

@@ -14,17 +14,21 @@ use crate::web::proxy;
 const WARNING_MS: i64 = 7 * 86_400_000;
 
 pub(super) fn link_code(path: &str) -> Option<&str> {
-    path.strip_prefix(LOCAL_LINK).or_else(|| path.strip_prefix(PUBLIC_LINK))
+    path.strip_prefix(LOCAL_LINK)
+        .or_else(|| path.strip_prefix(PUBLIC_LINK))
 }
 
 pub(super) fn session_cookie<'a>(operator: &Operator, head: &'a Head) -> Option<&'a str> {
     cookie(head, &cookie_name(operator, head))
 }
 
-/// Browsers share cookies between ports, and an administrator of several branches has a tunnel to each.
-/// The prefix `__Host-` keeps sibling domains and plain HTTP from setting the cookie.
+/// Browsers share cookies between ports, and an administrator of several branches has a tunnel to
+/// each. The prefix `__Host-` keeps sibling domains and plain HTTP from setting the cookie.
 fn cookie_name(operator: &Operator, head: &Head) -> String {
-    let port = head.header("Host").and_then(|host| host.rsplit_once(':')).map(|(_, port)| port);
+    let port = head
+        .header("Host")
+        .and_then(|host| host.rsplit_once(':'))
+        .map(|(_, port)| port);
     match proxy::public_url(operator, head) {
         Some(_) => format!("__Host-onceward-{}", port.unwrap_or("443")),
         None => format!("onceward-{}", port.unwrap_or("80")),
@@ -32,13 +36,23 @@ fn cookie_name(operator: &Operator, head: &Head) -> String {
 }
 
 pub(super) fn cookie_attributes(operator: &Operator, head: &Head) -> String {
-    let secure = if proxy::public_url(operator, head).is_some() { "; Secure" } else { "" };
+    let secure = if proxy::public_url(operator, head).is_some() {
+        "; Secure"
+    } else {
+        ""
+    };
     format!("Path=/; HttpOnly; SameSite=Strict{secure}")
 }
 
 fn set_session(operator: &Operator, head: &Head, value: &str, lifetime_ms: i64) -> String {
-    let (name, attributes) = (cookie_name(operator, head), cookie_attributes(operator, head));
-    format!("{name}={value}; {attributes}; Max-Age={}", lifetime_ms / 1_000)
+    let (name, attributes) = (
+        cookie_name(operator, head),
+        cookie_attributes(operator, head),
+    );
+    format!(
+        "{name}={value}; {attributes}; Max-Age={}",
+        lifetime_ms / 1_000
+    )
 }
 
 pub(super) fn open_link(
@@ -48,22 +62,32 @@ pub(super) fn open_link(
     words: &Words,
 ) -> Result<Answer, Refusal> {
     // Reading first keeps strangers from causing commits.
-    let Some(link) = operator.unused_link(code)? else { return Ok(invalid_link(words)) };
+    let Some(link) = operator.unused_link(code)? else {
+        return Ok(invalid_link(words));
+    };
     if !is_deliberate(operator, head) {
         let values = context! { step => "in", login => describe(&link, words) };
         return Ok(html(200, render("login.html", words, values)));
     }
-    let Some(cookie) = operator.open_link(code)? else { return Ok(invalid_link(words)) };
-    // Not a redirect: if the navigation began on another site, the browser would withhold the cookie.
+    let Some(cookie) = operator.open_link(code)? else {
+        return Ok(invalid_link(words));
+    };
+    // Not a redirect: if the navigation began on another site, the browser would withhold the
+    // cookie.
     let page = html(200, render("welcome.html", words, context! {}));
-    Ok(page.header("Set-Cookie", &set_session(operator, head, &cookie, lifetime_ms(code))))
+    Ok(page.header(
+        "Set-Cookie",
+        &set_session(operator, head, &cookie, lifetime_ms(code)),
+    ))
 }
 
 /// Whether this request may use up the link. Scripts rely on a plain GET of a loopback link.
 fn is_deliberate(operator: &Operator, head: &Head) -> bool {
-    let is_local = head.path().starts_with(LOCAL_LINK) && proxy::public_url(operator, head).is_none();
-    let is_prefetch =
-        ["Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"].iter().any(|name| head.header(name).is_some());
+    let is_local =
+        head.path().starts_with(LOCAL_LINK) && proxy::public_url(operator, head).is_none();
+    let is_prefetch = ["Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"]
+        .iter()
+        .any(|name| head.header(name).is_some());
     match head.method.as_str() {
         "POST" => is_same_origin(operator, head),
         "GET" => is_local && !is_prefetch,
@@ -72,12 +96,22 @@ fn is_deliberate(operator: &Operator, head: &Head) -> bool {
 }
 
 fn invalid_link(words: &Words) -> Answer {
-    let title = words.say("This link is used or has expired.", "이미 사용했거나 만료된 링크입니다.");
+    let title = words.say(
+        "This link is used or has expired.",
+        "이미 사용했거나 만료된 링크입니다.",
+    );
     let text = words.say(
         "A link works once, within 10 minutes. If you have not used it, tell your administrator and ask for a new one.",
         "링크는 10분 안에 한 번만 쓸 수 있습니다. 사용한 적이 없다면 서버 담당자에게 알리고 새 링크를 받아 주세요.",
     );
-    html(401, render("said.html", words, context! { title, text, offers_home => true }))
+    html(
+        401,
+        render(
+            "said.html",
+            words,
+            context! { title, text, offers_home => true },
+        ),
+    )
 }
 
 pub(super) fn required(words: &Words) -> Answer {
@@ -86,21 +120,39 @@ pub(super) fn required(words: &Words) -> Answer {
         "Your sign-in may have ended. Ask your administrator for a new link: `onceward page` on the server prints one, and `onceward page --send-lists` one that can also send. Each link works once.",
         "로그인이 만료되었을 수 있습니다. 서버 담당자에게 새 링크를 요청해 주세요. 서버에서 `onceward page`로 만들며, 메시지도 보내려면 `onceward page --send-lists`로 만들어야 합니다. 링크는 한 번만 쓸 수 있습니다.",
     );
-    // A browser that followed a link from another site has withheld its cookie, and sends it on the next click.
-    html(401, render("said.html", words, context! { title, text, offers_home => true }))
+    // A browser that followed a link from another site has withheld its cookie, and sends it on the
+    // next click.
+    html(
+        401,
+        render(
+            "said.html",
+            words,
+            context! { title, text, offers_home => true },
+        ),
+    )
 }
 
 fn describe(login: &StoredLogin, words: &Words) -> Value {
     let rights = match (login.may_act, login.may_send_lists) {
         (false, _) => words.say("Can only view", "조회만 가능"),
         (true, false) => words.say("Can view and make changes", "조회, 변경 가능"),
-        (true, true) => words.say("Can view, make changes and send to a list", "조회, 변경, 명단 발송 가능"),
+        (true, true) => words.say(
+            "Can view, make changes and send to a list",
+            "조회, 변경, 명단 발송 가능",
+        ),
     };
     let state = if login.is_link {
         let at = words.at(login.expires_at_ms);
-        say!(words, "Unused link, valid until {at}", "사용 전 링크, {at}까지 유효")
+        say!(
+            words,
+            "Unused link, valid until {at}",
+            "사용 전 링크, {at}까지 유효"
+        )
     } else {
-        let at = words.time(login.expires_at_ms, words.say("%-d %b %Y %H:%M", "%Y년 %-m월 %-d일 %H:%M"));
+        let at = words.time(
+            login.expires_at_ms,
+            words.say("%-d %b %Y %H:%M", "%Y년 %-m월 %-d일 %H:%M"),
+        );
         say!(words, "Signed in until {at}", "{at}까지 로그인 유지")
     };
     context! { id => login.id.as_str(), who => words.person(&login.who), rights, state }
@@ -120,7 +172,10 @@ impl Visit<'_> {
     }
 
     pub(super) fn ask_to_log_out(&self) -> Result<Answer, Refusal> {
-        Ok(self.render("login.html", context! { step => "out", login => describe(&self.login, self.words) }))
+        Ok(self.render(
+            "login.html",
+            context! { step => "out", login => describe(&self.login, self.words) },
+        ))
     }
 
     pub(super) fn log_out(&self) -> Result<Answer, Refusal> {
@@ -135,14 +190,27 @@ impl Visit<'_> {
     }
 
     pub(super) fn logins(&self) -> Result<Answer, Refusal> {
-        let logins: Vec<Value> = self.all_logins()?.iter().map(|login| describe(login, self.words)).collect();
-        Ok(self.render("logins.html", context! { logins, own => self.login.id.as_str() }))
+        let logins: Vec<Value> = self
+            .all_logins()?
+            .iter()
+            .map(|login| describe(login, self.words))
+            .collect();
+        Ok(self.render(
+            "logins.html",
+            context! { logins, own => self.login.id.as_str() },
+        ))
     }
 
     pub(super) fn ask_to_revoke(&self) -> Result<Answer, Refusal> {
-        match self.all_logins()?.iter().find(|login| Some(login.id.as_str()) == self.field("login")) {
-            Some(login) => Ok(self
-                .render("login.html", context! { step => "revoke", login => describe(login, self.words) })),
+        match self
+            .all_logins()?
+            .iter()
+            .find(|login| Some(login.id.as_str()) == self.field("login"))
+        {
+            Some(login) => Ok(self.render(
+                "login.html",
+                context! { step => "revoke", login => describe(login, self.words) },
+            )),
             None => Ok(redirect("/logins")),
         }
     }

@@ -1,4 +1,5 @@
-//! Bulk actions on a list. The confirmation counts the messages, and the action covers only those, in steps that report progress.
+//! Bulk actions on a list. The confirmation counts the messages, and the action covers only those,
+//! in steps that report progress.
 
 use std::collections::BTreeSet;
 
@@ -23,8 +24,13 @@ impl Visit<'_> {
             _ => Action::Hold,
         };
         let (all, who) = (Some(self.held_filter(action)?), &self.login.who);
-        let counted =
-            Change { action, all, dry_run: true, ..Change::default() }.answer(self.operator, who)?;
+        let counted = Change {
+            action,
+            all,
+            dry_run: true,
+            ..Change::default()
+        }
+        .answer(self.operator, who)?;
         let Changed {
             changed: count,
             left,
@@ -36,40 +42,80 @@ impl Visit<'_> {
             passed_over,
             ..
         } = counted;
-        let first = Queue { filter: self.held_filter(action)?, after: None, limit: STEP }
-            .answer(self.operator, who)?;
-        let kinds: BTreeSet<&str> = first.messages.iter().map(|one| self.words.kind(one)).collect();
+        let first = Queue {
+            filter: self.held_filter(action)?,
+            after: None,
+            limit: STEP,
+        }
+        .answer(self.operator, who)?;
+        let kinds: BTreeSet<&str> = first
+            .messages
+            .iter()
+            .map(|one| self.words.kind(one))
+            .collect();
         let more = if kinds.len() > 3 { ", ..." } else { "" };
         let kinds = kinds.into_iter().take(3).collect::<Vec<_>>().join(", ") + more;
         let then = self.words.all_stopped(&self.overview).map(full_stop);
         let cancels = action == Action::Cancel;
-        let (fields, back) = ([("as_of", as_of.unwrap_or(0)), ("of", count.into())], self.list_url());
+        let (fields, back) = (
+            [("as_of", as_of.unwrap_or(0)), ("of", count.into())],
+            self.list_url(),
+        );
         let values = context! { count, cancels, left => left - passed_over, passed_over, still_held, oldest_days, kinds, then, back, fields => fields.to_vec() };
-        Ok(self
-            .render("many.html", context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values }))
+        Ok(self.render(
+            "many.html",
+            context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values },
+        ))
     }
 
     /// Applies one step, and shows the progress.
     pub(super) fn change_all(&self, action: Action) -> Result<Answer, Refusal> {
         let number = |name: &str| self.field(name).and_then(|value| value.parse::<i64>().ok());
-        let Some(as_of) = number("as_of") else { return Err(self.unconfirmed()) };
+        let Some(as_of) = number("as_of") else {
+            return Err(self.unconfirmed());
+        };
         let who = &self.login.who;
-        let filter = Filter { as_of: Some(as_of), ..self.held_filter(action)? };
-        let page = Queue { filter, after: number("after"), limit: STEP }.answer(self.operator, who)?;
-        let messages: Vec<String> =
-            page.messages.into_iter().filter(|one| one.agent.is_none()).map(|one| one.message_id).collect();
+        let filter = Filter {
+            as_of: Some(as_of),
+            ..self.held_filter(action)?
+        };
+        let page = Queue {
+            filter,
+            after: number("after"),
+            limit: STEP,
+        }
+        .answer(self.operator, who)?;
+        let messages: Vec<String> = page
+            .messages
+            .into_iter()
+            .filter(|one| one.agent.is_none())
+            .map(|one| one.message_id)
+            .collect();
         let step = match messages.is_empty() {
             true => Changed::default(),
-            false => {
-                Change { action, messages, ..Change::default() }.run(self.operator, who, Lift::InBulk)?
+            false => Change {
+                action,
+                messages,
+                ..Change::default()
             }
+            .run(self.operator, who, Lift::InBulk)?,
         };
         let done = number("done").unwrap_or(0) + i64::from(step.changed);
         let left = number("left").unwrap_or(0) + i64::from(step.left + step.still_held);
         let of = number("of").unwrap_or(done).max(done);
         let (goes_on, after) = (page.next.is_some(), page.next.unwrap_or(0));
-        let fields = [("as_of", as_of), ("of", of), ("done", done), ("left", left), ("after", after)];
-        let back = if left > 0 { self.list_url() } else { "/".into() };
+        let fields = [
+            ("as_of", as_of),
+            ("of", of),
+            ("done", done),
+            ("left", left),
+            ("after", after),
+        ];
+        let back = if left > 0 {
+            self.list_url()
+        } else {
+            "/".into()
+        };
         let values = context! { cancels => action == Action::Cancel, goes_on, done, left, of, back, fields => fields.to_vec() };
         Ok(self.render("step.html", values))
     }
@@ -77,7 +123,9 @@ impl Visit<'_> {
     /// The list's filter, narrowed to HELD and PARKED.
     fn held_filter(&self, action: Action) -> Result<Filter, Refusal> {
         let mut filter = self.filter();
-        filter.states.retain(|status| matches!(status, Status::Held | Status::Parked));
+        filter
+            .states
+            .retain(|status| matches!(status, Status::Held | Status::Parked));
         match filter.states.is_empty() || !matches!(action, Action::Release | Action::Cancel) {
             true => Err(self.unconfirmed()),
             false => Ok(filter),

@@ -1,6 +1,8 @@
-//! The web page for shop staff, rendered from the templates beside this file. JavaScript is optional, and refreshes marked regions.
+//! The web page for shop staff, rendered from the templates beside this file. JavaScript is
+//! optional, and refreshes marked regions.
 //!
-//! Users log in with a link from `onceward page`. Every change is a same-origin form with a CSRF token.
+//! Users log in with a link from `onceward page`. Every change is a same-origin form with a CSRF
+//! token.
 
 mod act;
 mod all_servers;
@@ -63,34 +65,114 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/", |visit| visit.home(), |visit| visit.nothing()),
     ("/list", |visit| visit.list(), |visit| visit.nothing()),
     ("/report", |visit| visit.report(), |visit| visit.nothing()),
-    ("/reconcile", |visit| visit.reconcile_form(), |visit| visit.reconcile()),
+    (
+        "/reconcile",
+        |visit| visit.reconcile_form(),
+        |visit| visit.reconcile(),
+    ),
     ("/erase", |visit| visit.erase_form(), |visit| visit.erase()),
-    ("/opt-outs", |visit| visit.opt_outs(), |visit| visit.nothing()),
-    ("/opt-outs/add", |visit| visit.opt_out_form(false), |visit| visit.add_opt_out()),
-    ("/opt-outs/import", |visit| visit.opt_out_form(true), |visit| visit.import_opt_outs()),
-    ("/download", |visit| visit.download(false), |visit| visit.download(true)),
-    ("/send", |visit| visit.ask_for_list(), |visit| visit.send_list()),
-    ("/compose", |visit| visit.ask_for_message(), |visit| visit.send_message()),
-    ("/batches", |visit| visit.batches(), |visit| visit.change_batch()),
-    ("/message", |visit| visit.story(false), |visit| visit.story(true)),
+    (
+        "/opt-outs",
+        |visit| visit.opt_outs(),
+        |visit| visit.nothing(),
+    ),
+    (
+        "/opt-outs/add",
+        |visit| visit.opt_out_form(false),
+        |visit| visit.add_opt_out(),
+    ),
+    (
+        "/opt-outs/import",
+        |visit| visit.opt_out_form(true),
+        |visit| visit.import_opt_outs(),
+    ),
+    (
+        "/download",
+        |visit| visit.download(false),
+        |visit| visit.download(true),
+    ),
+    (
+        "/send",
+        |visit| visit.ask_for_list(),
+        |visit| visit.send_list(),
+    ),
+    (
+        "/compose",
+        |visit| visit.ask_for_message(),
+        |visit| visit.send_message(),
+    ),
+    (
+        "/batches",
+        |visit| visit.batches(),
+        |visit| visit.change_batch(),
+    ),
+    (
+        "/message",
+        |visit| visit.story(false),
+        |visit| visit.story(true),
+    ),
     ("/settle", |visit| visit.ask(), |visit| visit.settle()),
     ("/logins", |visit| visit.logins(), |visit| visit.nothing()),
-    ("/revoke", |visit| visit.ask_to_revoke(), |visit| visit.revoke()),
-    ("/logout", |visit| visit.ask_to_log_out(), |visit| visit.log_out()),
+    (
+        "/revoke",
+        |visit| visit.ask_to_revoke(),
+        |visit| visit.revoke(),
+    ),
+    (
+        "/logout",
+        |visit| visit.ask_to_log_out(),
+        |visit| visit.log_out(),
+    ),
     ("/stop", |visit| visit.ask_to_stop(), |visit| visit.stop()),
-    ("/start", |visit| visit.ask_to_start(), |visit| visit.start()),
-    ("/hold", |visit| visit.ask(), |visit| visit.change(Action::Hold)),
-    ("/release", |visit| visit.ask(), |visit| visit.change(Action::Release)),
+    (
+        "/start",
+        |visit| visit.ask_to_start(),
+        |visit| visit.start(),
+    ),
+    (
+        "/hold",
+        |visit| visit.ask(),
+        |visit| visit.change(Action::Hold),
+    ),
+    (
+        "/release",
+        |visit| visit.ask(),
+        |visit| visit.change(Action::Release),
+    ),
     ("/replace", |visit| visit.ask(), |visit| visit.replace()),
-    ("/resend", |visit| visit.ask_to_resend(), |visit| visit.resend()),
-    ("/handled", |visit| visit.ask_if_handled(), |visit| visit.mark_handled()),
-    ("/now", |visit| visit.ask(), |visit| visit.change(Action::ReleaseNow)),
-    ("/cancel", |visit| visit.ask(), |visit| visit.change(Action::Cancel)),
-    ("/reschedule", |visit| visit.reschedule_form(None), |visit| visit.reschedule()),
+    (
+        "/resend",
+        |visit| visit.ask_to_resend(),
+        |visit| visit.resend(),
+    ),
+    (
+        "/handled",
+        |visit| visit.ask_if_handled(),
+        |visit| visit.mark_handled(),
+    ),
+    (
+        "/now",
+        |visit| visit.ask(),
+        |visit| visit.change(Action::ReleaseNow),
+    ),
+    (
+        "/cancel",
+        |visit| visit.ask(),
+        |visit| visit.change(Action::Cancel),
+    ),
+    (
+        "/reschedule",
+        |visit| visit.reschedule_form(None),
+        |visit| visit.reschedule(),
+    ),
 ];
 
 pub fn is_at(path: &str) -> bool {
-    PAGES.iter().map(|page| page.0).chain(STATIC_FILES.map(|file| file.0)).any(|known| known == path)
+    PAGES
+        .iter()
+        .map(|page| page.0)
+        .chain(STATIC_FILES.map(|file| file.0))
+        .any(|known| known == path)
         || login::link_code(path).is_some()
 }
 
@@ -108,13 +190,19 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
 
 fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
     let zone = operator.settings.agent.timezone.clone();
-    let words = Words { ko: speaks_korean(head), zone, now_ms: clock::wall_ms() };
-    let answer = match (login::link_code(head.path()), login::session_cookie(operator, head)) {
+    let words = Words {
+        ko: speaks_korean(head),
+        zone,
+        now_ms: clock::wall_ms(),
+    };
+    let answer = match (
+        login::link_code(head.path()),
+        login::session_cookie(operator, head),
+    ) {
         (Some(code), _) => login::open_link(operator, head, code, &words),
         (None, Some(cookie)) => match operator.session(cookie) {
-            Ok(Some(login)) => {
-                Visit::new(operator, head, body, &words, login, cookie).and_then(|visit| visit.answer())
-            }
+            Ok(Some(login)) => Visit::new(operator, head, body, &words, login, cookie)
+                .and_then(|visit| visit.answer()),
             Ok(None) => Ok(login::required(&words)),
             Err(refusal) => Err(refusal),
         },
@@ -132,7 +220,10 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
     match head.parameter("lang") {
         Some(lang) if lang == "ko" || lang == "en" => {
             let attributes = login::cookie_attributes(operator, head);
-            answer.header("Set-Cookie", &format!("lang={lang}; {attributes}; Max-Age=31536000"))
+            answer.header(
+                "Set-Cookie",
+                &format!("lang={lang}; {attributes}; Max-Age=31536000"),
+            )
         }
         _ => answer,
     }
@@ -140,32 +231,48 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
 
 /// The language switch overrides `Accept-Language`.
 fn speaks_korean(head: &Head) -> bool {
-    let chosen = head.parameter("lang").or_else(|| cookie(head, "lang").map(Into::into));
+    let chosen = head
+        .parameter("lang")
+        .or_else(|| cookie(head, "lang").map(Into::into));
     let korean = |languages: &str| {
         let first = |mark| languages.find(mark).unwrap_or(usize::MAX);
         first("ko") < first("en")
     };
-    chosen.map_or_else(|| head.header("Accept-Language").is_some_and(korean), |chosen| chosen == "ko")
+    chosen.map_or_else(
+        || head.header("Accept-Language").is_some_and(korean),
+        |chosen| chosen == "ko",
+    )
 }
 
 fn cookie<'a>(head: &'a Head, name: &str) -> Option<&'a str> {
-    let mut cookies = head.header("Cookie")?.split(';').filter_map(|cookie| cookie.trim().split_once('='));
-    cookies.find(|(found, _)| *found == name).map(|(_, value)| value)
+    let mut cookies = head
+        .header("Cookie")?
+        .split(';')
+        .filter_map(|cookie| cookie.trim().split_once('='));
+    cookies
+        .find(|(found, _)| *found == name)
+        .map(|(_, value)| value)
 }
 
 /// A page with a single notice, which needs neither a login nor the agent's status.
 fn alone(words: &Words, status: u16, title: &str, text: &str, back: Option<&str>) -> Answer {
-    html(status, render("said.html", words, context! { title, text, back }))
+    html(
+        status,
+        render("said.html", words, context! { title, text, back }),
+    )
 }
 
 /// The path of the referring page, if it has our origin.
 fn came_from<'a>(operator: &Operator, head: &'a Head) -> Option<&'a str> {
-    let path = head.header("Referer")?.strip_prefix(&proxy::origin(operator, head))?;
+    let path = head
+        .header("Referer")?
+        .strip_prefix(&proxy::origin(operator, head))?;
     (path.starts_with('/') && !path.starts_with("//")).then_some(path)
 }
 
 fn is_same_origin(operator: &Operator, head: &Head) -> bool {
-    head.header("Origin").is_none_or(|origin| origin == proxy::origin(operator, head))
+    head.header("Origin")
+        .is_none_or(|origin| origin == proxy::origin(operator, head))
 }
 
 fn html(status: u16, text: String) -> Answer {
@@ -195,11 +302,24 @@ impl<'a> Visit<'a> {
         login: StoredLogin,
         cookie: &str,
     ) -> Result<Self, Refusal> {
-        let fields = upload::form(head, body).into_iter().chain(head.parameters());
-        let fields = fields.map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
+        let fields = upload::form(head, body)
+            .into_iter()
+            .chain(head.parameters());
+        let fields = fields
+            .map(|(name, value)| (name.into_owned(), value.into_owned()))
+            .collect();
         let token = digest_of(&format!("form {cookie}"));
         let overview = GetStatus::default().answer(operator, &login.who)?;
-        Ok(Self { operator, head, body, fields, words, login, token, overview })
+        Ok(Self {
+            operator,
+            head,
+            body,
+            fields,
+            words,
+            login,
+            token,
+            overview,
+        })
     }
 
     fn field(&self, name: &str) -> Option<&str> {
@@ -209,16 +329,27 @@ impl<'a> Visit<'a> {
 
     /// The lines of a field that takes a list, however often it is given.
     fn lines(&self, name: &str) -> Vec<String> {
-        let values =
-            self.fields.iter().filter(|(known, _)| known == name).flat_map(|(_, value)| value.lines());
-        values.map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect()
+        let values = self
+            .fields
+            .iter()
+            .filter(|(known, _)| known == name)
+            .flat_map(|(_, value)| value.lines());
+        values
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+            .map(str::to_owned)
+            .collect()
     }
 
     fn remark(&self, Remark { code, text, korean }: &Remark) -> String {
         match self.words.ko {
             false => sentence(text),
             true if korean.is_empty() => {
-                format!("{}.", self.words.explain(Reason::parse(&format!("{code}: {text}"))))
+                format!(
+                    "{}.",
+                    self.words
+                        .explain(Reason::parse(&format!("{code}: {text}")))
+                )
             }
             true => format!("{korean}."),
         }
@@ -237,17 +368,27 @@ impl<'a> Visit<'a> {
     }
 
     fn nothing(&self) -> Result<Answer, Refusal> {
-        Ok(self.refused(Kind::NotFound, self.words.say("There is no such page.", "없는 페이지입니다.")))
+        Ok(self.refused(
+            Kind::NotFound,
+            self.words
+                .say("There is no such page.", "없는 페이지입니다."),
+        ))
     }
 
     /// Checks the origin, the CSRF token and the login's rights.
     fn check_form(&self) -> Result<(), Refusal> {
         if !is_same_origin(self.operator, self.head) || self.field("token") != Some(&self.token) {
-            let text =
-                self.words.say("Reload the page and try again.", "페이지를 새로 열고 다시 시도해 주세요.");
+            let text = self.words.say(
+                "Reload the page and try again.",
+                "페이지를 새로 열고 다시 시도해 주세요.",
+            );
             return Err(Refusal::new(Kind::NotPermitted, text));
         }
-        if self.head.path() == "/logout" { Ok(()) } else { self.require_changes() }
+        if self.head.path() == "/logout" {
+            Ok(())
+        } else {
+            self.require_changes()
+        }
     }
 
     fn require_changes(&self) -> Result<(), Refusal> {
@@ -256,7 +397,8 @@ impl<'a> Visit<'a> {
         }
         Err(Refusal::new(
             Kind::NotPermitted,
-            self.words.say("You have view-only access.", "조회 권한만 있습니다."),
+            self.words
+                .say("You have view-only access.", "조회 권한만 있습니다."),
         ))
     }
 
@@ -275,7 +417,9 @@ impl<'a> Visit<'a> {
     fn render(&self, template: &str, values: Value) -> Answer {
         let path = self.head.path();
         let query = self.head.parameters().filter(|(name, _)| name != "lang");
-        let query: String = query.map(|(name, value)| format!("{name}={}&", url_encode(&value))).collect();
+        let query: String = query
+            .map(|(name, value)| format!("{name}={}&", url_encode(&value)))
+            .collect();
         let page = context! {
             all => Serde(&self.overview),
             shared => self.operator.shared(),
@@ -304,7 +448,8 @@ impl<'a> Visit<'a> {
         format!("/message?{}", self.meant(id, self.shown()))
     }
 
-    /// The query for a message, or for a list if `id` is empty. It keeps the list's filters for the back link.
+    /// The query for a message, or for a list if `id` is empty. It keeps the list's filters for the
+    /// back link.
     fn meant(&self, id: &str, show: &str) -> String {
         let given = |name| self.field(name).unwrap_or_default();
         let parts = [
@@ -316,7 +461,9 @@ impl<'a> Visit<'a> {
             ("show", show),
         ];
         let parts = parts.into_iter().filter(|(_, value)| !value.is_empty());
-        let parts: Vec<_> = parts.map(|(name, value)| format!("{name}={}", url_encode(value))).collect();
+        let parts: Vec<_> = parts
+            .map(|(name, value)| format!("{name}={}", url_encode(value)))
+            .collect();
         parts.join("&")
     }
 }
@@ -332,9 +479,18 @@ fn url_encode(value: &str) -> String {
 
 fn display_host_name() -> String {
     let info = std::fs::read_to_string("/etc/machine-info").unwrap_or_default();
-    let pretty = info.lines().find_map(|line| line.strip_prefix("PRETTY_HOSTNAME="));
-    let pretty = pretty.map(|name| name.trim_matches(['"', '\'']).to_owned()).filter(|name| !name.is_empty());
-    pretty.unwrap_or_else(|| rustix::system::uname().nodename().to_string_lossy().into_owned())
+    let pretty = info
+        .lines()
+        .find_map(|line| line.strip_prefix("PRETTY_HOSTNAME="));
+    let pretty = pretty
+        .map(|name| name.trim_matches(['"', '\'']).to_owned())
+        .filter(|name| !name.is_empty());
+    pretty.unwrap_or_else(|| {
+        rustix::system::uname()
+            .nodename()
+            .to_string_lossy()
+            .into_owned()
+    })
 }
 
 fn render(template: &str, words: &Words, values: Value) -> String {
@@ -357,8 +513,14 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("reconcile.html", include_str!("office/reconcile.html")),
             ("erase.html", include_str!("office/erase.html")),
             ("opt_outs.html", include_str!("office/opt_outs.html")),
-            ("opt_out_form.html", include_str!("office/opt_out_form.html")),
-            ("opt_outs_added.html", include_str!("office/opt_outs_added.html")),
+            (
+                "opt_out_form.html",
+                include_str!("office/opt_out_form.html"),
+            ),
+            (
+                "opt_outs_added.html",
+                include_str!("office/opt_outs_added.html"),
+            ),
             ("download.html", include_str!("download.html")),
             ("lists/batch.html", include_str!("lists/batch.html")),
             ("lists/batches.html", include_str!("lists/batches.html")),
@@ -369,8 +531,14 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("lists/change.html", include_str!("lists/change.html")),
             ("lists/changes.html", include_str!("lists/changes.html")),
             ("lists/compose.html", include_str!("lists/compose.html")),
-            ("lists/compose_preview.html", include_str!("lists/compose_preview.html")),
-            ("lists/destination.html", include_str!("lists/destination.html")),
+            (
+                "lists/compose_preview.html",
+                include_str!("lists/compose_preview.html"),
+            ),
+            (
+                "lists/destination.html",
+                include_str!("lists/destination.html"),
+            ),
             ("lists/file.html", include_str!("lists/file.html")),
             ("lists/table.html", include_str!("lists/table.html")),
             ("lists/text.html", include_str!("lists/text.html")),
@@ -397,8 +565,12 @@ fn render(template: &str, words: &Words, values: Value) -> String {
                 if words_of(state).ko { korean } else { english }
             },
         );
-        all.add_function("at", |state: &State<'_, '_>, ms: i64| words_of(state).at(ms));
-        all.add_function("appointment", |state: &State<'_, '_>, at: &str| words_of(state).appointment(at));
+        all.add_function("at", |state: &State<'_, '_>, ms: i64| {
+            words_of(state).at(ms)
+        });
+        all.add_function("appointment", |state: &State<'_, '_>, at: &str| {
+            words_of(state).appointment(at)
+        });
         all.add_function("now", |state: &State<'_, '_>, form: &str| {
             let words = words_of(state);
             words.time(words.now_ms, form)
@@ -407,10 +579,16 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             let words = words_of(state);
             words.span(words.now_ms - since_ms)
         });
-        all.add_function("icon", |name: &str| Value::from_safe_string(icons::svg(name)));
+        all.add_function("icon", |name: &str| {
+            Value::from_safe_string(icons::svg(name))
+        });
         all.add_function("fact", |sign: &str, text: &str, detail: Option<&str>| {
             let detail = detail.map(|detail| format!("<small>{}</small>", HtmlEscape(detail)));
-            let (sign, text, detail) = (icons::svg(sign), HtmlEscape(text), detail.unwrap_or_default());
+            let (sign, text, detail) = (
+                icons::svg(sign),
+                HtmlEscape(text),
+                detail.unwrap_or_default(),
+            );
             Value::from_safe_string(format!("<li>{sign}<div>{text}{detail}</div></li>"))
         });
         // Lets a long name wrap after an underscore.
@@ -421,14 +599,21 @@ fn render(template: &str, words: &Words, values: Value) -> String {
         all
     });
     let values = context! { words => Value::from_object(words.clone()), ..values };
-    let page = templates.get_template(template).and_then(|page| page.render(values));
+    let page = templates
+        .get_template(template)
+        .and_then(|page| page.render(values));
     page.unwrap_or_else(|error| {
-        log::error!("cannot render the template {template}: error in line {}", error.line().unwrap_or(0));
+        log::error!(
+            "cannot render the template {template}: error in line {}",
+            error.line().unwrap_or(0)
+        );
         String::new()
     })
 }
 
 fn words_of(state: &State<'_, '_>) -> Arc<Words> {
-    let words = state.lookup("words").and_then(|words| words.downcast_object());
+    let words = state
+        .lookup("words")
+        .and_then(|words| words.downcast_object());
     words.expect("`render` puts them there")
 }

@@ -16,24 +16,40 @@ const EXAMINED_MAX: u32 = 200;
 impl Visit<'_> {
     pub(super) fn way_to_send(&self, id: &str) -> Result<Option<Action>, Refusal> {
         let found = self.operator.find(&*self.operator.read()?, id, None)?;
-        Ok(if let Found::Taken(record) = found { way_to_send(&record, self.operator) } else { None })
+        Ok(if let Found::Taken(record) = found {
+            way_to_send(&record, self.operator)
+        } else {
+            None
+        })
     }
 
     pub(super) fn can_release_some(&self, mut filter: Filter) -> Result<bool, Refusal> {
         if filter.states.is_empty() {
             filter.states = Action::Release.states().to_vec();
         }
-        self.any(filter, |record| way_to_send(record, self.operator) == Some(Action::Release))
+        self.any(filter, |record| {
+            way_to_send(record, self.operator) == Some(Action::Release)
+        })
     }
 
     pub(super) fn can_resend_some(&self, filter: &Filter) -> Result<bool, Refusal> {
         let can = |record: &Record| {
-            self.operator.read().is_ok_and(|reader| is_possible_in_bulk(record, self.operator, &reader))
+            self.operator
+                .read()
+                .is_ok_and(|reader| is_possible_in_bulk(record, self.operator, &reader))
         };
-        let failed = Filter { states: vec![Status::Failed], ..filter.clone() };
-        let undelivered = Filter { undelivered: true, ..filter.clone() };
-        let has_failed =
-            !filter.undelivered && filter.states().is_none_or(|states| states.contains(&Status::Failed));
+        let failed = Filter {
+            states: vec![Status::Failed],
+            ..filter.clone()
+        };
+        let undelivered = Filter {
+            undelivered: true,
+            ..filter.clone()
+        };
+        let has_failed = !filter.undelivered
+            && filter
+                .states()
+                .is_none_or(|states| states.contains(&Status::Failed));
         Ok(has_failed && self.any(failed, can)? || self.any(undelivered, can)?)
     }
 
@@ -41,8 +57,12 @@ impl Visit<'_> {
         let (region, reader) = (self.operator.settings.agent.region, self.operator.read()?);
         let found = Selection::from(filter).find_in(region, &reader, i64::MAX, READ_MAX)?;
         drop(reader);
-        let is_current =
-            |record: &&Record| record.message.expires_at_ms.is_none_or(|ms| ms > self.words.now_ms);
+        let is_current = |record: &&Record| {
+            record
+                .message
+                .expires_at_ms
+                .is_none_or(|ms| ms > self.words.now_ms)
+        };
         let mut examined = 0;
         for ids in found.ids.chunks(100) {
             let records = inbox::records(&*self.operator.read()?, ids)?;

@@ -1,4 +1,5 @@
-//! Explains problems to shop staff, in English and Korean. The text is chosen by the kind, because a problem's own is for administrators.
+//! Explains problems to shop staff, in English and Korean. The text is chosen by the kind, because
+//! a problem's own is for administrators.
 
 use serde::Serialize;
 
@@ -35,17 +36,28 @@ impl Words {
     pub(super) fn problem(&self, problem: &Problem) -> Card {
         use ProblemKind::*;
         let (name, count) = (&problem.subject, problem.count.unwrap_or(0));
-        let cause =
-            problem.reason_code.map(|code| full_stop(self.reason_code(code)) + " ").unwrap_or_default();
+        let cause = problem
+            .reason_code
+            .map(|code| full_stop(self.reason_code(code)) + " ")
+            .unwrap_or_default();
         let fallback = problem.fallback.as_deref().unwrap_or_default();
-        let tell = self.say("Contact your administrator.", "서버 담당자에게 알려 주세요.");
+        let tell = self.say(
+            "Contact your administrator.",
+            "서버 담당자에게 알려 주세요.",
+        );
         let ask_admin = |title: String| (title, format!("{cause}{tell}"), None);
         let (title, advice, link) = match problem.kind {
-            Stopping => {
-                ask_admin(say!(self, "Onceward is shutting down", "발송 프로그램이 종료되는 중입니다"))
-            }
+            Stopping => ask_admin(say!(
+                self,
+                "Onceward is shutting down",
+                "발송 프로그램이 종료되는 중입니다"
+            )),
             NeedsAdopt => (
-                say!(self, "This data was restored or copied", "복원되었거나 복사된 데이터입니다"),
+                say!(
+                    self,
+                    "This data was restored or copied",
+                    "복원되었거나 복사된 데이터입니다"
+                ),
                 say!(
                     self,
                     "Your administrator has to run `onceward adopt` on the server.",
@@ -53,9 +65,11 @@ impl Words {
                 ),
                 None,
             ),
-            NotRunning => {
-                ask_admin(say!(self, "Onceward is not running", "발송 프로그램이 동작하지 않습니다"))
-            }
+            NotRunning => ask_admin(say!(
+                self,
+                "Onceward is not running",
+                "발송 프로그램이 동작하지 않습니다"
+            )),
             InboxUnwritable => ask_admin(say!(
                 self,
                 "The server cannot write to its database",
@@ -66,7 +80,11 @@ impl Words {
                 "The file with the opt-outs was moved or replaced",
                 "수신 거부 목록 파일이 옮겨졌거나 바뀌었습니다"
             )),
-            DiskFull => ask_admin(say!(self, "The server's disk is full", "서버의 디스크가 가득 찼습니다")),
+            DiskFull => ask_admin(say!(
+                self,
+                "The server's disk is full",
+                "서버의 디스크가 가득 찼습니다"
+            )),
             ThreadFailed => ask_admin(say!(
                 self,
                 "A part of Onceward has failed",
@@ -82,7 +100,11 @@ impl Words {
                 None,
             ),
             Paused => (
-                say!(self, "{name} was stopped", "{name} 채널을 중지한 상태입니다"),
+                say!(
+                    self,
+                    "{name} was stopped",
+                    "{name} 채널을 중지한 상태입니다"
+                ),
                 say!(
                     self,
                     "Its messages wait until you start it again.",
@@ -105,7 +127,11 @@ impl Words {
                 "업체가 {name} 계정의 발송을 거부합니다"
             )),
             DestinationDown => (
-                say!(self, "{name} cannot be reached", "{name} 채널에 연결할 수 없습니다"),
+                say!(
+                    self,
+                    "{name} cannot be reached",
+                    "{name} 채널에 연결할 수 없습니다"
+                ),
                 say!(
                     self,
                     "Check the internet connection. Waiting messages are kept, and are sent when it is back.",
@@ -114,8 +140,16 @@ impl Words {
                 Some("/list?show=waiting"),
             ),
             Throttled => (
-                say!(self, "{name} has asked to slow down", "{name} 채널의 발송 속도를 조절하고 있습니다"),
-                say!(self, "Sending resumes automatically.", "잠시 후 자동으로 다시 발송합니다."),
+                say!(
+                    self,
+                    "{name} has asked to slow down",
+                    "{name} 채널의 발송 속도를 조절하고 있습니다"
+                ),
+                say!(
+                    self,
+                    "Sending resumes automatically.",
+                    "잠시 후 자동으로 다시 발송합니다."
+                ),
                 None,
             ),
             KindsWait => ask_admin(say!(
@@ -137,16 +171,28 @@ impl Words {
                 None,
             ),
             Late => (
-                say!(self, "Messages for {name} are late", "{name} 채널의 발송이 늦어지고 있습니다"),
-                say!(self, "The list says what each is waiting for.", "목록에서 대기 사유를 확인해 주세요."),
+                say!(
+                    self,
+                    "Messages for {name} are late",
+                    "{name} 채널의 발송이 늦어지고 있습니다"
+                ),
+                say!(
+                    self,
+                    "The list says what each is waiting for.",
+                    "목록에서 대기 사유를 확인해 주세요."
+                ),
                 Some("/list?show=waiting"),
             ),
-            SourceDrift if problem.severity != Severity::Critical => {
-                ask_admin(say!(self, "{name} needs repair", "{name} 데이터베이스를 복구해야 합니다"))
-            }
-            SourceDrift | SourceUnusable => {
-                ask_admin(say!(self, "{name} cannot be read", "{name}에서 가져올 수 없음"))
-            }
+            SourceDrift if problem.severity != Severity::Critical => ask_admin(say!(
+                self,
+                "{name} needs repair",
+                "{name} 데이터베이스를 복구해야 합니다"
+            )),
+            SourceDrift | SourceUnusable => ask_admin(say!(
+                self,
+                "{name} cannot be read",
+                "{name}에서 가져올 수 없음"
+            )),
             RowsMissed => ask_admin(say!(
                 self,
                 "Some messages of {name} may not have been sent",
@@ -182,18 +228,24 @@ impl Words {
                 "Input from another program was not used: {count}",
                 "다른 프로그램의 요청 {count}건이 반영되지 않았습니다"
             )),
-            SourceWarning if problem.reason_code == Some(ReasonCode::RowChanged) => ask_admin(say!(
-                self,
-                "The message table of {name} has changed",
-                "{name}의 메시지 테이블 구조가 바뀌었습니다"
-            )),
+            SourceWarning if problem.reason_code == Some(ReasonCode::RowChanged) => {
+                ask_admin(say!(
+                    self,
+                    "The message table of {name} has changed",
+                    "{name}의 메시지 테이블 구조가 바뀌었습니다"
+                ))
+            }
             SourceWarning => ask_admin(say!(
                 self,
                 "Messages are waiting in {name}",
                 "{name}에 대기 중인 메시지가 있습니다"
             )),
             OptOutsInvalid => (
-                say!(self, "Some opt-outs do not work", "적용되지 않는 수신 거부가 있습니다"),
+                say!(
+                    self,
+                    "Some opt-outs do not work",
+                    "적용되지 않는 수신 거부가 있습니다"
+                ),
                 say!(
                     self,
                     "These customers can still get messages. {tell}",
@@ -202,7 +254,11 @@ impl Words {
                 None,
             ),
             UnknownOutcome => (
-                say!(self, "{count} with an unknown outcome", "결과 미확인 {count}건"),
+                say!(
+                    self,
+                    "{count} with an unknown outcome",
+                    "결과 미확인 {count}건"
+                ),
                 say!(
                     self,
                     "Ask the vendor whether it was sent, then record the answer.",
@@ -217,7 +273,11 @@ impl Words {
             ),
             Parked => (
                 say!(self, "{count} parked", "발송 보류 {count}건"),
-                say!(self, "Decide what to do with it.", "어떻게 할지 결정해 주세요."),
+                say!(
+                    self,
+                    "Decide what to do with it.",
+                    "어떻게 할지 결정해 주세요."
+                ),
                 Some("/list?show=PARKED"),
             ),
             Rejected => (
@@ -247,7 +307,11 @@ impl Words {
                 None,
             ),
             Expired => (
-                say!(self, "{count} expired in the last 7 days", "최근 7일 기한 지남 {count}건"),
+                say!(
+                    self,
+                    "{count} expired in the last 7 days",
+                    "최근 7일 기한 지남 {count}건"
+                ),
                 say!(
                     self,
                     "It was too late to send. Tell the customer in another way, then mark it as handled.",
@@ -265,13 +329,19 @@ impl Words {
                 None,
             ),
             BalanceLow => (
-                say!(self, "The balance of {name} is low", "{name} 잔액이 얼마 남지 않았습니다"),
+                say!(
+                    self,
+                    "The balance of {name} is low",
+                    "{name} 잔액이 얼마 남지 않았습니다"
+                ),
                 say!(self, "Top up the account.", "충전해 주세요."),
                 None,
             ),
-            BalanceUnknown => {
-                ask_admin(say!(self, "The balance of {name} is unknown", "{name} 잔액을 확인할 수 없습니다"))
-            }
+            BalanceUnknown => ask_admin(say!(
+                self,
+                "The balance of {name} is unknown",
+                "{name} 잔액을 확인할 수 없습니다"
+            )),
             ReportsFailing => ask_admin(say!(
                 self,
                 "Delivery reports from {name} are missing",
@@ -295,17 +365,21 @@ impl Words {
                 "The opt-outs at {name} cannot be fetched",
                 "{name} 채널의 수신 거부 목록을 가져올 수 없습니다"
             )),
-            AlertHookFailing => {
-                ask_admin(say!(self, "Alerts are not being delivered", "장애 알림이 전달되지 않고 있습니다"))
-            }
+            AlertHookFailing => ask_admin(say!(
+                self,
+                "Alerts are not being delivered",
+                "장애 알림이 전달되지 않고 있습니다"
+            )),
             EventWebhookFailing => ask_admin(say!(
                 self,
                 "Results are not reaching your application",
                 "발송 결과가 연동 프로그램에 전달되지 않고 있습니다"
             )),
-            DiskLow => {
-                ask_admin(say!(self, "The server's disk is nearly full", "서버의 디스크 공간이 부족합니다"))
-            }
+            DiskLow => ask_admin(say!(
+                self,
+                "The server's disk is nearly full",
+                "서버의 디스크 공간이 부족합니다"
+            )),
             Crashed => ask_admin(say!(
                 self,
                 "The sending program stopped unexpectedly, and has restarted",
@@ -341,7 +415,11 @@ impl Words {
                 "서버의 설정 파일에 오류가 있습니다"
             )),
             OutageEnded => (
-                say!(self, "Sending was interrupted, and has resumed", "발송이 중단되었다가 재개되었습니다"),
+                say!(
+                    self,
+                    "Sending was interrupted, and has resumed",
+                    "발송이 중단되었다가 재개되었습니다"
+                ),
                 say!(
                     self,
                     "Some messages were delayed or have expired.",
@@ -349,15 +427,21 @@ impl Words {
                 ),
                 None,
             ),
-            BackupMissing => ask_admin(say!(self, "There is no recent backup", "최근 백업이 없습니다")),
+            BackupMissing => ask_admin(say!(
+                self,
+                "There is no recent backup",
+                "최근 백업이 없습니다"
+            )),
             PeriodMissing => ask_admin(say!(
                 self,
                 "Lists and automatic jobs are put on hold, because the data was restored",
                 "데이터를 복원하여 명단 발송과 자동 작업이 확인 대기로 등록됩니다"
             )),
-            OffsiteFailing | OffsiteOverdue => {
-                ask_admin(say!(self, "The off-site backup needs attention", "외부 백업에 문제가 있습니다"))
-            }
+            OffsiteFailing | OffsiteOverdue => ask_admin(say!(
+                self,
+                "The off-site backup needs attention",
+                "외부 백업에 문제가 있습니다"
+            )),
             FallbackIncomplete => ask_admin(say!(
                 self,
                 "Advertising cannot switch to the second vendor",

@@ -1,5 +1,5 @@
-//! Explains reasons to shop staff, in English and Korean. The text is chosen by the reason's code. Details are in English, so the
-//! Korean page shows none except for notes that people wrote.
+//! Explains reasons to shop staff, in English and Korean. The text is chosen by the reason's code.
+//! Details are in English, so the Korean page shows none except for notes that people wrote.
 
 use super::words::Words;
 use crate::model::reason::{Holds, Reason, ReasonCode, Settlement};
@@ -10,7 +10,9 @@ impl Words {
     /// A stored reason as a sentence without its full stop.
     pub fn reason(&self, stored: Option<&str>) -> String {
         match stored {
-            None | Some("") => self.say("No reason was given", "기록된 사유가 없습니다").to_owned(),
+            None | Some("") => self
+                .say("No reason was given", "기록된 사유가 없습니다")
+                .to_owned(),
             Some(stored) => Holds::parse(Some(stored))
                 .iter()
                 .map(|reason| self.explain(reason))
@@ -25,8 +27,15 @@ impl Words {
             return note.trim_end_matches('.').to_owned();
         }
         // The author of the sending program needs these details to fix it.
-        if !self.ko && matches!(reason.code, InvalidJson | InvalidPayload | MissingField | Other) {
-            return words::sentence(reason.detail).trim_end_matches('.').to_owned();
+        if !self.ko
+            && matches!(
+                reason.code,
+                InvalidJson | InvalidPayload | MissingField | Other
+            )
+        {
+            return words::sentence(reason.detail)
+                .trim_end_matches('.')
+                .to_owned();
         }
         let (english, korean) = translations(reason);
         self.say(english, korean).to_owned()
@@ -38,7 +47,8 @@ impl Words {
     }
 }
 
-/// English and Korean. There is no wildcard arm, so a new code does not compile until it is translated.
+/// English and Korean. There is no wildcard arm, so a new code does not compile until it is
+/// translated.
 #[rustfmt::skip]
 fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
     use ReasonCode::*;
@@ -154,9 +164,21 @@ mod tests {
 
     #[test]
     fn korean_has_no_english_except_for_notes() {
-        let words = Words { ko: true, zone: jiff::tz::TimeZone::UTC, now_ms: 0 };
-        let coded = ReasonCode::ALL.iter().map(|code| code.with(legacy::NO_NOTE));
-        let others = [legacy::FETCHED, "ntalk is empty", "FUTURE_CODE: detail", "REPORT: anything", ""];
+        let words = Words {
+            ko: true,
+            zone: jiff::tz::TimeZone::UTC,
+            now_ms: 0,
+        };
+        let coded = ReasonCode::ALL
+            .iter()
+            .map(|code| code.with(legacy::NO_NOTE));
+        let others = [
+            legacy::FETCHED,
+            "ntalk is empty",
+            "FUTURE_CODE: detail",
+            "REPORT: anything",
+            "",
+        ];
         for stored in coded.chain(others.map(str::to_owned)) {
             let shown = words.reason(Some(&stored));
             assert!(
@@ -166,7 +188,10 @@ mod tests {
         }
         assert_eq!(words.reason(Some("HOLD: wrong price")), "wrong price");
         for stored in ["REPORT: SMS: blocked as spam", "REPORT: SPAM: any wording"] {
-            assert_eq!(words.reason(Some(stored)), words.reason_code(ReasonCode::Spam));
+            assert_eq!(
+                words.reason(Some(stored)),
+                words.reason_code(ReasonCode::Spam)
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Explains refusals to shop staff. A text is chosen by a code, a kind or a field, and never by the English wording.
+//! Explains refusals to shop staff. A text is chosen by a code, a kind or a field, and never by the
+//! English wording.
 
 use onceward_wire::Answer;
 
@@ -14,12 +15,16 @@ impl Words {
         match (refusal.kind, refusal.field.as_deref()) {
             _ if !self.ko => return sentence(refusal.text.trim_end_matches('.')),
             (_, Some("month")) => "조회할 달을 2026-12와 같이 입력해 주세요.",
-            (_, Some("batch")) => "발송 이름이 올바르지 않습니다. ‘명단 발송’에서 명단을 다시 골라 주세요.",
+            (_, Some("batch")) => {
+                "발송 이름이 올바르지 않습니다. ‘명단 발송’에서 명단을 다시 골라 주세요."
+            }
             (_, Some("class")) => "수신 거부 범위를 다시 선택해 주세요.",
             (Kind::Usage | Kind::NotPermitted, _) if !refusal.text.is_ascii() => &refusal.text,
             (Kind::Usage | Kind::BadData, _) => "입력한 내용을 확인하고 다시 시도해 주세요.",
             (Kind::NotFound, _) => "찾는 메시지나 페이지가 없습니다.",
-            (Kind::Conflict | Kind::No, _) => "지금 상태에서는 할 수 없습니다. 메시지를 다시 확인해 주세요.",
+            (Kind::Conflict | Kind::No, _) => {
+                "지금 상태에서는 할 수 없습니다. 메시지를 다시 확인해 주세요."
+            }
             (Kind::Unavailable | Kind::TryAgain, _) => {
                 "지금은 처리할 수 없습니다. 잠시 후 다시 시도해 주세요."
             }
@@ -38,7 +43,13 @@ impl Words {
 impl Visit<'_> {
     /// `text` is in the reader's language.
     pub(super) fn refused(&self, kind: Kind, text: &str) -> Answer {
-        alone(self.words, kind.codes().1, self.words.not_done(), text, came_from(self.operator, self.head))
+        alone(
+            self.words,
+            kind.codes().1,
+            self.words.not_done(),
+            text,
+            came_from(self.operator, self.head),
+        )
     }
 
     pub(super) fn denied(&self, denial: Denial) -> Result<Answer, Refusal> {
@@ -57,7 +68,10 @@ impl Visit<'_> {
     pub(super) fn unconfirmed(&self) -> Refusal {
         Refusal::new(
             Kind::Usage,
-            self.words.say("Go back to the list and try again.", "목록에서 다시 시도해 주세요."),
+            self.words.say(
+                "Go back to the list and try again.",
+                "목록에서 다시 시도해 주세요.",
+            ),
         )
     }
 }

@@ -14,7 +14,12 @@ const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";
 impl Visit<'_> {
     pub(super) fn reschedule_form(&self, problem: Option<&str>) -> Result<Answer, Refusal> {
         let message = self.field("id").unwrap_or_default().to_owned();
-        let story = Show { message, source: None, reveal: false }.answer(self.operator, &self.login.who)?;
+        let story = Show {
+            message,
+            source: None,
+            reveal: false,
+        }
+        .answer(self.operator, &self.login.who)?;
         let (words, one, details) = (self.words, &story.message, &story.details);
         let current = words.time(details.not_before_ms.max(words.now_ms), INPUT_FORMAT);
         Ok(self.render(
@@ -31,11 +36,18 @@ impl Visit<'_> {
         let (words, id) = (self.words, self.field("id").unwrap_or_default());
         let chosen = future(self.field("at").unwrap_or_default(), &words.zone).ok();
         let Some(not_before_ms) = chosen.filter(|ms| VALID_TIMES.contains(ms)) else {
-            let problem = words
-                .say("Choose a date and time in the future.", "현재 이후의 날짜와 시각을 선택해 주세요.");
+            let problem = words.say(
+                "Choose a date and time in the future.",
+                "현재 이후의 날짜와 시각을 선택해 주세요.",
+            );
             return self.ask_again(Kind::Usage, problem);
         };
-        let request = Reschedule { message: id.to_owned(), not_before_ms, source: None, note: None };
+        let request = Reschedule {
+            message: id.to_owned(),
+            not_before_ms,
+            source: None,
+            note: None,
+        };
         match request.decide(self.operator, &self.login.who)?.reason() {
             None => Ok(redirect(&self.message_url(id))),
             reason => self.ask_again(Kind::Conflict, &full_stop(&words.reason(reason))),

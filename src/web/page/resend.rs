@@ -1,4 +1,5 @@
-//! Sends a copy of a message that provably did not reach the customer, or of all such messages in a list.
+//! Sends a copy of a message that provably did not reach the customer, or of all such messages in a
+//! list.
 
 use minijinja::{Value, context};
 use onceward_wire::Answer;
@@ -11,11 +12,21 @@ use crate::operations::{Filter, Refusal, Request, Resend, Show};
 use crate::store::inbox::{self, Did};
 
 pub(super) fn copy_id(story: &Story) -> Option<&str> {
-    story.audit.iter().find(|entry| entry.did == Did::Resend.as_str())?.after.as_deref()
+    story
+        .audit
+        .iter()
+        .find(|entry| entry.did == Did::Resend.as_str())?
+        .after
+        .as_deref()
 }
 
 pub(super) fn original_id(story: &Story) -> Option<&str> {
-    story.audit.iter().find(|entry| entry.did == Did::Copy.as_str())?.before.as_deref()
+    story
+        .audit
+        .iter()
+        .find(|entry| entry.did == Did::Copy.as_str())?
+        .before
+        .as_deref()
 }
 
 impl Visit<'_> {
@@ -33,8 +44,16 @@ impl Visit<'_> {
     }
 
     fn resend_all(&self, as_of: i64, dry_run: bool) -> Result<Changed, Refusal> {
-        let all = Some(Filter { as_of: Some(as_of), ..self.filter() });
-        Resend { all, dry_run, ..Resend::default() }.answer(self.operator, &self.login.who)
+        let all = Some(Filter {
+            as_of: Some(as_of),
+            ..self.filter()
+        });
+        Resend {
+            all,
+            dry_run,
+            ..Resend::default()
+        }
+        .answer(self.operator, &self.login.who)
     }
 
     fn resend_facts(&self, changed: &Changed) -> Value {
@@ -48,20 +67,29 @@ impl Visit<'_> {
 
     /// Redirects to the copy, even if an earlier click created it.
     pub(super) fn resend(&self) -> Result<Answer, Refusal> {
-        if let (None, Some(as_of)) =
-            (self.field("id"), self.field("as_of").and_then(|as_of| as_of.parse().ok()))
-        {
+        if let (None, Some(as_of)) = (
+            self.field("id"),
+            self.field("as_of").and_then(|as_of| as_of.parse().ok()),
+        ) {
             let changed = self.resend_all(as_of, false)?;
-            return Ok(
-                self.render("resend.html", context! { is_done => true, ..self.resend_facts(&changed) })
-            );
+            return Ok(self.render(
+                "resend.html",
+                context! { is_done => true, ..self.resend_facts(&changed) },
+            ));
         }
         let (id, who) = (self.field("id").unwrap_or_default(), &self.login.who);
-        let resend = Resend { messages: vec![id.to_owned()], ..Resend::default() };
+        let resend = Resend {
+            messages: vec![id.to_owned()],
+            ..Resend::default()
+        };
         if let Err(denial) = resend.apply_to_one(self.operator, who) {
             return self.denied(denial);
         }
-        let story = Show { message: id.to_owned(), ..Show::default() }.answer(self.operator, who)?;
+        let story = Show {
+            message: id.to_owned(),
+            ..Show::default()
+        }
+        .answer(self.operator, who)?;
         Ok(redirect(&self.message_url(copy_id(&story).unwrap_or(id))))
     }
 }

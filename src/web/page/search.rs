@@ -1,4 +1,5 @@
-//! Searches by what the page shows of a customer: a name from a list, or the last two digits of a masked number.
+//! Searches by what the page shows of a customer: a name from a list, or the last two digits of a
+//! masked number.
 
 use super::Visit;
 use crate::operations::{Filter, Refusal, Selection};
@@ -7,7 +8,10 @@ use crate::store::inbox::queries::search::{self, Candidates};
 /// `78` of `78` or `010****78`.
 pub(super) fn last_two(q: &str) -> Option<&str> {
     let digits = match q.split_once("****") {
-        Some((start, end)) => start.chars().all(|c| c.is_ascii_digit() || c == '+').then_some(end)?,
+        Some((start, end)) => start
+            .chars()
+            .all(|c| c.is_ascii_digit() || c == '+')
+            .then_some(end)?,
         None => q,
     };
     (digits.len() == 2 && digits.chars().all(|c| c.is_ascii_digit())).then_some(digits)
@@ -17,7 +21,9 @@ impl Visit<'_> {
     /// The messages that `q` finds, newest first. `None` if it may be a pattern of keys instead.
     pub(super) fn customers(&self, q: &str) -> Result<Option<Candidates>, Refusal> {
         let (reader, batch) = (self.operator.read()?, self.batch_pattern());
-        let prefix = batch.as_deref().map(|pattern| pattern.trim_end_matches('*'));
+        let prefix = batch
+            .as_deref()
+            .map(|pattern| pattern.trim_end_matches('*'));
         let found = match last_two(q) {
             Some(digits) => search::by_last_two(&reader, digits, prefix)?,
             None => search::by_name(&reader, q, prefix)?,
@@ -25,9 +31,16 @@ impl Visit<'_> {
         if found.ids.is_empty() && !found.is_partial && batch.is_none() && last_two(q).is_none() {
             return Ok(None);
         }
-        let filter =
-            Filter { key: batch, destination: self.field("to").map(Into::into), ..Filter::default() };
-        let ids = Selection::from(filter).among(self.operator.settings.agent.region, &reader, &found.ids)?;
+        let filter = Filter {
+            key: batch,
+            destination: self.field("to").map(Into::into),
+            ..Filter::default()
+        };
+        let ids = Selection::from(filter).among(
+            self.operator.settings.agent.region,
+            &reader,
+            &found.ids,
+        )?;
         Ok(Some(Candidates { ids, ..found }))
     }
 }

@@ -1,4 +1,5 @@
-//! The CSV files of the command line, the API and the page. They use the page's wording, because the same people read them.
+//! The CSV files of the command line, the API and the page. They use the page's wording, because
+//! the same people read them.
 
 use super::words::{Words, say};
 use crate::base::clock;
@@ -31,7 +32,8 @@ const MESSAGE_HEADINGS: [(&str, &str); 15] = [
 ];
 
 /// Follow the others in the results of a list.
-const SHEET_HEADINGS: [(&str, &str); 3] = [("Row", "행"), ("Key cell", "구분 값"), ("Name", "이름")];
+const SHEET_HEADINGS: [(&str, &str); 3] =
+    [("Row", "행"), ("Key cell", "구분 값"), ("Name", "이름")];
 
 const USAGE_HEADINGS: [(&str, &str); 9] = [
     ("Day", "날짜"),
@@ -57,7 +59,8 @@ pub(crate) struct Spreadsheet {
     region: Region,
 }
 
-/// The lines of a list's results, which can be put in the order of its sheet only when all are known.
+/// The lines of a list's results, which can be put in the order of its sheet only when all are
+/// known.
 #[derive(Default)]
 pub(crate) struct ListResults {
     lines: Vec<(u32, i64, String)>,
@@ -67,13 +70,21 @@ pub(crate) struct ListResults {
 impl ListResults {
     pub(crate) fn add(&mut self, sheet: &Spreadsheet, rows: &[ExportRow]) {
         for row in rows {
-            let SheetRow { number, key_cell, name, .. } = row.message.sheet_row.clone().unwrap_or_default();
+            let SheetRow {
+                number,
+                key_cell,
+                name,
+                ..
+            } = row.message.sheet_row.clone().unwrap_or_default();
             let mut cells = sheet.message(row);
-            cells.push(Cell::Value(number.map(|number| number.to_string()).unwrap_or_default()));
+            cells.push(Cell::Value(
+                number.map(|number| number.to_string()).unwrap_or_default(),
+            ));
             cells.extend([key_cell, name].map(|text| Cell::Text(text.unwrap_or_default())));
             let line = lines([cells]);
             self.bytes += line.len();
-            self.lines.push((number.unwrap_or(u32::MAX), row.message.created_at_ms, line));
+            self.lines
+                .push((number.unwrap_or(u32::MAX), row.message.created_at_ms, line));
         }
     }
 
@@ -81,20 +92,32 @@ impl ListResults {
         self.lines.len()
     }
 
-    /// A whole file with the first `limit` lines. A copy follows its original, and rows without a number come last.
+    /// A whole file with the first `limit` lines. A copy follows its original, and rows without a
+    /// number come last.
     pub(crate) fn into_file(mut self, sheet: &Spreadsheet, limit: usize) -> String {
         self.lines.reverse(); // pages are newest first
-        self.lines.sort_by_key(|(number, created_at_ms, _)| (*number, *created_at_ms));
+        self.lines
+            .sort_by_key(|(number, created_at_ms, _)| (*number, *created_at_ms));
         let headings = sheet.headings(&[&MESSAGE_HEADINGS[..], &SHEET_HEADINGS].concat());
-        self.lines.iter().take(limit).fold(headings, |file, (.., line)| file + line)
+        self.lines
+            .iter()
+            .take(limit)
+            .fold(headings, |file, (.., line)| file + line)
     }
 }
 
 impl Spreadsheet {
     pub(crate) fn new(settings: &Settings, language: Language) -> Self {
         let zone = settings.agent.timezone.clone();
-        let words = Words { ko: language == Language::Ko, zone, now_ms: clock::wall_ms() };
-        Self { words, region: settings.agent.region }
+        let words = Words {
+            ko: language == Language::Ko,
+            zone,
+            now_ms: clock::wall_ms(),
+        };
+        Self {
+            words,
+            region: settings.agent.region,
+        }
     }
 
     pub(crate) fn message_headings(&self) -> String {
@@ -105,17 +128,22 @@ impl Spreadsheet {
         lines(rows.iter().map(|row| self.message(row)))
     }
 
-    /// A whole file. It has no totals, so that its columns can be summed, and it ends with the caveats.
+    /// A whole file. It has no totals, so that its columns can be summed, and it ends with the
+    /// caveats.
     pub(crate) fn usage(&self, usage: &Usage) -> String {
         let rows = usage.rows.iter().map(|UsageRow { group, counts }| {
-            let names = [&group.kind, &group.destination, &group.message_type].map(|name| Cell::text(name));
+            let names =
+                [&group.kind, &group.destination, &group.message_type].map(|name| Cell::text(name));
             [Cell::Value(group.day.clone())]
                 .into_iter()
                 .chain(names)
                 .chain(counts.columns().map(Cell::Value))
                 .collect()
         });
-        let caveats = self.caveats(usage).into_iter().map(|caveat| vec![Cell::Text(caveat)]);
+        let caveats = self
+            .caveats(usage)
+            .into_iter()
+            .map(|caveat| vec![Cell::Text(caveat)]);
         self.headings(&USAGE_HEADINGS) + &lines(rows.chain(caveats))
     }
 
@@ -147,25 +175,42 @@ impl Spreadsheet {
     }
 
     fn headings(&self, headings: &[(&str, &str)]) -> String {
-        let cells = headings.iter().map(|(english, korean)| Cell::text(self.words.say(english, korean)));
+        let cells = headings
+            .iter()
+            .map(|(english, korean)| Cell::text(self.words.say(english, korean)));
         format!("{BYTE_ORDER_MARK}{}", lines([cells.collect()]))
     }
 
     fn message(&self, row: &ExportRow) -> Vec<Cell> {
         let (words, message) = (&self.words, &row.message);
-        let time = |ms: Option<i64>| Cell::Value(ms.map(|ms| words.time(ms, "%F %T")).unwrap_or_default());
+        let time =
+            |ms: Option<i64>| Cell::Value(ms.map(|ms| words.time(ms, "%F %T")).unwrap_or_default());
         let optional = |text: &Option<String>| Cell::Text(text.clone().unwrap_or_default());
-        let server = message.agent.as_deref().map(|agent| format!(" ({})", host(agent))).unwrap_or_default();
+        let server = message
+            .agent
+            .as_deref()
+            .map(|agent| format!(" ({})", host(agent)))
+            .unwrap_or_default();
         vec![
             time(Some(message.created_at_ms)),
             self.recipient(&message.recipient),
             match message.status {
-                // Unlike the page, the file keeps the word of earlier releases, which formulas may count.
+                // Unlike the page, the file keeps the word of earlier releases, which formulas may
+                // count.
                 Status::Failed => Cell::text(words.say("Refused", "거절")),
                 status => Cell::text(words.state(status, message.delivery.as_deref()).1),
             },
-            optional(&message.reason.as_deref().map(|reason| words.reason(Some(reason)))),
-            time(message.due_ms.map(|due_ms| due_ms.max(message.created_at_ms))),
+            optional(
+                &message
+                    .reason
+                    .as_deref()
+                    .map(|reason| words.reason(Some(reason))),
+            ),
+            time(
+                message
+                    .due_ms
+                    .map(|due_ms| due_ms.max(message.created_at_ms)),
+            ),
             time(message.asked_at_ms),
             Cell::text(&message.kind),
             optional(&row.message_type),

@@ -1,4 +1,5 @@
-//! Forms with a file (RFC 7578). The server stores no upload: a confirmation form carries the file in a hidden field.
+//! Forms with a file (RFC 7578). The server stores no upload: a confirmation form carries the file
+//! in a hidden field.
 
 use std::borrow::Cow;
 
@@ -27,7 +28,10 @@ pub(super) struct Upload<'a> {
 impl Upload<'_> {
     /// Hidden fields from which [`Visit::upload`] reads the file again.
     pub(super) fn fields(&self) -> Vec<(&'static str, String)> {
-        vec![(CARRIED_NAME, self.name.clone()), (CARRIED, BASE64.encode(&self.bytes))]
+        vec![
+            (CARRIED_NAME, self.name.clone()),
+            (CARRIED, BASE64.encode(&self.bytes)),
+        ]
     }
 }
 
@@ -52,8 +56,12 @@ impl<'a> Part<'a> {
 }
 
 fn boundary(head: &Head) -> Option<&str> {
-    let parameters = head.header("Content-Type")?.strip_prefix("multipart/form-data")?;
-    let value = parameters.split(';').find_map(|parameter| parameter.trim().strip_prefix("boundary="))?;
+    let parameters = head
+        .header("Content-Type")?
+        .strip_prefix("multipart/form-data")?;
+    let value = parameters
+        .split(';')
+        .find_map(|parameter| parameter.trim().strip_prefix("boundary="))?;
     Some(value.trim_matches('"'))
 }
 
@@ -75,8 +83,13 @@ pub(super) fn form<'a>(head: &Head, body: &'a [u8]) -> Vec<(Cow<'a, str>, Cow<'a
     if boundary(head).is_none() {
         return Head::form(body).collect();
     }
-    let texts = parts(head, body).into_iter().flatten().filter(|part| part.file_name.is_none());
-    texts.map(|part| (part.name.into(), String::from_utf8_lossy(part.content))).collect()
+    let texts = parts(head, body)
+        .into_iter()
+        .flatten()
+        .filter(|part| part.file_name.is_none());
+    texts
+        .map(|part| (part.name.into(), String::from_utf8_lossy(part.content)))
+        .collect()
 }
 
 /// Whether a signed-in user is posting a form that can hold a file.
@@ -114,12 +127,20 @@ impl Visit<'_> {
     }
 
     pub(super) fn chosen_file(&self) -> Option<Upload<'_>> {
-        let part = parts(self.head, self.body)?.into_iter().find(|part| part.name == FILE)?;
-        Some(Upload { name: part.file_name.filter(|name| !name.is_empty())?, bytes: part.content.into() })
+        let part = parts(self.head, self.body)?
+            .into_iter()
+            .find(|part| part.name == FILE)?;
+        Some(Upload {
+            name: part.file_name.filter(|name| !name.is_empty())?,
+            bytes: part.content.into(),
+        })
     }
 
     fn carried_file(&self) -> Option<Upload<'_>> {
         let bytes = BASE64.decode(self.field(CARRIED)?).ok()?.into();
-        Some(Upload { name: self.field(CARRIED_NAME).unwrap_or_default().to_owned(), bytes })
+        Some(Upload {
+            name: self.field(CARRIED_NAME).unwrap_or_default().to_owned(),
+            bytes,
+        })
     }
 }

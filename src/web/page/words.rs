@@ -20,7 +20,11 @@ use crate::operations::text::words;
 /// Formats the English or the Korean text.
 macro_rules! say {
     ($words:expr, $english:literal, $korean:literal) => {
-        if $words.ko { format!($korean) } else { format!($english) }
+        if $words.ko {
+            format!($korean)
+        } else {
+            format!($english)
+        }
     };
 }
 pub(super) use say;
@@ -28,7 +32,10 @@ pub(super) use say;
 /// Ends a text with one full stop, unless it ends with `?` or `!`.
 pub fn full_stop(text: &str) -> String {
     let text = text.trim_end_matches('.');
-    format!("{text}{}", if text.ends_with(['?', '!']) { "" } else { "." })
+    format!(
+        "{text}{}",
+        if text.ends_with(['?', '!']) { "" } else { "." }
+    )
 }
 
 /// Whether its key is a hash that means nothing to a person.
@@ -37,7 +44,8 @@ pub fn has_generated_key(message: &Summary) -> bool {
         .dedup_key
         .strip_prefix(SingleMessage::KIND)
         .and_then(|rest| rest.strip_prefix(':')?.get(..24));
-    message.batch().is_some() || hash.is_some_and(|hash| hash.chars().all(|c| c.is_ascii_hexdigit()))
+    message.batch().is_some()
+        || hash.is_some_and(|hash| hash.chars().all(|c| c.is_ascii_hexdigit()))
 }
 
 /// The language, time zone and current time of a request.
@@ -81,8 +89,8 @@ impl Words {
 
     /// `Thu 17 Dec`.
     pub fn weekday_and_date(&self, date: Date) -> String {
-        let korean =
-            ["월", "화", "수", "목", "금", "토", "일"][date.weekday().to_monday_zero_offset() as usize];
+        let korean = ["월", "화", "수", "목", "금", "토", "일"]
+            [date.weekday().to_monday_zero_offset() as usize];
         let (english, date) = (date.strftime("%a"), self.date(date));
         say!(self, "{english} {date}", "{date}({korean})")
     }
@@ -90,7 +98,11 @@ impl Words {
     /// `Thu 17 Dec 11:00`. An appointment without a time is stored as its midnight.
     pub fn booked(&self, at: DateTime) -> String {
         let day = self.weekday_and_date(at.date());
-        if at.time() == Time::MIN { day } else { format!("{day} {}", at.strftime("%H:%M")) }
+        if at.time() == Time::MIN {
+            day
+        } else {
+            format!("{day} {}", at.strftime("%H:%M"))
+        }
     }
 
     pub fn is_ahead(&self, appointment: DateTime) -> bool {
@@ -101,24 +113,38 @@ impl Words {
     /// `16:43`, `17 Dec 08:00`.
     pub fn at(&self, ms: i64) -> String {
         let time = self.time(ms, "%H:%M");
-        if self.is_today(ms) { time } else { format!("{} {time}", self.day(ms)) }
+        if self.is_today(ms) {
+            time
+        } else {
+            format!("{} {time}", self.day(ms))
+        }
     }
 
     /// `Today 16:43`, `17 Dec 08:00`.
     pub fn day_at(&self, ms: i64) -> String {
-        let day = if self.is_today(ms) { self.say("Today ", "오늘 ") } else { "" };
+        let day = if self.is_today(ms) {
+            self.say("Today ", "오늘 ")
+        } else {
+            ""
+        };
         format!("{day}{}", self.at(ms))
     }
 
     /// `Appointment Wed 30 Dec 11:00`, from what a sheet row has.
     pub fn appointment(&self, stored: &str) -> String {
-        let Ok(at) = stored.parse().map(|at| self.booked(at)) else { return String::new() };
+        let Ok(at) = stored.parse().map(|at| self.booked(at)) else {
+            return String::new();
+        };
         say!(self, "Appointment {at}", "{at} 예약")
     }
 
     /// `34 min`.
     pub fn span(&self, ms: i64) -> String {
-        if self.ko { self.long_span(ms) } else { words::span(ms) }
+        if self.ko {
+            self.long_span(ms)
+        } else {
+            words::span(ms)
+        }
     }
 
     /// `34 minutes`.
@@ -136,24 +162,40 @@ impl Words {
 
     /// The agent's zone: `Times in Seoul`.
     pub fn zone(&self) -> String {
-        let city = self.zone.iana_name().and_then(|name| name.rsplit('/').next()).unwrap_or("UTC");
-        let city = city.replace('_', " ").replace("Seoul", self.say("Seoul", "서울"));
+        let city = self
+            .zone
+            .iana_name()
+            .and_then(|name| name.rsplit('/').next())
+            .unwrap_or("UTC");
+        let city = city
+            .replace('_', " ")
+            .replace("Seoul", self.say("Seoul", "서울"));
         say!(self, "Times in {city}", "{city} 시간")
     }
 
     /// Distinguishes a message from others to the same customer. Most keys begin with the kind.
     pub fn label(&self, message: &Summary) -> String {
         if has_generated_key(message) {
-            let row = message.sheet_row.iter().flat_map(|row| [&row.name, &row.key_cell]).flatten();
+            let row = message
+                .sheet_row
+                .iter()
+                .flat_map(|row| [&row.name, &row.key_cell])
+                .flatten();
             let at = message
                 .sheet_row
                 .as_ref()
                 .and_then(|row| row.appointment.as_deref())
                 .map(|at| self.appointment(at));
-            return Vec::from_iter(row.chain(&at).map(String::as_str).chain([self.kind(message)]))
-                .join(" · ");
+            return Vec::from_iter(
+                row.chain(&at)
+                    .map(String::as_str)
+                    .chain([self.kind(message)]),
+            )
+            .join(" · ");
         }
-        let Summary { kind, dedup_key, .. } = message;
+        let Summary {
+            kind, dedup_key, ..
+        } = message;
         let dedup_key = original_key(dedup_key).unwrap_or(dedup_key);
         if dedup_key.starts_with(kind.as_str()) {
             dedup_key.to_owned()
@@ -164,7 +206,9 @@ impl Words {
 
     /// What a message is about: its list, or else its kind.
     pub fn kind<'a>(&self, message: &'a Summary) -> &'a str {
-        message.batch().unwrap_or_else(|| self.kind_name(&message.kind))
+        message
+            .batch()
+            .unwrap_or_else(|| self.kind_name(&message.kind))
     }
 
     /// Translates the kinds that Onceward itself gives.
@@ -176,7 +220,8 @@ impl Words {
         }
     }
 
-    /// A name from the audit log. The creator of a login follows its name so that nobody can pose as another, but root always could.
+    /// A name from the audit log. The creator of a login follows its name so that nobody can pose
+    /// as another, but root always could.
     pub fn person<'a>(&self, who: &'a str) -> &'a str {
         match who {
             "root" => self.say("Administrator", "서버 담당자"),
@@ -205,11 +250,16 @@ impl Words {
     /// Why a message waits, if all sending is stopped.
     pub fn all_stopped(&self, overview: &Overview) -> Option<&'static str> {
         let is_stopped = overview.fault.is_some() || overview.paused_at_ms.is_some();
-        is_stopped
-            .then(|| self.say("Waiting until sending is started again", "발송을 시작할 때까지 기다립니다"))
+        is_stopped.then(|| {
+            self.say(
+                "Waiting until sending is started again",
+                "발송을 시작할 때까지 기다립니다",
+            )
+        })
     }
 
-    /// A destination's icon and state: `No connection since 16:08, next try 16:43`, `Stopped since 16:08: wrong price`.
+    /// A destination's icon and state: `No connection since 16:08, next try 16:43`,
+    /// `Stopped since 16:08: wrong price`.
     pub fn destination(&self, one: &DestinationStatus) -> (&'static str, String) {
         let reason = one.reason.as_deref().unwrap_or_default();
         let is_unclear = matches!(
@@ -218,13 +268,21 @@ impl Words {
         );
         let (icon, state) = match one.condition() {
             Some(DestinationCondition::Paused) => ("stopped", self.say("Stopped", "발송 중지")),
-            Some(DestinationCondition::Waiting) => ("clock", self.say("Asked to slow down", "속도 조절 중")),
-            Some(DestinationCondition::Removed) => ("bang", self.say("Not in the settings", "설정에 없음")),
-            Some(DestinationCondition::Closed) if one.has_account_trouble() => match one.reason_code {
-                Some(ReasonCode::NoBalance) => ("bang", self.say("Out of credit", "잔액 부족")),
-                Some(ReasonCode::AccountLimit) => ("bang", self.say("Limit reached", "한도 초과")),
-                _ => ("bang", self.say("Account refused", "계정 오류")),
-            },
+            Some(DestinationCondition::Waiting) => {
+                ("clock", self.say("Asked to slow down", "속도 조절 중"))
+            }
+            Some(DestinationCondition::Removed) => {
+                ("bang", self.say("Not in the settings", "설정에 없음"))
+            }
+            Some(DestinationCondition::Closed) if one.has_account_trouble() => {
+                match one.reason_code {
+                    Some(ReasonCode::NoBalance) => ("bang", self.say("Out of credit", "잔액 부족")),
+                    Some(ReasonCode::AccountLimit) => {
+                        ("bang", self.say("Limit reached", "한도 초과"))
+                    }
+                    _ => ("bang", self.say("Account refused", "계정 오류")),
+                }
+            }
             Some(DestinationCondition::Closed) if is_unclear => {
                 ("bang", self.say("No clear answer", "응답 불명"))
             }
@@ -235,16 +293,36 @@ impl Words {
             _ => {
                 let next = one.load.next_ms.map(|ms| self.at(ms));
                 let next = next.map(|at| say!(self, "Ready, next at {at}", "정상, {at}부터 발송"));
-                return ("check", next.unwrap_or_else(|| self.say("Ready", "정상").into()));
+                return (
+                    "check",
+                    next.unwrap_or_else(|| self.say("Ready", "정상").into()),
+                );
             }
         };
         let since = one.since_ms.map(|ms| self.at(ms));
-        let since = since.map(|at| say!(self, " since {at}", "{at}부터 ")).unwrap_or_default();
-        let next = one.until_ms.filter(|ms| *ms > self.now_ms).map(|ms| self.at(ms));
-        let next = next.map(|at| say!(self, ", next try {at}", ", {at}에 재시도")).unwrap_or_default();
-        let why =
-            if one.is_stopped_alone() && !reason.is_empty() { format!(": {reason}") } else { String::new() };
-        (icon, say!(self, "{state}{since}{next}{why}", "{since}{state}{next}{why}"))
+        let since = since
+            .map(|at| say!(self, " since {at}", "{at}부터 "))
+            .unwrap_or_default();
+        let next = one
+            .until_ms
+            .filter(|ms| *ms > self.now_ms)
+            .map(|ms| self.at(ms));
+        let next = next
+            .map(|at| say!(self, ", next try {at}", ", {at}에 재시도"))
+            .unwrap_or_default();
+        let why = if one.is_stopped_alone() && !reason.is_empty() {
+            format!(": {reason}")
+        } else {
+            String::new()
+        };
+        (
+            icon,
+            say!(
+                self,
+                "{state}{since}{next}{why}",
+                "{since}{state}{next}{why}"
+            ),
+        )
     }
 
     /// Why a message waits, and until when.
@@ -252,27 +330,47 @@ impl Words {
         use WaitReason::*;
         if message.opted_out && message.agent.is_none() {
             return self
-                .say("Will not be sent: the customer has opted out", "수신 거부 고객이므로 발송하지 않습니다")
+                .say(
+                    "Will not be sent: the customer has opted out",
+                    "수신 거부 고객이므로 발송하지 않습니다",
+                )
                 .into();
         }
         let at = self.at(message.due_ms.unwrap_or(self.now_ms));
         let destination = || {
-            let to = overview.destinations.iter().find(|one| one.name == message.destination)?;
+            let to = overview
+                .destinations
+                .iter()
+                .find(|one| one.name == message.destination)?;
             Some(format!(
                 "{}: {}",
                 to.name,
-                self.destination(&DestinationStatus { since_ms: None, ..to.clone() }).1
+                self.destination(&DestinationStatus {
+                    since_ms: None,
+                    ..to.clone()
+                })
+                .1
             ))
         };
-        let stopped = self.say("Waiting until sending is started again", "발송을 시작할 때까지 기다립니다");
+        let stopped = self.say(
+            "Waiting until sending is started again",
+            "발송을 시작할 때까지 기다립니다",
+        );
         match message.waits_for.unwrap_or(Turn) {
             Scheduled | SendingHours => say!(self, "Will be sent at {at}", "{at}에 발송합니다"),
-            Retry => say!(self, "Will be tried again at {at}", "{at}에 다시 시도합니다"),
+            Retry => say!(
+                self,
+                "Will be tried again at {at}",
+                "{at}에 다시 시도합니다"
+            ),
             Suspended => stopped.into(),
             Paused if overview.paused_at_ms.is_some() => stopped.into(),
             Paused | Destination | Throttled => destination().unwrap_or_else(|| stopped.into()),
             EarlierMessage => self
-                .say("An earlier message must be sent first", "앞선 메시지가 먼저 발송되어야 합니다")
+                .say(
+                    "An earlier message must be sent first",
+                    "앞선 메시지가 먼저 발송되어야 합니다",
+                )
                 .into(),
             Source => self
                 .say(
@@ -281,11 +379,18 @@ impl Words {
                 )
                 .into(),
             Clock => self
-                .say("Waiting until the server's clock is confirmed", "서버 시각이 확인될 때까지 기다립니다")
+                .say(
+                    "Waiting until the server's clock is confirmed",
+                    "서버 시각이 확인될 때까지 기다립니다",
+                )
                 .into(),
             Turn | Ingest => self.say("Will be sent soon", "곧 발송합니다").into(),
-            Response => self.say("Waiting for the vendor's answer", "업체 응답 대기 중").into(),
-            Operator => self.say("Waiting for your decision", "결정을 기다리고 있습니다").into(),
+            Response => self
+                .say("Waiting for the vendor's answer", "업체 응답 대기 중")
+                .into(),
+            Operator => self
+                .say("Waiting for your decision", "결정을 기다리고 있습니다")
+                .into(),
             OtherAgent => {
                 let host = words::host(message.agent.as_deref().unwrap_or_default());
                 say!(self, "Handled by {host}", "{host}에서 처리 중")
@@ -313,7 +418,10 @@ impl Words {
     }
 
     pub fn happened(&self, message: &Summary, overview: &Overview) -> String {
-        let at = self.time(message.asked_at_ms.unwrap_or(message.updated_at_ms), "%H:%M");
+        let at = self.time(
+            message.asked_at_ms.unwrap_or(message.updated_at_ms),
+            "%H:%M",
+        );
         match (message.status, &message.delivery) {
             (Status::Pending | Status::Sending, _) => self.waits(message, overview),
             (Status::Held | Status::Parked, _) if let Some(agent) = &message.agent => {
@@ -324,7 +432,11 @@ impl Words {
                 let host = words::host(agent);
                 say!(self, "Sent {at} by {host}", "{at} {host}에서 발송")
             }
-            (Status::Sent, None) => say!(self, "Sent {at}, no delivery report", "{at} 발송, 도착 미확인"),
+            (Status::Sent, None) => say!(
+                self,
+                "Sent {at}, no delivery report",
+                "{at} 발송, 도착 미확인"
+            ),
             (Status::Sent, _) => say!(self, "Sent {at}", "{at} 발송"),
             _ => self.reason(message.reason.as_deref()),
         }

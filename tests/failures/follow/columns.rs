@@ -5,7 +5,9 @@ use crate::support::{side_by_side, wait};
 
 fn wait_for_check(shop: &Shop, text: &str) {
     wait(text, || {
-        shop.exits(0, &["check"]).lines().any(|line| line.starts_with("warning") && line.contains(text))
+        shop.exits(0, &["check"])
+            .lines()
+            .any(|line| line.starts_with("warning") && line.contains(text))
     });
 }
 
@@ -22,10 +24,15 @@ fn an_unrelated_new_column_holds_nothing() {
     shop.sql(&insert("b", &[("tenant_id", "7")]));
     shop.sql(&insert("c", &[("tenant_id", "'north'")]));
     shop.expect("a=SENT b=SENT c=SENT");
-    wait_for_check(&shop, "has lost destination, and has gained tenant_id. Messages are sent");
+    wait_for_check(
+        &shop,
+        "has lost destination, and has gained tenant_id. Messages are sent",
+    );
 
     assert!(shop.add(0, &[]).contains("accepted"));
-    wait("the warning ends", || !shop.exits(0, &["check"]).contains("has lost"));
+    wait("the warning ends", || {
+        !shop.exits(0, &["check"]).contains("has lost")
+    });
     shop.sql(&insert("d", &[("tenant_id", "'gateway'")]));
     shop.expect("a=SENT b=SENT c=SENT d=SENT");
     shop.assert_no_warning();
@@ -43,7 +50,9 @@ fn a_renamed_column_holds_only_the_rows_that_use_it() {
     side_by_side(cases, |(column, value)| {
         let shop = Shop::followed("WAL");
         let _agent = shop.start();
-        shop.sql(&format!("ALTER TABLE onceward_log RENAME {column} TO \"the `other`\""));
+        shop.sql(&format!(
+            "ALTER TABLE onceward_log RENAME {column} TO \"the `other`\""
+        ));
         shop.order("a");
         shop.expect("a=SENT");
 
@@ -53,10 +62,14 @@ fn a_renamed_column_holds_only_the_rows_that_use_it() {
         assert!(shop.reason("b").contains(&format!("column {column}")));
         wait_for_check(&shop, "Messages were held");
 
-        shop.sql(&format!("ALTER TABLE onceward_log RENAME \"the `other`\" TO {column}"));
+        shop.sql(&format!(
+            "ALTER TABLE onceward_log RENAME \"the `other`\" TO {column}"
+        ));
         shop.order("d");
         shop.expect("a=SENT b=HELD c=SENT d=SENT");
-        wait("the warning ends", || !shop.exits(0, &["check"]).contains("has lost"));
+        wait("the warning ends", || {
+            !shop.exits(0, &["check"]).contains("has lost")
+        });
     });
 }
 

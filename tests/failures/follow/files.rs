@@ -9,9 +9,12 @@ use crate::support::{World, programs, wait};
 
 impl Shop {
     fn folder_content(&self) -> Vec<(std::ffi::OsString, Vec<u8>)> {
-        let entries = std::fs::read_dir(self.path("app")).unwrap().map(Result::unwrap);
-        let mut files =
-            Vec::from_iter(entries.map(|entry| (entry.file_name(), std::fs::read(entry.path()).unwrap())));
+        let entries = std::fs::read_dir(self.path("app"))
+            .unwrap()
+            .map(Result::unwrap);
+        let mut files = Vec::from_iter(
+            entries.map(|entry| (entry.file_name(), std::fs::read(entry.path()).unwrap())),
+        );
         files.sort();
         files
     }
@@ -19,10 +22,23 @@ impl Shop {
     /// The `sqlite3` shell, which has run `sql` and keeps the file open.
     fn shell(&self, sql: &str) -> Child {
         let mut shell = Command::new(programs::find("sqlite3"));
-        let mut shell =
-            shell.arg("-bail").arg(self.file()).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        writeln!(shell.stdin.as_ref().unwrap(), ".timeout 60000\n{sql}\nSELECT 'done';").unwrap();
-        assert!(BufReader::new(shell.stdout.as_mut().unwrap()).lines().any(|line| line.unwrap() == "done"));
+        let mut shell = shell
+            .arg("-bail")
+            .arg(self.file())
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        writeln!(
+            shell.stdin.as_ref().unwrap(),
+            ".timeout 60000\n{sql}\nSELECT 'done';"
+        )
+        .unwrap();
+        assert!(
+            BufReader::new(shell.stdout.as_mut().unwrap())
+                .lines()
+                .any(|line| line.unwrap() == "done")
+        );
         shell
     }
 }
@@ -58,8 +74,17 @@ fn a_second_name_or_a_second_agent_is_refused() {
     let shop = Shop::followed("WAL");
     std::fs::hard_link(shop.file(), shop.path("link.db")).unwrap();
     assert!(
-        shop.exits(1, &["source", "add", "till", shop.path("link.db").to_str().unwrap(), "--follow"])
-            .contains("already registered")
+        shop.exits(
+            1,
+            &[
+                "source",
+                "add",
+                "till",
+                shop.path("link.db").to_str().unwrap(),
+                "--follow"
+            ]
+        )
+        .contains("already registered")
     );
 
     let (second, file) = (World::new(), shop.file().display().to_string());
@@ -70,14 +95,18 @@ fn a_second_name_or_a_second_agent_is_refused() {
     shop.expect("a=SENT");
     let _second_agent = second.start();
     wait("it is reported", || {
-        second.rows("inbox", "SELECT reason FROM source").contains("followed by another agent")
+        second
+            .rows("inbox", "SELECT reason FROM source")
+            .contains("followed by another agent")
     });
     assert!(second.exits(1, &add).contains("followed by another agent"));
     shop.order("b");
     shop.expect("a=SENT b=SENT");
 
     first_agent.stop();
-    wait("the first agent's messages are held", || second.count("HELD") == 2);
+    wait("the first agent's messages are held", || {
+        second.count("HELD") == 2
+    });
     shop.order("c");
     wait("a new one is sent", || second.count("SENT") == 1);
     assert_eq!(second.vendor.ledger().totals().arrived, 1);
@@ -93,7 +122,9 @@ fn a_scheduled_message_waits_while_the_table_cannot_be_read() {
     shop.sql("BEGIN; INSERT INTO onceward_log (dedup_key, action) VALUES ('a', 'cancel'); ALTER TABLE onceward_log RENAME TO aside; COMMIT");
     shop.skip(Duration::from_secs(3_601));
     shop.reports("has no table onceward_log");
-    wait("both are blocked", || shop.rows("inbox", "SELECT count(*) FROM inbox WHERE behind = 4") == "2");
+    wait("both are blocked", || {
+        shop.rows("inbox", "SELECT count(*) FROM inbox WHERE behind = 4") == "2"
+    });
     shop.exits(1, &["check"]);
     shop.sql("ALTER TABLE aside RENAME TO onceward_log");
     shop.expect("a=CANCELLED b=SENT");
@@ -105,7 +136,10 @@ fn nothing_is_read_beside_a_hot_journal() {
     let shop = Shop::followed("DELETE");
     // With so small a cache, the transaction writes to the database before it commits.
     let filler = "CREATE TABLE filler AS WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) SELECT randomblob(4000) FROM n;";
-    kill(shop.shell(&format!("PRAGMA cache_size = 1; BEGIN; {} {filler}", insert("undone", &[]))));
+    kill(shop.shell(&format!(
+        "PRAGMA cache_size = 1; BEGIN; {} {filler}",
+        insert("undone", &[])
+    )));
     let before = shop.folder_content();
     let _agent = shop.start();
     shop.reports("hot journal");
@@ -151,7 +185,9 @@ fn an_application_whose_wal_is_elsewhere_is_reported() {
         shop.write(&format!("app/shop.db-{end}"), "");
     }
     let agent = shop.start();
-    wait("it is noticed again", || agent.log().contains("mount the folder"));
+    wait("it is noticed again", || {
+        agent.log().contains("mount the folder")
+    });
     assert!(shop.exits(1, &["check"]).contains("mount the folder"));
     drop(application.stdin.take());
     application.wait().unwrap();

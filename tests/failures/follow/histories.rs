@@ -10,7 +10,8 @@ use crate::support::{load, wait};
 const COLUMNS: &str = "created_at_ms, dedup_key, kind, recipient, payload, action, not_before_ms";
 
 impl Shop {
-    /// As Django and Alembic alter a table. It gains a column with a default, and loses some that are not used.
+    /// As Django and Alembic alter a table. It gains a column with a default, and loses some that
+    /// are not used.
     fn rebuild_table(&self, keeps_ids: bool) {
         let id = if keeps_ids { "id" } else { "NULL" };
         self.sql(&format!(
@@ -28,7 +29,8 @@ impl Shop {
 fn f37_no_random_history_misses_a_row_or_repeats_one() {
     in_both_journal_modes(|shop| {
         let seed = load::seed("HISTORY_SEED", 1);
-        let (mut dice, mut agent, mut keys, mut saves) = (Rng::with_seed(seed), None, BTreeSet::new(), 0);
+        let (mut dice, mut agent, mut keys, mut saves) =
+            (Rng::with_seed(seed), None, BTreeSet::new(), 0);
         for step in 0..load::size(12, 150) {
             // All rows have been read at this point, so each of these may delete them.
             for _ in 0..dice.usize(1..3) {
@@ -40,7 +42,8 @@ fn f37_no_random_history_misses_a_row_or_repeats_one() {
                     _ => {}
                 }
             }
-            let new = Vec::from_iter((0..dice.usize(1..12)).map(|number| format!("{step}-{number}")));
+            let new =
+                Vec::from_iter((0..dice.usize(1..12)).map(|number| format!("{step}-{number}")));
             shop.order(&new.join(" "));
             keys.extend(new);
             shop.save(&format!("save-{saves}"));
@@ -50,7 +53,10 @@ fn f37_no_random_history_misses_a_row_or_repeats_one() {
             agent.take_if(|_| dice.bool());
         }
         assert_eq!(
-            (shop.arrived(), shop.rows("inbox", "SELECT count(*) FROM inbox")),
+            (
+                shop.arrived(),
+                shop.rows("inbox", "SELECT count(*) FROM inbox")
+            ),
             (keys.len(), keys.len().to_string())
         );
     });
@@ -81,7 +87,10 @@ fn renumbering_repeats_no_request_and_holds_no_reminder() {
     let due = (shop.now_ms() + DAY_MS).to_string();
     let created = shop.now_ms().to_string();
     for key in ["a", "b"] {
-        shop.sql(&insert(key, &[("not_before_ms", &due), ("created_at_ms", &created)]));
+        shop.sql(&insert(
+            key,
+            &[("not_before_ms", &due), ("created_at_ms", &created)],
+        ));
     }
     let _agent = shop.start();
     shop.expect("a=PENDING b=PENDING gone=SENT");
@@ -95,7 +104,10 @@ fn renumbering_repeats_no_request_and_holds_no_reminder() {
     ));
     shop.skip(std::time::Duration::from_millis(DAY_MS as u64));
     shop.expect("a=SENT b=SENT gone=SENT read=SENT");
-    assert_eq!(shop.mirror("SELECT result FROM outbox_request"), "UNKNOWN_KEY");
+    assert_eq!(
+        shop.mirror("SELECT result FROM outbox_request"),
+        "UNKNOWN_KEY"
+    );
 }
 
 #[test]
@@ -106,12 +118,16 @@ fn rows_that_were_deleted_unread_are_a_problem_until_it_is_dismissed() {
     shop.sql("DELETE FROM onceward_log WHERE dedup_key IN ('a', 'b', 'd')");
     let agent = shop.start();
     shop.expect("c=SENT");
-    shop.reports("3 rows of onceward_log were deleted before the mirror had a copy (ids from 1 to 4)");
+    shop.reports(
+        "3 rows of onceward_log were deleted before the mirror had a copy (ids from 1 to 4)",
+    );
     agent.stop();
     let _agent = shop.start();
     assert!(shop.exits(0, &["status", "--json"]).contains("ROWS_MISSED"));
     shop.add(0, &[]);
-    shop.hurry("it is dismissed", || !shop.exits(0, &["status", "--json"]).contains("ROWS_MISSED"));
+    shop.hurry("it is dismissed", || {
+        !shop.exits(0, &["status", "--json"]).contains("ROWS_MISSED")
+    });
 }
 
 #[test]
@@ -126,7 +142,9 @@ fn old_rows_of_another_history_are_not_sent() {
     let agent = shop.start();
     shop.order("a b c");
     shop.expect("a=SENT b=SENT c=SENT");
-    wait("the first day is recorded", || shop.rows("inbox", "SELECT count(*) FROM day") != "0");
+    wait("the first day is recorded", || {
+        shop.rows("inbox", "SELECT count(*) FROM day") != "0"
+    });
     agent.stop();
     shop.put_back("other");
     shop.order("new");
@@ -142,7 +160,9 @@ fn a_kill_before_the_mirror_commits_loses_and_repeats_nothing() {
     shop.dies_at("mirror-before-commit");
     shop.dies_at("relay-after-handover");
     let _agent = shop.start();
-    wait("both have ended", || shop.count("SENT") + shop.count("ERROR") == 2);
+    wait("both have ended", || {
+        shop.count("SENT") + shop.count("ERROR") == 2
+    });
     assert!((shop.count("SENT") as usize..=2).contains(&shop.arrived()));
 }
 

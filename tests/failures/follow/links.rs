@@ -12,7 +12,13 @@ fn add_from_inside_a_release() -> Shop {
     symlink("releases/1", shop.path("current")).unwrap();
 
     let mut add = shop.program(&["source", "add", "shop", "db/shop.db", "--follow"]);
-    assert!(add.current_dir(shop.path("current")).output().unwrap().status.success());
+    assert!(
+        add.current_dir(shop.path("current"))
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
     shop
 }
 
@@ -34,7 +40,9 @@ fn the_file_is_read_after_its_release_was_deleted() {
 #[test]
 fn so_it_is_if_release_0_5_0_has_stored_the_path_and_after_a_restore() {
     let shop = add_from_inside_a_release();
-    shop.open("inbox").execute("DELETE FROM meta WHERE key GLOB 'link target*'", []).unwrap();
+    shop.open("inbox")
+        .execute("DELETE FROM meta WHERE key GLOB 'link target*'", [])
+        .unwrap();
     let agent = shop.start();
     shop.order("a");
     shop.expect("a=SENT");
@@ -48,7 +56,10 @@ fn so_it_is_if_release_0_5_0_has_stored_the_path_and_after_a_restore() {
     shop.exits(0, &["adopt"]);
 
     let _agent = shop.start();
-    shop.sql(&super::insert("b", &[("created_at_ms", &(shop.now_ms() + 1_000).to_string())]));
+    shop.sql(&super::insert(
+        "b",
+        &[("created_at_ms", &(shop.now_ms() + 1_000).to_string())],
+    ));
     shop.expect("a=SENT b=SENT");
 }
 
@@ -56,7 +67,11 @@ fn so_it_is_if_release_0_5_0_has_stored_the_path_and_after_a_restore() {
 fn a_link_to_a_missing_file_does_not_lead_to_the_former_one() {
     let shop = add_from_inside_a_release();
     std::fs::remove_file(shop.path("releases/1/db/shop.db")).unwrap();
-    symlink(shop.path("unmounted/shop.db"), shop.path("releases/1/db/shop.db")).unwrap();
+    symlink(
+        shop.path("unmounted/shop.db"),
+        shop.path("releases/1/db/shop.db"),
+    )
+    .unwrap();
 
     let _agent = shop.start();
     shop.order("a");

@@ -1,4 +1,5 @@
-//! Followed sources: the agent reads `onceward_log` in the application's file, and writes only its mirror.
+//! Followed sources: the agent reads `onceward_log` in the application's file, and writes only its
+//! mirror.
 
 mod columns;
 mod field;
@@ -53,7 +54,17 @@ impl Shop {
     fn add(&self, code: i32, options: &[&str]) -> String {
         self.exits(
             code,
-            &[&["source", "add", "shop", self.file().to_str().unwrap(), "--follow"], options].concat(),
+            &[
+                &[
+                    "source",
+                    "add",
+                    "shop",
+                    self.file().to_str().unwrap(),
+                    "--follow",
+                ],
+                options,
+            ]
+            .concat(),
         )
     }
 
@@ -80,7 +91,8 @@ impl Shop {
     #[track_caller]
     fn mirror(&self, sql: &str) -> String {
         let mirror =
-            Connection::open_with_flags(self.mirror_file(), OpenFlags::SQLITE_OPEN_READ_ONLY).unwrap();
+            Connection::open_with_flags(self.mirror_file(), OpenFlags::SQLITE_OPEN_READ_ONLY)
+                .unwrap();
         mirror.busy_timeout(SOON).unwrap();
         rows_as_text(&mirror, sql).expect(sql)
     }
@@ -90,22 +102,31 @@ impl Shop {
     fn order(&self, keys: &str) {
         self.sql(&format!(
             "BEGIN IMMEDIATE; {} COMMIT",
-            keys.split(' ').map(|key| insert(key, &[])).collect::<String>()
+            keys.split(' ')
+                .map(|key| insert(key, &[]))
+                .collect::<String>()
         ));
     }
 
     #[track_caller]
     fn schedule(&self, key: &str, in_ms: i64) {
-        self.sql(&insert(key, &[("not_before_ms", &(self.now_ms() + in_ms).to_string())]));
+        self.sql(&insert(
+            key,
+            &[("not_before_ms", &(self.now_ms() + in_ms).to_string())],
+        ));
     }
 
     #[track_caller]
     fn cancel(&self, key: &str) {
-        self.sql(&format!("INSERT INTO onceward_log (dedup_key, action) VALUES ('{key}', 'cancel')"));
+        self.sql(&format!(
+            "INSERT INTO onceward_log (dedup_key, action) VALUES ('{key}', 'cancel')"
+        ));
     }
 
     fn save(&self, name: &str) {
-        self.connect().execute("VACUUM INTO ?1", [self.path(name).to_str()]).unwrap();
+        self.connect()
+            .execute("VACUUM INTO ?1", [self.path(name).to_str()])
+            .unwrap();
     }
 
     /// As its owner would, while the application is stopped.
@@ -117,11 +138,14 @@ impl Shop {
         std::fs::rename(self.path("copy"), self.file()).unwrap();
     }
 
-    /// Waits until the inbox has exactly these messages, as sorted `KEY=STATUS`. A derived key ends at its `#` or `:`.
+    /// Waits until the inbox has exactly these messages, as sorted `KEY=STATUS`. A derived key ends
+    /// at its `#` or `:`.
     #[track_caller]
     fn has(&self, messages: &str) {
         let sql = "SELECT substr(dedup_key, 1, min(instr(dedup_key || '#', '#'), instr(dedup_key || ':', ':'))) || '=' || status FROM inbox ORDER BY 1";
-        wait(messages, || self.rows("inbox", sql).replace('\n', " ") == messages);
+        wait(messages, || {
+            self.rows("inbox", sql).replace('\n', " ") == messages
+        });
     }
 
     /// Like [`Self::has`], and the vendor has got exactly the SENT ones.
@@ -136,27 +160,50 @@ impl Shop {
     }
 
     fn reason(&self, key: &str) -> String {
-        self.rows("inbox", &format!("SELECT reason FROM inbox WHERE dedup_key = '{key}'"))
+        self.rows(
+            "inbox",
+            &format!("SELECT reason FROM inbox WHERE dedup_key = '{key}'"),
+        )
     }
 
     /// Waits until the relay has stored this about the source.
     #[track_caller]
     fn reports(&self, text: &str) {
-        wait(text, || self.rows("inbox", "SELECT reason FROM source WHERE name = 'shop'").contains(text));
+        wait(text, || {
+            self.rows("inbox", "SELECT reason FROM source WHERE name = 'shop'")
+                .contains(text)
+        });
     }
 
     #[track_caller]
     fn assert_no_warning(&self) {
-        assert_eq!(self.rows("inbox", "SELECT state, reason FROM source WHERE name = 'shop'"), "OK|");
+        assert_eq!(
+            self.rows(
+                "inbox",
+                "SELECT state, reason FROM source WHERE name = 'shop'"
+            ),
+            "OK|"
+        );
     }
 }
 
 /// `more` has further columns, each with its value in SQL.
 fn insert(key: &str, more: &[(&str, &str)]) -> String {
-    let (key, payload) = (format!("'{key}'"), format!(r#"'{{"text": "about {key}"}}'"#));
-    let mut columns =
-        vec![("dedup_key", &key[..]), ("kind", "'K'"), ("recipient", "'01000000001'"), ("payload", &payload)];
+    let (key, payload) = (
+        format!("'{key}'"),
+        format!(r#"'{{"text": "about {key}"}}'"#),
+    );
+    let mut columns = vec![
+        ("dedup_key", &key[..]),
+        ("kind", "'K'"),
+        ("recipient", "'01000000001'"),
+        ("payload", &payload),
+    ];
     columns.retain(|(name, _)| more.iter().all(|(other, _)| other != name));
     let (names, values): (Vec<&str>, Vec<&str>) = columns.iter().chain(more).copied().unzip();
-    format!("INSERT INTO onceward_log ({}) VALUES ({});", names.join(", "), values.join(", "))
+    format!(
+        "INSERT INTO onceward_log ({}) VALUES ({});",
+        names.join(", "),
+        values.join(", ")
+    )
 }

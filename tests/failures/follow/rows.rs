@@ -11,13 +11,19 @@ fn each_key_is_sent_once_and_its_result_is_in_the_mirror() {
         shop.order("a b");
         let status: serde_json::Value =
             serde_json::from_str(&shop.exits(0, &["source", "list", "--json"])).unwrap();
-        assert_eq!((&status[1]["waiting"], &status[1]["follows"]), (&2.into(), &shop.file().to_str().into()));
+        assert_eq!(
+            (&status[1]["waiting"], &status[1]["follows"]),
+            (&2.into(), &shop.file().to_str().into())
+        );
         let agent = shop.start();
         shop.order("a c");
         shop.sql(&insert("b", &[("payload", "'{}'")]));
         shop.expect("a=SENT b#=HELD b=SENT c=SENT");
         agent.stop();
-        assert_eq!(shop.mirror("SELECT dedup_key, status FROM outbox"), "a|SENT\nb|SENT\nc|SENT");
+        assert_eq!(
+            shop.mirror("SELECT dedup_key, status FROM outbox"),
+            "a|SENT\nb|SENT\nc|SENT"
+        );
         assert!(shop.exits(0, &["check", "--ledger"]).contains("agree"));
     });
 }
@@ -50,11 +56,26 @@ fn an_invalid_row_commits_and_is_parked() {
             ("created_at_ms", "NULL"),
         ],
     ));
-    let parked: String = ["a", "b", "c", "d", "e", "f", "g", "invalid-row:", "invalid-row:", "invalid-row:"]
-        .map(|key| format!("{key}=PARKED "))
-        .concat();
+    let parked: String = [
+        "a",
+        "b",
+        "c",
+        "d",
+        "e",
+        "f",
+        "g",
+        "invalid-row:",
+        "invalid-row:",
+        "invalid-row:",
+    ]
+    .map(|key| format!("{key}=PARKED "))
+    .concat();
     shop.expect(&format!("{parked}z=SENT"));
-    assert!(shop.reason("a").contains("payload is NULL (row 1 "), "{}", shop.reason("a"));
+    assert!(
+        shop.reason("a").contains("payload is NULL (row 1 "),
+        "{}",
+        shop.reason("a")
+    );
 
     // Only the row without a key has all of its content.
     shop.command(&["release", "--all", "--state", "PARKED", "--yes"]);
@@ -73,7 +94,9 @@ fn a_cancellation_wins_even_many_pages_after_its_message() {
     shop.cancel("first");
     let _agent = shop.start();
     shop.expect("first=CANCELLED last=SENT");
-    wait("it is answered", || shop.mirror("SELECT result FROM outbox_request") == "APPLIED");
+    wait("it is answered", || {
+        shop.mirror("SELECT result FROM outbox_request") == "APPLIED"
+    });
 }
 
 #[test]
@@ -103,12 +126,19 @@ fn an_invalid_action_holds_the_scheduled_message_that_it_names() {
         shop.schedule(key, 3_600_000);
     }
     shop.sql(&insert("a", &[("action", "'CANCEL'")]));
-    shop.sql(&insert("b", &[("action", "'reschedule'"), ("not_before_ms", "1798761600")]));
+    shop.sql(&insert(
+        "b",
+        &[("action", "'reschedule'"), ("not_before_ms", "1798761600")],
+    ));
     let parked = "invalid-row:=PARKED invalid-row:=PARKED";
     shop.expect(&format!("a=HELD b=HELD c=PENDING {parked}"));
     shop.skip(Duration::from_secs(3_601));
     shop.expect(&format!("a=HELD b=HELD c=SENT {parked}"));
-    assert!(shop.reason("a").contains("invalid action"), "{}", shop.reason("a"));
+    assert!(
+        shop.reason("a").contains("invalid action"),
+        "{}",
+        shop.reason("a")
+    );
 
     shop.exits(0, &["release", "--all", "--state", "HELD", "--yes"]);
     shop.expect(&format!("a=SENT b=SENT c=SENT {parked}"));
@@ -133,13 +163,22 @@ fn a_scheduled_row_that_was_edited_is_held_and_one_that_was_pruned_is_sent() {
     shop.expect("cleared=HELD kept=SENT pruned=SENT text#=HELD text=HELD time=HELD z=SENT");
     assert!(shop.reason("time").starts_with("ROW_CHANGED"));
 
-    let corrected: String =
-        shop.ask("inbox", "SELECT message_id FROM inbox WHERE dedup_key GLOB 'text#*'").unwrap();
+    let corrected: String = shop
+        .ask(
+            "inbox",
+            "SELECT message_id FROM inbox WHERE dedup_key GLOB 'text#*'",
+        )
+        .unwrap();
     shop.exits(
         0,
         &[
             "cancel",
-            &shop.ask::<String>("inbox", "SELECT message_id FROM inbox WHERE dedup_key = 'text'").unwrap(),
+            &shop
+                .ask::<String>(
+                    "inbox",
+                    "SELECT message_id FROM inbox WHERE dedup_key = 'text'",
+                )
+                .unwrap(),
         ],
     );
     shop.exits(0, &["release", &corrected]);
@@ -150,7 +189,11 @@ fn a_scheduled_row_that_was_edited_is_held_and_one_that_was_pruned_is_sent() {
 #[test]
 fn existing_rows_need_a_choice_that_outlasts_a_second_reading() {
     side_by_side(
-        [("skip", "new=SENT"), ("hold", "new=SENT old=HELD"), ("send", "new=SENT old=SENT")],
+        [
+            ("skip", "new=SENT"),
+            ("hold", "new=SENT old=HELD"),
+            ("send", "new=SENT old=SENT"),
+        ],
         |(choice, expected)| {
             let shop = Shop::new(World::new(), "WAL");
             shop.order("old");
@@ -168,9 +211,19 @@ fn existing_rows_need_a_choice_that_outlasts_a_second_reading() {
 #[test]
 fn a_table_that_cannot_be_followed_safely_is_refused() {
     let shop = Shop::new(World::new(), "DELETE");
-    assert!(shop.exits(74, &["source", "add", "shop", shop.file().to_str().unwrap()]).contains("--follow"));
+    assert!(
+        shop.exits(
+            74,
+            &["source", "add", "shop", shop.file().to_str().unwrap()]
+        )
+        .contains("--follow")
+    );
     for (table, code, complaint) in [
-        ("(id INTEGER PRIMARY KEY, created_at_ms, dedup_key, kind, recipient, payload)", 65, "AUTOINCREMENT"),
+        (
+            "(id INTEGER PRIMARY KEY, created_at_ms, dedup_key, kind, recipient, payload)",
+            65,
+            "AUTOINCREMENT",
+        ),
         (
             "(id BIGINT PRIMARY KEY, created_at_ms, dedup_key, kind, recipient, payload)",
             74,
@@ -187,7 +240,9 @@ fn a_table_that_cannot_be_followed_safely_is_refused() {
             "ignored: not_before",
         ),
     ] {
-        shop.sql(&format!("DROP TABLE onceward_log; CREATE TABLE onceward_log {table}"));
+        shop.sql(&format!(
+            "DROP TABLE onceward_log; CREATE TABLE onceward_log {table}"
+        ));
         assert!(shop.add(code, &[]).contains(complaint), "{table}");
     }
 }
@@ -198,8 +253,9 @@ fn an_outbox_changes_to_a_log_without_repeating_a_key() {
     shop.sql(&shop.exits(0, &["schema", "--outbox"]));
     let file = shop.file().display().to_string();
     shop.exits(0, &["source", "add", "shop", &file]);
-    let into_outbox =
-        |key: &str, more: &[(&str, &str)]| shop.sql(&insert(key, more).replace("onceward_log", "outbox"));
+    let into_outbox = |key: &str, more: &[(&str, &str)]| {
+        shop.sql(&insert(key, more).replace("onceward_log", "outbox"))
+    };
     let agent = shop.start();
     into_outbox("sent", &[]);
     let tomorrow = (shop.now_ms() + DAY_MS).to_string();
@@ -211,8 +267,21 @@ fn an_outbox_changes_to_a_log_without_repeating_a_key() {
     shop.cancel("cancelled");
     shop.reports("only `onceward source add --follow` reads");
     shop.skip(Duration::from_millis(DAY_MS as u64));
-    wait("both are blocked", || shop.rows("inbox", "SELECT count(*) FROM inbox WHERE behind = 4") == "2");
-    shop.exits(1, &["source", "add", "other", &file, "--follow", "--existing", "send"]);
+    wait("both are blocked", || {
+        shop.rows("inbox", "SELECT count(*) FROM inbox WHERE behind = 4") == "2"
+    });
+    shop.exits(
+        1,
+        &[
+            "source",
+            "add",
+            "other",
+            &file,
+            "--follow",
+            "--existing",
+            "send",
+        ],
+    );
     shop.add(0, &["--existing", "send"]);
     shop.expect("cancelled=CANCELLED later=SENT new=SENT sent=SENT");
     into_outbox("stray", &[]);

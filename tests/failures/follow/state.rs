@@ -23,7 +23,8 @@ impl Shop {
         )
     }
 
-    /// `a` is sent before a backup, and `b` and `c` after it. Then the agent's disk dies. `copy-b` lacks `c`, and `copy-c` has it.
+    /// `a` is sent before a backup, and `b` and `c` after it. Then the agent's disk dies. `copy-b`
+    /// lacks `c`, and `copy-c` has it.
     fn after_a_dead_disk(has_mirror: bool) -> Self {
         let shop = Self::followed("WAL");
         let agent = shop.start();
@@ -48,7 +49,10 @@ impl Shop {
     fn state_contains(&self, text: &str) -> bool {
         let files = crate::support::manual::files_under(&self.path("state"));
         files.iter().any(|file| {
-            std::fs::read(file).unwrap_or_default().windows(text.len()).any(|bytes| bytes == text.as_bytes())
+            std::fs::read(file)
+                .unwrap_or_default()
+                .windows(text.len())
+                .any(|bytes| bytes == text.as_bytes())
         })
     }
 }
@@ -62,8 +66,17 @@ fn after_a_dead_disk_the_rows_since_the_backup_are_in_doubt() {
         shop.order("d");
         shop.has("a=SENT b=HELD c=HELD d=SENT");
         assert_eq!((shop.in_doubt().as_str(), shop.arrived()), ("b,c", 4));
-        let id = shop.ask::<String>("inbox", "SELECT message_id FROM inbox WHERE dedup_key = 'b'").unwrap();
-        assert_eq!(shop.requests(&id), 1, "a lookup needs the id that the vendor has");
+        let id = shop
+            .ask::<String>(
+                "inbox",
+                "SELECT message_id FROM inbox WHERE dedup_key = 'b'",
+            )
+            .unwrap();
+        assert_eq!(
+            shop.requests(&id),
+            1,
+            "a lookup needs the id that the vendor has"
+        );
     });
 }
 
@@ -90,9 +103,13 @@ fn a_newer_copy_of_the_application_after_adopt_is_in_doubt_too() {
     shop.order("before");
     let created_ms: i64 = rusqlite::Connection::open(shop.path("copy-c"))
         .unwrap()
-        .query_row("SELECT max(created_at_ms) FROM onceward_log", [], |row| row.get(0))
+        .query_row("SELECT max(created_at_ms) FROM onceward_log", [], |row| {
+            row.get(0)
+        })
         .unwrap();
-    wait("the next second has begun", || shop.now_ms() / 1_000 > created_ms / 1_000);
+    wait("the next second has begun", || {
+        shop.now_ms() / 1_000 > created_ms / 1_000
+    });
     shop.exits(0, &["adopt"]);
     shop.put_back("copy-c");
     shop.order("d");
@@ -105,8 +122,14 @@ fn a_restore_over_intact_files_keeps_what_the_mirror_has_read_since() {
     let shop = Shop::followed("DELETE");
     let backup = shop.back_up(&["--keep", "1"]);
     shop.back_up(&["--keep", "1"]);
-    let backups = Vec::from_iter(std::fs::read_dir(backup).unwrap().map(|entry| entry.unwrap().path()));
-    let [backup] = &backups[..] else { panic!("{backups:?}") };
+    let backups = Vec::from_iter(
+        std::fs::read_dir(backup)
+            .unwrap()
+            .map(|entry| entry.unwrap().path()),
+    );
+    let [backup] = &backups[..] else {
+        panic!("{backups:?}")
+    };
     let agent = shop.start();
     shop.order("a b");
     shop.expect("a=SENT b=SENT");
@@ -192,18 +215,33 @@ fn a_source_that_is_added_again_keeps_its_mirror() {
 
     shop.exits(0, &["source", "remove", "shop"]);
     assert!(
-        shop.exits(1, &["source", "add", "till", shop.file().to_str().unwrap(), "--follow"])
-            .contains("Use that name again")
+        shop.exits(
+            1,
+            &[
+                "source",
+                "add",
+                "till",
+                shop.file().to_str().unwrap(),
+                "--follow"
+            ]
+        )
+        .contains("Use that name again")
     );
     shop.order("skipped");
     shop.add(0, &["--existing", "skip"]);
     shop.order("c");
     shop.expect("a=SENT b=SENT c=SENT later=SENT");
-    assert!(shop.add(0, &["--existing", "hold"]).contains("--existing has no effect"));
+    assert!(
+        shop.add(0, &["--existing", "hold"])
+            .contains("--existing has no effect")
+    );
 
     // The choice does not cover a row that is much older than those that were read.
     shop.exits(0, &["source", "remove", "shop"]);
-    shop.sql(&insert("old", &[("created_at_ms", "unixepoch() * 1000 - 7200000")]));
+    shop.sql(&insert(
+        "old",
+        &[("created_at_ms", "unixepoch() * 1000 - 7200000")],
+    ));
     shop.order("new");
     shop.add(0, &["--existing", "send"]);
     shop.expect("a=SENT b=SENT c=SENT later=SENT new=SENT old=HELD");
@@ -219,7 +257,10 @@ fn erase_reaches_the_mirror_and_names_the_rows_of_the_log() {
     agent.stop();
     shop.order("secret-2");
     assert!(shop.state_contains("about secret-1"));
-    assert!(shop.exits(0, &["erase", "--to", "010-0000-0001", "--yes"]).contains("shop: 1, 3)"));
+    assert!(
+        shop.exits(0, &["erase", "--to", "010-0000-0001", "--yes"])
+            .contains("shop: 1, 3)")
+    );
     assert!(!shop.state_contains("about secret"));
 
     // A second reading must not bring the text back.
@@ -254,7 +295,10 @@ fn erase_finds_an_unread_row_that_reuses_an_id() {
 
 #[test]
 fn retention_empties_the_mirror_and_an_unpruned_log_is_not_sent_again() {
-    let shop = Shop::new(World::with("[retention]\nbodies = '1d'\nkeys = '2d'"), "WAL");
+    let shop = Shop::new(
+        World::with("[retention]\nbodies = '1d'\nkeys = '2d'"),
+        "WAL",
+    );
     shop.add(0, &[]);
     let _agent = shop.start();
     shop.order("a b c d e f g h i j k l");

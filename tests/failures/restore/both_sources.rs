@@ -20,7 +20,10 @@ fn with_both_kinds(test: impl Fn(&App, &World) + Sync) {
 
 impl App {
     fn new(is_followed: bool) -> Self {
-        let app = Self { world: World::new(), is_followed };
+        let app = Self {
+            world: World::new(),
+            is_followed,
+        };
         app.sql("CREATE TABLE sale (id INTEGER PRIMARY KEY)");
         if is_followed {
             app.sql(&app.world.exits(0, &["schema", "--follow"]));
@@ -50,7 +53,11 @@ impl App {
 
     /// A time of 0 means at once.
     fn insert(&self, key: &str, id: &str, time_ms: i64) {
-        let table = if self.is_followed { "onceward_log" } else { "outbox" };
+        let table = if self.is_followed {
+            "onceward_log"
+        } else {
+            "outbox"
+        };
         self.sql(&format!(
             "INSERT INTO {table} (dedup_key, message_id, kind, recipient, payload, not_before_ms)
              VALUES ('{key}', '{id}', 'K', '01000000001', '{{}}', nullif({time_ms}, 0))"
@@ -58,15 +65,25 @@ impl App {
     }
 
     fn request(&self, key: &str, action: &str, time_ms: i64) {
-        let table = if self.is_followed { "onceward_log" } else { "outbox_request" };
+        let table = if self.is_followed {
+            "onceward_log"
+        } else {
+            "outbox_request"
+        };
         self.sql(&format!("INSERT INTO {table} (dedup_key, action, not_before_ms) VALUES ('{key}', '{action}', nullif({time_ms}, 0))"));
     }
 
     /// Waits until the application's query has this result.
     #[track_caller]
     fn reads(&self, sql: &str, expected: &str) {
-        let file = self.open(if self.is_followed { "state/mirrors/shop.mirror.db" } else { "shop.db" });
-        wait(expected, || rows_as_text(&file, sql).unwrap().replace('\n', " ") == expected);
+        let file = self.open(if self.is_followed {
+            "state/mirrors/shop.mirror.db"
+        } else {
+            "shop.db"
+        });
+        wait(expected, || {
+            rows_as_text(&file, sql).unwrap().replace('\n', " ") == expected
+        });
     }
 
     #[track_caller]
@@ -105,9 +122,15 @@ fn nothing_is_released_while_the_file_may_have_a_cancellation() {
         app.rename("shop.db", "away.db");
         restore(world);
         for _ in 0..2 {
-            has(&world.exits(75, &["adopt"]), "1. Make the outbox shop available");
+            has(
+                &world.exits(75, &["adopt"]),
+                "1. Make the outbox shop available",
+            );
         }
-        for release in [&["release", "--restored", "--yes"][..], &["release", "cancelled"]] {
+        for release in [
+            &["release", "--restored", "--yes"][..],
+            &["release", "cancelled"],
+        ] {
             has(&world.exits(1, release), "has not been adopted");
         }
 
@@ -143,7 +166,10 @@ fn a_postponed_message_keeps_its_time_and_is_held() {
         let agent = world.start();
         app.request("old", "reschedule", later);
         app.has_answers("APPLIED APPLIED APPLIED TOO_LATE");
-        app.reads("SELECT DISTINCT not_before_ms FROM outbox", &next_week.to_string());
+        app.reads(
+            "SELECT DISTINCT not_before_ms FROM outbox",
+            &next_week.to_string(),
+        );
         agent.stop();
 
         restore(world);
@@ -196,7 +222,8 @@ fn requests_that_had_no_effect_keep_their_answers() {
     });
 }
 
-/// One history has sent the event. In the other, the restored application has inserted it under a new id, and cancelled it.
+/// One history has sent the event. In the other, the restored application has inserted it under a
+/// new id, and cancelled it.
 #[test]
 fn the_application_reads_that_a_message_was_sent_after_restores_in_either_order() {
     for order in [["sent", "cancelled"], ["cancelled", "sent"]] {
@@ -269,7 +296,11 @@ fn a_key_conflict_survives_with_its_new_time() {
             back_up(world);
             let agent = world.start();
             app.insert("a", "a", tomorrow);
-            let table = if app.is_followed { "onceward_log" } else { "outbox" };
+            let table = if app.is_followed {
+                "onceward_log"
+            } else {
+                "outbox"
+            };
             app.sql(&format!(
                 "INSERT INTO {table} (dedup_key, kind, recipient, payload, not_before_ms) VALUES ('a', 'K', '01000000001', '[1]', {tomorrow})"
             ));

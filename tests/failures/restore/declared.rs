@@ -4,7 +4,8 @@ use super::*;
 
 fn listed(world: &World, arguments: &[&str]) -> String {
     let page: serde_json::Value =
-        serde_json::from_str(&world.exits(0, &[&["queue", "--json"], arguments].concat())).expect("JSON");
+        serde_json::from_str(&world.exits(0, &[&["queue", "--json"], arguments].concat()))
+            .expect("JSON");
     let keys = page["messages"]
         .as_array()
         .expect("a list")
@@ -22,11 +23,17 @@ fn an_applications_key_that_looks_like_a_copy_is_none() {
     world.exits(0, &["pause"]);
     let other = world.insert_with("A#resend", &[("recipient", "'01000000002'")]);
     wait("it is ingested", || world.status(&other) == "PENDING");
-    assert_eq!(inbox(&world, "SELECT dedup_key, resent FROM v_attention"), "A|0");
+    assert_eq!(
+        inbox(&world, "SELECT dedup_key, resent FROM v_attention"),
+        "A|0"
+    );
     assert_eq!(listed(&world, &["--key", "A"]), "A");
 
     world.exits(0, &["resend", "A"]);
-    assert_eq!(inbox(&world, "SELECT dedup_key FROM v_record WHERE resent"), "A");
+    assert_eq!(
+        inbox(&world, "SELECT dedup_key FROM v_record WHERE resent"),
+        "A"
+    );
     assert_eq!(listed(&world, &["--key", "A"]), "A#resend#resend\nA");
     world.command(&["cancel", "A"]);
     assert_eq!(
@@ -43,8 +50,14 @@ fn an_empty_audit_log_lets_nothing_go_again() {
     world.ends(&world.insert("cancelled"), "FAILED", 0);
     world.exits(1, &["cancel", "cancelled"]);
     agent.stop();
-    world.open("inbox").execute("DELETE FROM audit", []).expect("emptied");
-    has(&world.exits(1, &["resend", "cancelled"]), "has cancelled it");
+    world
+        .open("inbox")
+        .execute("DELETE FROM audit", [])
+        .expect("emptied");
+    has(
+        &world.exits(1, &["resend", "cancelled"]),
+        "has cancelled it",
+    );
 }
 
 #[test]
@@ -63,6 +76,9 @@ fn every_view_of_what_needs_attention_names_the_same_message_of_an_event() {
     assert_eq!(listed(&world, &["--trouble"]), "D#resend");
     for status in [&["status"][..], &["status", "sol"]] {
         let said = world.exits(0, status);
-        assert!(said.contains(" 1 needs attention") && !said.contains("ATTENTION"), "{said}");
+        assert!(
+            said.contains(" 1 needs attention") && !said.contains("ATTENTION"),
+            "{said}"
+        );
     }
 }

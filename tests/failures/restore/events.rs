@@ -9,7 +9,10 @@ use super::*;
 fn delivery(world: &World, id: &str, expected: &str) {
     wait(expected, || {
         world.skip(Duration::from_millis(100));
-        inbox(world, &format!("SELECT delivery FROM inbox WHERE message_id = '{id}'")) == expected
+        inbox(
+            world,
+            &format!("SELECT delivery FROM inbox WHERE message_id = '{id}'"),
+        ) == expected
     });
 }
 
@@ -32,12 +35,24 @@ fn cancel_stops_the_copy_and_leaves_a_held_conflict() {
     world.exits(0, &["resend", "order"]);
     text_to(&world, "sol", "order", "new");
     let (copy, conflict) = (id_of(&world, "order#resend"), id_of(&world, "order#3:*"));
-    assert_eq!(world.exits(0, &["queue", "--key", "order"]).lines().count(), 4);
+    assert_eq!(
+        world.exits(0, &["queue", "--key", "order"]).lines().count(),
+        4
+    );
 
-    has(&world.exits(1, &["cancel", "order", "--dry-run"]), &format!("would stop only {copy}"));
+    has(
+        &world.exits(1, &["cancel", "order", "--dry-run"]),
+        &format!("would stop only {copy}"),
+    );
     assert_eq!(world.status(&copy), "PENDING");
-    has(&world.exits(1, &["cancel", "order"]), &format!("{conflict} has the same key"));
-    assert_eq!([world.status(&copy), world.status(&conflict)], ["CANCELLED", "HELD"]);
+    has(
+        &world.exits(1, &["cancel", "order"]),
+        &format!("{conflict} has the same key"),
+    );
+    assert_eq!(
+        [world.status(&copy), world.status(&conflict)],
+        ["CANCELLED", "HELD"]
+    );
 }
 
 #[test]
@@ -49,19 +64,27 @@ fn cancel_by_the_originals_id_spares_its_released_correction() {
     let correction = id_of(&world, "order#*");
     world.exits(0, &["release", &correction]);
     world.exits(0, &["cancel", &original]);
-    assert_eq!([world.status(&original), world.status(&correction)], ["CANCELLED", "PENDING"]);
+    assert_eq!(
+        [world.status(&original), world.status(&correction)],
+        ["CANCELLED", "PENDING"]
+    );
     world.exits(1, &["cancel", "order"]);
     assert_eq!(world.status(&correction), "CANCELLED");
 }
 
 #[test]
 fn a_cancel_during_a_request_stops_the_retry() {
-    for (command, code) in [(&["cancel", "order"][..], 1), (&["cancel", "--all", "--kind", "K"], 0)] {
+    for (command, code) in [
+        (&["cancel", "order"][..], 1),
+        (&["cancel", "--all", "--kind", "K"], 0),
+    ] {
         let world = World::with("not_sent = { status = [503] }\ntimeout = '60s'");
         world.faults(&["once,delay=3s,status=503"]);
         let id = world.insert("order");
         let _agent = world.start();
-        wait("it is in flight", || world.vendor.ledger().totals().arrived == 1);
+        wait("it is in flight", || {
+            world.vendor.ledger().totals().arrived == 1
+        });
         let done = world.command(command);
         // On a slow machine, the request has ended by now.
         assert!(done.code == code || done.code == 0, "{}", done.text());
@@ -79,13 +102,21 @@ fn reschedule_moves_the_waiting_copy_and_the_held_conflict() {
     text_to(&world, "sol", "order", "new");
     id_of(&world, "order#3:*");
     world.exits(0, &["reschedule", "order", "--at", "2100-01-01 09:00"]);
-    assert_eq!(inbox(&world, "SELECT not_before_ms > 4000000000000 FROM inbox ORDER BY id"), "0\n1\n1");
+    assert_eq!(
+        inbox(
+            &world,
+            "SELECT not_before_ms > 4000000000000 FROM inbox ORDER BY id"
+        ),
+        "0\n1\n1"
+    );
 }
 
 #[test]
 fn a_restored_original_whose_copy_was_delivered_is_not_released() {
     for destination in ["sol", "gateway"] {
-        let world = World::with(&format!("rejected = {{ status = [400] }}\n{LOOKUP}\n{SOLAPI}"));
+        let world = World::with(&format!(
+            "rejected = {{ status = [400] }}\n{LOOKUP}\n{SOLAPI}"
+        ));
         let original = text_to(&world, destination, "order", "hello");
         back_up(&world);
         let agent = start_failing(&world, destination, &original);
@@ -95,15 +126,27 @@ fn a_restored_original_whose_copy_was_delivered_is_not_released() {
         agent.stop();
 
         recover(&world);
-        has(&world.exits(1, &["release", "order"]), "the customer may have the copy");
-        assert_eq!([world.status(&original), world.status(&copy)], ["FAILED", "SENT"]);
+        has(
+            &world.exits(1, &["release", "order"]),
+            "the customer may have the copy",
+        );
+        assert_eq!(
+            [world.status(&original), world.status(&copy)],
+            ["FAILED", "SENT"]
+        );
     }
 }
 
 /// Starts the agent, and waits until the vendor has refused this message.
 fn start_failing(world: &World, destination: &str, id: &str) -> crate::support::Agent {
-    world
-        .faults(&[&format!("id={id},{}", if destination == "gateway" { "status=400" } else { "code=2000" })]);
+    world.faults(&[&format!(
+        "id={id},{}",
+        if destination == "gateway" {
+            "status=400"
+        } else {
+            "code=2000"
+        }
+    )]);
     let agent = world.start();
     wait("it is refused", || world.status(id) == "FAILED");
     agent
@@ -138,16 +181,31 @@ fn a_bulk_resend_skips_what_was_superseded_or_withdrawn() {
     for key in ["corrected", "undecided", "overtaken"] {
         text_to(&world, "sol", key, "new");
     }
-    world.exits(0, &["release", &id_of(&world, "corrected#3:*"), &id_of(&world, "overtaken#3:*")]);
+    world.exits(
+        0,
+        &[
+            "release",
+            &id_of(&world, "corrected#3:*"),
+            &id_of(&world, "overtaken#3:*"),
+        ],
+    );
     world.exits(1, &["cancel", "withdrawn"]);
-    has(&world.exits(0, &["resend", "--undelivered"]), "3 messages were skipped");
+    has(
+        &world.exits(0, &["resend", "--undelivered"]),
+        "3 messages were skipped",
+    );
     let copies = "SELECT dedup_key, status FROM inbox WHERE dedup_key GLOB '*#resend' ORDER BY id";
-    assert_eq!(inbox(&world, copies), "overtaken#resend|CANCELLED\nundecided#resend|PENDING");
+    assert_eq!(
+        inbox(&world, copies),
+        "overtaken#resend|CANCELLED\nundecided#resend|PENDING"
+    );
 }
 
 #[test]
 fn a_batch_counts_events() {
-    let world = World::with(&format!("{SOLAPI}\n[[template]]\nname = 'hello'\ntext = 'Hello'"));
+    let world = World::with(&format!(
+        "{SOLAPI}\n[[template]]\nname = 'hello'\ntext = 'Hello'"
+    ));
     world.write("list.csv", "Phone\n010-2000-0001\n010-2000-0002\n");
     world.faults(&["first=2,report=7308"]);
     let _agent = world.start();
@@ -167,9 +225,15 @@ fn a_batch_counts_events() {
     );
     let progress = || {
         world.skip(Duration::from_millis(200));
-        let batch: Value = serde_json::from_str(&world.exits(0, &["batch", "flu", "--json"])).expect("JSON");
-        [&batch["total"], &batch["counts"]["sent"], &batch["counts"]["waiting"], &batch["undelivered"]]
-            .map(|count| count.as_u64().expect("a count"))
+        let batch: Value =
+            serde_json::from_str(&world.exits(0, &["batch", "flu", "--json"])).expect("JSON");
+        [
+            &batch["total"],
+            &batch["counts"]["sent"],
+            &batch["counts"]["waiting"],
+            &batch["undelivered"],
+        ]
+        .map(|count| count.as_u64().expect("a count"))
     };
     wait("both are undelivered", || progress() == [2, 2, 0, 2]);
     world.exits(0, &["pause"]);
@@ -194,12 +258,20 @@ fn a_restored_original_does_not_follow_its_delivered_correction() {
     world.exits(0, &["release", &correction]);
     world.exits(0, &["resume"]);
     let agent = world.start();
-    wait("the correction is sent", || world.status(&correction) == "SENT");
+    wait("the correction is sent", || {
+        world.status(&correction) == "SENT"
+    });
     agent.stop();
 
     recover(&world);
-    has(&world.exits(1, &["release", &original, "--yes"]), "a correction");
-    assert_eq!([world.status(&original), world.status(&correction)], ["HELD", "SENT"]);
+    has(
+        &world.exits(1, &["release", &original, "--yes"]),
+        "a correction",
+    );
+    assert_eq!(
+        [world.status(&original), world.status(&correction)],
+        ["HELD", "SENT"]
+    );
 }
 
 #[test]
@@ -215,5 +287,8 @@ fn a_key_that_is_also_the_id_names_the_whole_event() {
     let correction = id_of(&world, "sale#*");
     world.exits(0, &["release", &correction]);
     world.exits(0, &["cancel", "sale"]);
-    assert_eq!([world.status("sale"), world.status(&correction)], ["CANCELLED", "CANCELLED"]);
+    assert_eq!(
+        [world.status("sale"), world.status(&correction)],
+        ["CANCELLED", "CANCELLED"]
+    );
 }

@@ -5,13 +5,17 @@ use std::os::unix::fs::FileExt;
 use super::*;
 
 fn doubts(world: &World) -> String {
-    inbox(world, "SELECT dedup_key FROM doubt JOIN inbox ON id = message ORDER BY 1")
+    inbox(
+        world,
+        "SELECT dedup_key FROM doubt JOIN inbox ON id = message ORDER BY 1",
+    )
 }
 
 #[test]
 fn results_sources_waiting_messages_and_decisions_survive() {
     let world = World::new();
-    let [sent, held, cancelled, moved] = ["sent", "held", "cancelled", "moved"].map(|key| world.insert(key));
+    let [sent, held, cancelled, moved] =
+        ["sent", "held", "cancelled", "moved"].map(|key| world.insert(key));
     let erased = world.insert_with("erased", &[("recipient", "'01000000077'")]);
     back_up(&world);
     world.exits(0, &["hold", "held", "--note", "wrong price"]);
@@ -21,7 +25,9 @@ fn results_sources_waiting_messages_and_decisions_survive() {
     let shop = shop(&world);
     let agent = world.start();
     let newer = world.insert("newer");
-    [&sent, &newer].iter().for_each(|id| world.ends(id, "SENT", 1));
+    [&sent, &newer]
+        .iter()
+        .for_each(|id| world.ends(id, "SENT", 1));
     world.exits(0, &["pause", "gateway"]);
     let waiting = world.insert("waiting");
     wait("it is ingested", || world.status(&waiting) == "PENDING");
@@ -30,7 +36,10 @@ fn results_sources_waiting_messages_and_decisions_survive() {
     world.insert("withdrawn");
     world
         .open("outbox")
-        .execute("INSERT INTO outbox_request (dedup_key, action) VALUES ('withdrawn', 'cancel')", [])
+        .execute(
+            "INSERT INTO outbox_request (dedup_key, action) VALUES ('withdrawn', 'cancel')",
+            [],
+        )
         .expect("inserted");
     sell(&shop, "sale");
 
@@ -43,33 +52,54 @@ fn results_sources_waiting_messages_and_decisions_survive() {
     wait("the request is answered", || {
         world.ask("outbox", "SELECT result FROM outbox_request") == Some("APPLIED".to_owned())
     });
-    assert!(!world.exits(0, &["release", "--restored", "--yes"]).contains("twice"));
+    assert!(
+        !world
+            .exits(0, &["release", "--restored", "--yes"])
+            .contains("twice")
+    );
     has(&world.exits(0, &["status"]), "gateway has been paused");
     assert_eq!(world.insert("newer"), newer);
     world.exits(0, &["resume", "gateway"]);
     for id in [&sent, &newer, &waiting, &new, "sale"] {
         world.ends(id, "SENT", 1);
     }
-    [&cancelled, &erased].iter().for_each(|id| world.ends(id, "CANCELLED", 0));
-    assert_eq!([state(&world, &held), state(&world, &moved)], ["HELD|HOLD: wrong price", "PENDING|"]);
+    [&cancelled, &erased]
+        .iter()
+        .for_each(|id| world.ends(id, "CANCELLED", 0));
+    assert_eq!(
+        [state(&world, &held), state(&world, &moved)],
+        ["HELD|HOLD: wrong price", "PENDING|"]
+    );
     assert_eq!(world.vendor.ledger().totals().arrived, 5);
     for database in ["inbox", "outbox"] {
         assert_eq!(
-            world.ask(database, &format!("SELECT count(*) FROM {database} WHERE recipient = '01000000077'")),
+            world.ask(
+                database,
+                &format!("SELECT count(*) FROM {database} WHERE recipient = '01000000077'")
+            ),
             Some(0)
         );
     }
-    has(&world.command(&["check", "--ledger"]).out, "Inbox and outboxes agree");
+    has(
+        &world.command(&["check", "--ledger"]).out,
+        "Inbox and outboxes agree",
+    );
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "it puts stale files in place while nothing has them open")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it puts stale files in place while nothing has them open"
+)]
 fn stale_replaced_files_lose_to_a_result_and_leave_doubt() {
     let world = World::new();
     let [sent, stopped, _] = ["sent", "stopped", "unknown"].map(|key| world.insert(key));
     world.exits(0, &["hold", "stopped", "unknown"]);
     for name in ["inbox", "outbox"] {
-        world.open(name).execute("VACUUM INTO ?1", [path(&world, &format!("stale-{name}"))]).expect("copied");
+        world
+            .open(name)
+            .execute("VACUUM INTO ?1", [path(&world, &format!("stale-{name}"))])
+            .expect("copied");
     }
     world.exits(0, &["cancel", "stopped"]);
     let agent = world.start();
@@ -86,7 +116,10 @@ fn stale_replaced_files_lose_to_a_result_and_leave_doubt() {
 
     restore(&world);
     world.exits(0, &["adopt"]);
-    assert_eq!([world.status(&sent), world.status(&stopped)], ["SENT", "CANCELLED"]);
+    assert_eq!(
+        [world.status(&sent), world.status(&stopped)],
+        ["SENT", "CANCELLED"]
+    );
     assert_eq!(doubts(&world), "only in the stale files\nunknown");
 }
 
@@ -109,8 +142,11 @@ fn a_copy_of_restored_files_is_not_what_the_witness_confirmed() {
     back_up(&world);
     restore(&world);
     let copy = |from: &str, to: &str| {
-        let copied =
-            std::process::Command::new("cp").arg("-aT").arg(world.path(from)).arg(world.path(to)).status();
+        let copied = std::process::Command::new("cp")
+            .arg("-aT")
+            .arg(world.path(from))
+            .arg(world.path(to))
+            .status();
         assert!(copied.expect("cp runs").success());
     };
     copy("state", "snapshot");
@@ -127,21 +163,38 @@ fn a_copy_of_restored_files_is_not_what_the_witness_confirmed() {
 #[test]
 fn the_outbox_alone_keeps_results_and_erasures() {
     let world = World::new();
-    let (sent, erased) =
-        (world.insert("sent"), world.insert_with("erased", &[("recipient", "'01000000077'")]));
+    let (sent, erased) = (
+        world.insert("sent"),
+        world.insert_with("erased", &[("recipient", "'01000000077'")]),
+    );
     world.exits(0, &["resume"]);
     back_up(&world);
     world.exits(0, &["erase", "--to", "01000000077", "--yes"]);
     let agent = world.start();
     world.ends(&sent, "SENT", 1);
     agent.stop();
-    std::fs::write(world.database("inbox"), "not a database, but long enough to have a header")
-        .expect("written");
+    std::fs::write(
+        world.database("inbox"),
+        "not a database, but long enough to have a header",
+    )
+    .expect("written");
 
-    has(&restore(&world), "Could not read all of the previous files: inbox.db");
+    has(
+        &restore(&world),
+        "Could not read all of the previous files: inbox.db",
+    );
     world.exits(0, &["adopt"]);
-    assert_eq!([world.status(&sent), world.status(&erased)], ["SENT", "CANCELLED"]);
-    assert_eq!(inbox(&world, "SELECT count(*) FROM inbox WHERE recipient = '01000000077'"), "0");
+    assert_eq!(
+        [world.status(&sent), world.status(&erased)],
+        ["SENT", "CANCELLED"]
+    );
+    assert_eq!(
+        inbox(
+            &world,
+            "SELECT count(*) FROM inbox WHERE recipient = '01000000077'"
+        ),
+        "0"
+    );
 }
 
 #[test]
@@ -152,19 +205,35 @@ fn rows_on_both_sides_of_a_damaged_page_are_kept() {
                   INSERT INTO outbox (dedup_key, kind, recipient, payload) SELECT 'k' || i, 'K', 'someone', '{}' FROM n";
     world.open("outbox").execute(insert, []).expect("inserted");
     world.exits(0, &["cancel", "--all", "--yes"]);
-    let middle =
-        "SELECT pageno FROM dbstat WHERE name = 'inbox' AND pagetype = 'leaf' ORDER BY path LIMIT 1 OFFSET 5";
+    let middle = "SELECT pageno FROM dbstat WHERE name = 'inbox' AND pagetype = 'leaf' ORDER BY path LIMIT 1 OFFSET 5";
     let page: u32 = world.ask("inbox", middle).expect("a page");
-    let file = std::fs::File::options().write(true).open(world.database("inbox")).expect("opened");
+    let file = std::fs::File::options()
+        .write(true)
+        .open(world.database("inbox"))
+        .expect("opened");
     let size: u32 = world.ask("inbox", "PRAGMA page_size").expect("a size");
-    file.write_all_at(&vec![0xff; size as usize], u64::from((page - 1) * size)).expect("overwritten");
+    file.write_all_at(&vec![0xff; size as usize], u64::from((page - 1) * size))
+        .expect("overwritten");
     std::fs::remove_file(world.database("outbox")).expect("deleted");
 
     let report = restore(&world);
-    has(&report, "inbox.db is damaged, and rows may be missing from: inbox.");
+    has(
+        &report,
+        "inbox.db is damaged, and rows may be missing from: inbox.",
+    );
     has(&report, "outbox.db: it does not exist");
-    assert!((560..600).contains(&world.count("CANCELLED")), "{}", world.count("CANCELLED"));
-    assert_eq!(inbox(&world, "SELECT count(*) FROM inbox WHERE dedup_key IN ('k1', 'k600')"), "2");
+    assert!(
+        (560..600).contains(&world.count("CANCELLED")),
+        "{}",
+        world.count("CANCELLED")
+    );
+    assert_eq!(
+        inbox(
+            &world,
+            "SELECT count(*) FROM inbox WHERE dedup_key IN ('k1', 'k600')"
+        ),
+        "2"
+    );
 }
 
 #[test]
@@ -177,13 +246,19 @@ fn an_inbox_that_has_lost_its_last_rows_is_still_newer_than_the_backup() {
     world.ends(&world.insert("newer"), "SENT", 1);
     agent.stop();
     let tally = inbox(&world, "SELECT * FROM tally");
-    let last =
-        "SELECT pageno FROM dbstat WHERE name = 'inbox' AND pagetype = 'leaf' ORDER BY path DESC LIMIT 2";
+    let last = "SELECT pageno FROM dbstat WHERE name = 'inbox' AND pagetype = 'leaf' ORDER BY path DESC LIMIT 2";
     let size: u64 = inbox(&world, "PRAGMA page_size").parse().expect("a size");
     let pages = inbox(&world, last);
-    let file = std::fs::File::options().write(true).open(world.database("inbox")).expect("opened");
-    for page in pages.lines().map(|page| page.parse::<u64>().expect("a page")) {
-        file.write_all_at(&vec![0xff; size as usize], (page - 1) * size).expect("overwritten");
+    let file = std::fs::File::options()
+        .write(true)
+        .open(world.database("inbox"))
+        .expect("opened");
+    for page in pages
+        .lines()
+        .map(|page| page.parse::<u64>().expect("a page"))
+    {
+        file.write_all_at(&vec![0xff; size as usize], (page - 1) * size)
+            .expect("overwritten");
     }
 
     has(&restore(&world), "inbox.db is damaged");
@@ -196,7 +271,10 @@ fn a_removed_source_stays_removed_and_a_deleted_row_stays_on_hold() {
     let _shop = shop(&world);
     let deleted = world.insert("deleted");
     back_up(&world);
-    world.open("outbox").execute("DELETE FROM outbox", []).expect("deleted");
+    world
+        .open("outbox")
+        .execute("DELETE FROM outbox", [])
+        .expect("deleted");
     world.exits(0, &["source", "remove", "shop"]);
     restore(&world);
     world.exits(0, &["adopt"]);
@@ -217,7 +295,10 @@ fn another_servers_content_under_the_same_key_becomes_a_conflict() {
     restore(&world);
     world.exits(0, &["adopt"]);
     world.exits(0, &["release", "--restored", "--yes"]);
-    assert_eq!(inbox(&world, "SELECT payload, status FROM inbox ORDER BY id"), "{}|PENDING\n[1]|HELD");
+    assert_eq!(
+        inbox(&world, "SELECT payload, status FROM inbox ORDER BY id"),
+        "{}|PENDING\n[1]|HELD"
+    );
 }
 
 #[test]
@@ -259,7 +340,9 @@ fn a_new_agent_cannot_vouch_for_a_row_that_the_lost_one_may_have_sent() {
     world.exits(0, &["adopt"]);
     world.exits(0, &["resume"]);
     let _agent = world.start();
-    wait("a lookup finds the first id", || world.status(&repeated) == "SENT");
+    wait("a lookup finds the first id", || {
+        world.status(&repeated) == "SENT"
+    });
     assert_eq!(world.vendor.ledger().totals().arrived, 1);
 }
 
@@ -268,8 +351,10 @@ fn a_result_in_the_backup_beats_files_that_were_reverted_with_their_witness() {
     let world = World::new();
     let copy = |from: &str, to: &str| {
         let _ = std::fs::remove_dir_all(world.path(to));
-        let copied =
-            std::process::Command::new("cp").arg("-a").args([from, to].map(|one| world.path(one))).status();
+        let copied = std::process::Command::new("cp")
+            .arg("-a")
+            .args([from, to].map(|one| world.path(one)))
+            .status();
         assert!(copied.expect("it runs").success());
     };
     let agent = world.start();
@@ -306,9 +391,17 @@ fn adopt_refuses_half_a_restore() {
     world.lose_disk();
     let mut killed = world.program(&["restore", &path(&world, "backup")]);
     assert!(
-        !killed.env("ONCEWARD_KILL_AT", "restore-one-in-place").output().expect("it runs").status.success()
+        !killed
+            .env("ONCEWARD_KILL_AT", "restore-one-in-place")
+            .output()
+            .expect("it runs")
+            .status
+            .success()
     );
-    has(&world.command(&["adopt"]).error, "repeat `onceward restore`");
+    has(
+        &world.command(&["adopt"]).error,
+        "repeat `onceward restore`",
+    );
     restore(&world);
     world.exits(0, &["adopt"]);
     assert_eq!(world.status(&id), "HELD");
@@ -322,11 +415,16 @@ fn a_source_survives_a_truncated_inbox_and_a_lost_format_version() {
         shop(&world);
         let (size, meta): (usize, usize) = {
             let inbox = world.open("inbox");
-            inbox.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)").expect("written");
+            inbox
+                .execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")
+                .expect("written");
             let sql = "SELECT page_size, rootpage FROM pragma_page_size, sqlite_schema WHERE name = 'meta'";
             inbox
                 .query_row(sql, [], |row| {
-                    Ok((row.get::<_, u32>(0)? as usize, row.get::<_, u32>(1)? as usize))
+                    Ok((
+                        row.get::<_, u32>(0)? as usize,
+                        row.get::<_, u32>(1)? as usize,
+                    ))
                 })
                 .expect("read")
         };
@@ -366,5 +464,8 @@ fn a_restore_on_a_new_disk_warns_of_lost_opt_outs() {
     back_up(&world);
     world.exits(0, &["suppress", "add", "01000000001"]);
     world.lose_disk();
-    has(&restore(&world), "Opt-outs newer than the backup may be missing");
+    has(
+        &restore(&world),
+        "Opt-outs newer than the backup may be missing",
+    );
 }

@@ -43,12 +43,21 @@ fn recover(world: &World) -> String {
 fn text_to(world: &World, destination: &str, key: &str, text: &str) -> String {
     world.insert_with(
         key,
-        &[("destination", &format!("'{destination}'")), ("payload", &format!(r#"'{{"text":"{text}"}}'"#))],
+        &[
+            ("destination", &format!("'{destination}'")),
+            ("payload", &format!(r#"'{{"text":"{text}"}}'"#)),
+        ],
     )
 }
 
 fn in_nine_days(world: &World, key: &str) -> String {
-    world.insert_with(key, &[("not_before_ms", &(world.now_ms() + 9 * 86_400_000).to_string())])
+    world.insert_with(
+        key,
+        &[(
+            "not_before_ms",
+            &(world.now_ms() + 9 * 86_400_000).to_string(),
+        )],
+    )
 }
 
 /// Registers `shop.db` as a source.
@@ -72,7 +81,10 @@ fn inbox(world: &World, sql: &str) -> String {
 
 /// The status and the reason, such as `HELD|HOLD: wrong price`.
 fn state(world: &World, id: &str) -> String {
-    inbox(world, &format!("SELECT status, reason FROM inbox WHERE message_id = '{id}'"))
+    inbox(
+        world,
+        &format!("SELECT status, reason FROM inbox WHERE message_id = '{id}'"),
+    )
 }
 
 /// The id of the message whose key matches a pattern, once there is one.
@@ -80,7 +92,9 @@ fn id_of(world: &World, pattern: &str) -> String {
     let find = || {
         inbox(
             world,
-            &format!("SELECT message_id FROM inbox WHERE dedup_key GLOB '{pattern}' ORDER BY id LIMIT 1"),
+            &format!(
+                "SELECT message_id FROM inbox WHERE dedup_key GLOB '{pattern}' ORDER BY id LIMIT 1"
+            ),
         )
     };
     wait(pattern, || !find().is_empty());

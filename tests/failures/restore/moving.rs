@@ -8,7 +8,12 @@ fn retire(world: &World) {
 
 #[track_caller]
 fn is_retired(world: &World) {
-    for command in [&["run"][..], &["release", "--all", "--yes"], &["adopt"], &["adopt", "--moved"]] {
+    for command in [
+        &["run"][..],
+        &["release", "--all", "--yes"],
+        &["adopt"],
+        &["adopt", "--moved"],
+    ] {
         has(&world.exits(78, command), "retired");
     }
     has(&world.command(&["status"]).out, "retired");
@@ -21,13 +26,27 @@ fn queued_messages_flow_holds_stay_and_batches_accept_uploads() {
     );
     let upload = |csv: &str| {
         world.write("list.csv", csv);
-        world.exits(0, &["send", &path(&world, "list.csv"), "--batch", "flu", "--template", "hello", "--yes"])
+        world.exits(
+            0,
+            &[
+                "send",
+                &path(&world, "list.csv"),
+                "--batch",
+                "flu",
+                "--template",
+                "hello",
+                "--yes",
+            ],
+        )
     };
     let shop = shop(&world);
     let agent = world.start();
     upload("Phone\n010-2000-0001\n");
     wait("the list is sent", || world.count("SENT") == 1);
-    has(&world.exits(75, &["backup", "--final", &path(&world, "backup")]), "Stop the agent");
+    has(
+        &world.exits(75, &["backup", "--final", &path(&world, "backup")]),
+        "Stop the agent",
+    );
     agent.stop();
     let [queued, held] = ["queued", "held"].map(|key| text_to(&world, "", key, key));
     world.exits(0, &["hold", "held", "--note", "wrong price"]);
@@ -42,14 +61,35 @@ fn queued_messages_flow_holds_stay_and_batches_accept_uploads() {
         "DELETE FROM outbox WHERE dedup_key = 'not ingested'",
         "INSERT INTO suppress (recipient) VALUES ('01000000001')",
     ] {
-        has(&world.open("outbox").execute(sql, []).expect_err(sql).to_string(), "retired");
+        has(
+            &world
+                .open("outbox")
+                .execute(sql, [])
+                .expect_err(sql)
+                .to_string(),
+            "retired",
+        );
     }
     for command in [
         &["suppress", "add", "01000000001"][..],
-        &["enqueue", "--key", "k", "--kind", "K", "--to", "01000000001", "--text", "a"],
+        &[
+            "enqueue",
+            "--key",
+            "k",
+            "--kind",
+            "K",
+            "--to",
+            "01000000001",
+            "--text",
+            "a",
+        ],
     ] {
         let done = world.command(command);
-        assert!(done.code != 0 && done.text().contains("retired"), "{}", done.text());
+        assert!(
+            done.code != 0 && done.text().contains("retired"),
+            "{}",
+            done.text()
+        );
     }
     shop.execute(r#"INSERT INTO outbox (dedup_key, message_id, kind, recipient, payload) VALUES ('sale', 'sale', 'K', '01000000001', '{"text":"a"}')"#, [])
         .expect("an application's own file is not touched");
@@ -57,7 +97,10 @@ fn queued_messages_flow_holds_stay_and_batches_accept_uploads() {
     world.lose_disk();
     has(&restore(&world), "adopt --moved");
     let _agent = world.start();
-    has(&world.exits(0, &["adopt", "--moved"]), "The move is complete");
+    has(
+        &world.exits(0, &["adopt", "--moved"]),
+        "The move is complete",
+    );
     for id in [&queued, &new, "sale"] {
         world.ends(id, "SENT", 1);
     }
@@ -80,7 +123,10 @@ fn doubt_from_an_earlier_restore_moves_along() {
     retire(&world);
     world.lose_disk();
     restore(&world);
-    has(&world.exits(0, &["adopt", "--moved"]), "1 may have been sent");
+    has(
+        &world.exits(0, &["adopt", "--moved"]),
+        "1 may have been sent",
+    );
     assert_eq!(world.status(&id), "HELD");
 }
 
@@ -95,19 +141,30 @@ fn only_an_unused_final_backup_passes_for_a_move() {
     world.lose_disk();
     world.exits(0, &["restore", &path(&world, "ordinary")]);
     has(&world.exits(1, &["adopt", "--moved"]), "not from an unused");
-    has(&world.exits(1, &["backup", "--final", &path(&world, "laundered")]), "adopt");
+    has(
+        &world.exits(1, &["backup", "--final", &path(&world, "laundered")]),
+        "adopt",
+    );
 
     world.lose_disk();
     restore(&world);
     world.exits(0, &["adopt", "--moved"]);
     let agent = world.start();
-    [&id, "sale"].iter().for_each(|id| world.ends(id, "SENT", 1));
+    [&id, "sale"]
+        .iter()
+        .for_each(|id| world.ends(id, "SENT", 1));
     agent.stop();
     restore(&world);
-    has(&world.exits(1, &["adopt", "--moved"]), "this server has run");
+    has(
+        &world.exits(1, &["adopt", "--moved"]),
+        "this server has run",
+    );
     world.lose_disk();
     restore(&world);
-    has(&world.exits(1, &["adopt", "--moved"]), "another server has used the outbox shop");
+    has(
+        &world.exits(1, &["adopt", "--moved"]),
+        "another server has used the outbox shop",
+    );
     world.exits(0, &["adopt"]);
     assert_eq!([world.status(&id), world.status("sale")], ["HELD", "SENT"]);
 }
@@ -120,7 +177,9 @@ fn calling_the_move_off_makes_the_backup_an_ordinary_one() {
     has(&restore(&world), "called off");
     world.exits(0, &["adopt", "--moved"]);
     let agent = world.start();
-    [id, world.insert("new")].iter().for_each(|id| world.ends(id, "SENT", 1));
+    [id, world.insert("new")]
+        .iter()
+        .for_each(|id| world.ends(id, "SENT", 1));
     agent.stop();
     world.lose_disk();
     restore(&world);
@@ -140,7 +199,12 @@ fn no_folder_is_final_before_the_old_state_is_retired() {
         is_retired(&world);
         retire(&world);
         world.lose_disk();
-        assert!(!world.command(&["restore", &path(&world, "partial")]).out.contains("--moved"));
+        assert!(
+            !world
+                .command(&["restore", &path(&world, "partial")])
+                .out
+                .contains("--moved")
+        );
         world.lose_disk();
         restore(&world);
         world.exits(0, &["adopt", "--moved"]);

@@ -8,8 +8,8 @@ use super::*;
 use crate::support::litestream::{self, Litestream};
 use crate::support::load;
 
-/// Inserts messages for as long as the test needs them, but only a bounded backlog ahead of the vendor. The backlog is what remains to be
-/// settled and sent after the restore.
+/// Inserts messages for as long as the test needs them, but only a bounded backlog ahead of the
+/// vendor. The backlog is what remains to be settled and sent after the restore.
 fn produce(world: &World, stop: Receiver<()>) {
     let insert = r#"WITH RECURSIVE n(i) AS (SELECT ?1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1 + 19)
                     INSERT INTO outbox (dedup_key, kind, destination, recipient, payload)
@@ -27,15 +27,20 @@ fn produce(world: &World, stop: Receiver<()>) {
 }
 
 fn ids(world: &World, condition: &str) -> BTreeSet<String> {
-    inbox(world, &format!("SELECT message_id FROM inbox WHERE {condition}"))
-        .lines()
-        .map(str::to_owned)
-        .collect()
+    inbox(
+        world,
+        &format!("SELECT message_id FROM inbox WHERE {condition}"),
+    )
+    .lines()
+    .map(str::to_owned)
+    .collect()
 }
 
-/// Litestream 0.5.10 can miss the commits that meet its checkpoint, whichever program writes them. Its replica then cannot be fetched.
+/// Litestream 0.5.10 can miss the commits that meet its checkpoint, whichever program writes them.
+/// Its replica then cannot be fetched.
 fn turn_off_checkpoints(world: &World) {
-    let never = "    min-checkpoint-page-count: 100000000\n    truncate-page-n: 100000000\n    replica:";
+    let never =
+        "    min-checkpoint-page-count: 100000000\n    truncate-page-n: 100000000\n    replica:";
     let settings = litestream::settings(world).replace("    replica:", never);
     assert_eq!(settings.matches(never).count(), 2);
     world.write("litestream.yml", &settings);
@@ -66,7 +71,15 @@ fn what_the_replica_knows_and_the_vendor_has_is_settled_without_a_person() {
     });
 
     world.lose_disk();
-    world.exits(0, &["restore", litestream::fetch(&world, "fetched").to_str().expect("UTF-8")]);
+    world.exits(
+        0,
+        &[
+            "restore",
+            litestream::fetch(&world, "fetched")
+                .to_str()
+                .expect("UTF-8"),
+        ],
+    );
     world.exits(0, &["adopt"]);
     world.faults(&[]);
     let at_vendor = || -> BTreeSet<String> { world.vendor.ledger().all().into_keys().collect() };
@@ -75,11 +88,15 @@ fn what_the_replica_knows_and_the_vendor_has_is_settled_without_a_person() {
     assert!(to_settle > 0, "the replica was not behind");
 
     let (_agent, before) = (world.start(), at_vendor());
-    wait("the agent has settled them", || unsettled().is_disjoint(&at_vendor()));
+    wait("the agent has settled them", || {
+        unsettled().is_disjoint(&at_vendor())
+    });
     assert_eq!(at_vendor(), before, "nothing is released by itself");
     let held = world.count("HELD");
     world.exits(0, &["release", "--restored", "--yes"]);
-    wait("the rest is sent", || world.count("SENT") + world.count("ERROR") == known.len() as i64);
+    wait("the rest is sent", || {
+        world.count("SENT") + world.count("ERROR") == known.len() as i64
+    });
     assert_eq!(world.vendor.ledger().totals().duplicates, 0);
     println!(
         "{} in the replica, {to_settle} settled by lookups, {held} released, {} ERROR",

@@ -1,4 +1,5 @@
-//! The shipped settings for Prometheus, with two real ones: an agent at the branch, and a server at the head office.
+//! The shipped settings for Prometheus, with two real ones: an agent at the branch, and a server at
+//! the head office.
 
 use std::process::Command;
 
@@ -10,16 +11,30 @@ const LISTEN: &str = "--web.listen-address=127.0.0.1:9090";
 /// The rest of the line of the recipe that begins so.
 fn in_manual(start: &str) -> &'static str {
     let mut lines = include_str!("../../../docs/administrators/unattended.md").lines();
-    lines.find_map(|line| line.trim_start().strip_prefix(start)).expect(start)
+    lines
+        .find_map(|line| line.trim_start().strip_prefix(start))
+        .expect(start)
 }
 
 /// `flags` must have the manual's listen address, which is replaced by `address`.
-fn prometheus(world: &World, name: &str, address: SocketAddr, settings: &str, flags: &str) -> Agent {
-    assert!(flags.contains(LISTEN), "Prometheus would listen on every address");
+fn prometheus(
+    world: &World,
+    name: &str,
+    address: SocketAddr,
+    settings: &str,
+    flags: &str,
+) -> Agent {
+    assert!(
+        flags.contains(LISTEN),
+        "Prometheus would listen on every address"
+    );
     let flags = flags.replace(LISTEN, &format!("--web.listen-address={address}"));
     world.write(name, settings);
     let mut command = Command::new(programs::find("prometheus"));
-    command.current_dir(world.folder.path()).arg(format!("--config.file={name}")).args(flags.split(' '));
+    command
+        .current_dir(world.folder.path())
+        .arg(format!("--config.file={name}"))
+        .args(flags.split(' '));
     world.spawn(command)
 }
 
@@ -42,10 +57,20 @@ fn has_result(server: SocketAddr, query: &str) -> bool {
 fn the_head_office_gets_a_branchs_metrics_and_notices_when_it_vanishes() {
     let [listen, office_address, branch_address] = [(); 3].map(|()| ports::reserve());
     let world = World::new();
-    edit(&world, "[listen]", &format!("[listen]\nhttp = '{listen}'\ntoken = 'file:api.token'"));
+    edit(
+        &world,
+        "[listen]",
+        &format!("[listen]\nhttp = '{listen}'\ntoken = 'file:api.token'"),
+    );
     write_secret(&world, "api.token", "a-sufficiently-long-token\n");
-    let derive = format!("printf 'metrics{}", in_manual("printf 'metrics").replace("/etc/onceward/", ""));
-    let derived = Command::new("sh").args(["-c", &derive]).current_dir(world.folder.path()).status();
+    let derive = format!(
+        "printf 'metrics{}",
+        in_manual("printf 'metrics").replace("/etc/onceward/", "")
+    );
+    let derived = Command::new("sh")
+        .args(["-c", &derive])
+        .current_dir(world.folder.path())
+        .status();
     assert!(derived.expect("sh runs").success());
     write_secret(&world, "head-office.password", "secret");
     let _agent = world.start();
@@ -61,9 +86,17 @@ fn the_head_office_gets_a_branchs_metrics_and_notices_when_it_vanishes() {
         .replace("scrape_interval: 1m", "scrape_interval: 1s")
         .replace("/etc/prometheus/", "")
         .replace("127.0.0.1:7780", &listen.to_string())
-        .replace("https://prometheus.example.com", &format!("http://{office_address}"));
-    assert!(!settings.contains("https://"), "the test must stay on loopback");
-    let flags = in_manual("ARGS=").trim_matches('"').replace("/var/lib/prometheus/", "");
+        .replace(
+            "https://prometheus.example.com",
+            &format!("http://{office_address}"),
+        );
+    assert!(
+        !settings.contains("https://"),
+        "the test must stay on loopback"
+    );
+    let flags = in_manual("ARGS=")
+        .trim_matches('"')
+        .replace("/var/lib/prometheus/", "");
     let branch = prometheus(&world, "branch.yml", branch_address, &settings, &flags);
 
     let sent = r#"onceward_messages_finished_total{instance="branch-01",outcome="sent"} == 1"#;

@@ -6,7 +6,10 @@ use crate::support::reason;
 
 fn aged(world: &World, key: &str, hours: i64, more: &[(&str, &str)]) -> String {
     let created = (world.now_ms() - hours * HOUR_MS).to_string();
-    world.insert_with(key, &[&[("created_at_ms", created.as_str())], more].concat())
+    world.insert_with(
+        key,
+        &[&[("created_at_ms", created.as_str())], more].concat(),
+    )
 }
 
 fn from_now(world: &World, ms: i64) -> String {
@@ -20,20 +23,40 @@ fn late_messages_wait_for_the_morning_and_fresh_ones_only_behind_their_ordering_
     world.set_time_of_day(3);
     let late = aged(&world, "late", 30, &[("ordering_key", "'a'")]);
     let behind = aged(&world, "behind", 0, &[("ordering_key", "'a'")]);
-    let doomed = aged(&world, "doomed", 2, &[("expires_at_ms", &from_now(&world, HOUR_MS))]);
+    let doomed = aged(
+        &world,
+        "doomed",
+        2,
+        &[("expires_at_ms", &from_now(&world, HOUR_MS))],
+    );
     let released = aged(&world, "released", 2, &[]);
     let go = [
         aged(&world, "urgent", 30, &[("priority", "0")]),
         aged(&world, "fresh", 0, &[]),
-        aged(&world, "scheduled for now", 30, &[("not_before_ms", &from_now(&world, 0))]),
+        aged(
+            &world,
+            "scheduled for now",
+            30,
+            &[("not_before_ms", &from_now(&world, 0))],
+        ),
     ];
     let _agent = world.start();
     go.iter().for_each(|id| world.ends(id, "SENT", 1));
     world.ends(&doomed, "EXPIRED", 0);
-    let waits_for =
-        |why: &str| world.exits(0, &["queue", "--json"]).matches(&format!("\"waits_for\": \"{why}")).count();
-    wait("the late ones wait", || (waits_for("SENDING_HOURS"), waits_for("EARLIER_MESSAGE")) == (2, 1));
-    assert!(world.exits(0, &["show", "late"]).contains("deferred until 08:00"));
+    let waits_for = |why: &str| {
+        world
+            .exits(0, &["queue", "--json"])
+            .matches(&format!("\"waits_for\": \"{why}"))
+            .count()
+    };
+    wait("the late ones wait", || {
+        (waits_for("SENDING_HOURS"), waits_for("EARLIER_MESSAGE")) == (2, 1)
+    });
+    assert!(
+        world
+            .exits(0, &["show", "late"])
+            .contains("deferred until 08:00")
+    );
 
     world.exits(0, &["release", "--now", "released"]);
     world.ends(&released, "SENT", 1);
@@ -58,18 +81,29 @@ fn after_a_reboot_old_messages_wait_until_the_clock_can_tell_their_age() {
     world.vendor.refuse(false).expect("open");
     world.write("steady", "86400000");
     world.write("rebooted", "1");
-    let _agent = world.start_with(&[("REBOOTED_FILE", world.path("rebooted").to_str().expect("UTF-8"))]);
-    wait("it waits for the clock", || reason(&world, &old).starts_with("CLOCK"));
+    let _agent = world.start_with(&[(
+        "REBOOTED_FILE",
+        world.path("rebooted").to_str().expect("UTF-8"),
+    )]);
+    wait("it waits for the clock", || {
+        reason(&world, &old).starts_with("CLOCK")
+    });
     world.ends(&world.insert("fresh"), "SENT", 1);
     world.set_time_of_day(3);
     world.write("steady", "1");
-    wait("it waits for the morning", || reason(&world, &old).starts_with("QUIET_HOURS"));
+    wait("it waits for the morning", || {
+        reason(&world, &old).starts_with("QUIET_HOURS")
+    });
 }
 
 #[test]
 fn after_a_reboot_max_age_alone_also_waits_for_the_clock() {
     let world = World::new();
-    edit(&world, "[[route]]", "[[route]]\nkind = 'K'\ndestination = 'gateway'\nmax_age = '6h'\n[[route]]");
+    edit(
+        &world,
+        "[[route]]",
+        "[[route]]\nkind = 'K'\ndestination = 'gateway'\nmax_age = '6h'\n[[route]]",
+    );
     world.vendor.refuse(true).expect("closed");
     let (old, agent) = (world.insert("old"), world.start());
     wait("it is ingested", || world.status(&old) == "PENDING");
@@ -78,8 +112,13 @@ fn after_a_reboot_max_age_alone_also_waits_for_the_clock() {
     world.vendor.refuse(false).expect("open");
     world.write("steady", "86400000");
     world.write("rebooted", "1");
-    let _agent = world.start_with(&[("REBOOTED_FILE", world.path("rebooted").to_str().expect("UTF-8"))]);
-    wait("it waits for the clock", || reason(&world, &old).starts_with("CLOCK"));
+    let _agent = world.start_with(&[(
+        "REBOOTED_FILE",
+        world.path("rebooted").to_str().expect("UTF-8"),
+    )]);
+    wait("it waits for the clock", || {
+        reason(&world, &old).starts_with("CLOCK")
+    });
     world.set_clock_off(72 * HOUR_MS);
     world.write("steady", "1");
     world.ends(&old, "EXPIRED", 0);
@@ -100,13 +139,21 @@ fn max_age_expires_messages_during_an_outage_and_counts_from_the_send_time() {
         world.now_ms()
     );
     world.open("outbox").execute(&many, []).expect("inserted");
-    let later = world
-        .insert_with("later", &[("kind", "'REMINDER'"), ("not_before_ms", &from_now(&world, 5 * HOUR_MS))]);
+    let later = world.insert_with(
+        "later",
+        &[
+            ("kind", "'REMINDER'"),
+            ("not_before_ms", &from_now(&world, 5 * HOUR_MS)),
+        ],
+    );
     let _agent = world.start();
     wait("all are ingested", || world.status(&later) == "PENDING");
     world.skip(7 * HOUR);
     wait("the reminders expire", || {
-        sql(&world, "SELECT count(*) FROM inbox WHERE reason GLOB 'MAX_AGE:*'") == "300"
+        sql(
+            &world,
+            "SELECT count(*) FROM inbox WHERE reason GLOB 'MAX_AGE:*'",
+        ) == "300"
     });
     world.vendor.refuse(false).expect("open");
     hurry(&world, "the others are sent", || world.count("SENT") == 301);
@@ -119,30 +166,73 @@ fn older_than_selects_by_the_time_at_which_a_message_was_due() {
     aged(&world, "three days", 72, &[]);
     aged(&world, "two days", 48, &[]);
     aged(&world, "new", 1, &[]);
-    aged(&world, "for tomorrow", 72, &[("not_before_ms", &from_now(&world, 24 * HOUR_MS))]);
-    let listed =
-        |age| world.exits(0, &["queue", "--older-than", age, "--json"]).matches("\"dedup_key\"").count();
-    assert_eq!([listed("1d"), listed("60h"), listed("4d")], [2, 1, 0], "in the outbox");
+    aged(
+        &world,
+        "for tomorrow",
+        72,
+        &[("not_before_ms", &from_now(&world, 24 * HOUR_MS))],
+    );
+    let listed = |age| {
+        world
+            .exits(0, &["queue", "--older-than", age, "--json"])
+            .matches("\"dedup_key\"")
+            .count()
+    };
+    assert_eq!(
+        [listed("1d"), listed("60h"), listed("4d")],
+        [2, 1, 0],
+        "in the outbox"
+    );
     world.exits(0, &["pause"]);
     let _agent = world.start();
-    assert_eq!([listed("1d"), listed("60h"), listed("4d")], [2, 1, 0], "in the inbox");
-    assert_eq!(world.command(&["queue", "--older-than", "1d", "--csv"]).out.lines().count(), 3);
+    assert_eq!(
+        [listed("1d"), listed("60h"), listed("4d")],
+        [2, 1, 0],
+        "in the inbox"
+    );
+    assert_eq!(
+        world
+            .command(&["queue", "--older-than", "1d", "--csv"])
+            .out
+            .lines()
+            .count(),
+        3
+    );
     world.exits(64, &["cancel", "--older-than", "1d"]);
     world.exits(64, &["cancel", "--all", "--older-than", "soon"]);
-    assert!(world.command(&["cancel", "--all", "--older-than", "4d"]).text().contains("the given age"));
+    assert!(
+        world
+            .command(&["cancel", "--all", "--older-than", "4d"])
+            .text()
+            .contains("the given age")
+    );
     world.exits(0, &["cancel", "--all", "--older-than", "60h"]);
     world.exits(0, &["hold", "--all", "--older-than", "1d"]);
-    assert_eq!(sql(&world, "SELECT status FROM inbox ORDER BY id"), "CANCELLED\nHELD\nPENDING\nPENDING");
+    assert_eq!(
+        sql(&world, "SELECT status FROM inbox ORDER BY id"),
+        "CANCELLED\nHELD\nPENDING\nPENDING"
+    );
 }
 
 #[test]
 fn close_deadlines_go_first_among_equals_but_keep_their_ordering_key() {
     let world = World::with("threads = 1");
     let insert = |key, seconds: i64, more: &[(&str, &str)]| {
-        let deadline = if seconds > 0 { from_now(&world, seconds * 1_000) } else { "NULL".into() };
+        let deadline = if seconds > 0 {
+            from_now(&world, seconds * 1_000)
+        } else {
+            "NULL".into()
+        };
         world.insert_with(
             key,
-            &[&[("expires_at_ms", deadline.as_str()), ("message_id", &format!("'{key}'"))], more].concat(),
+            &[
+                &[
+                    ("expires_at_ms", deadline.as_str()),
+                    ("message_id", &format!("'{key}'")),
+                ],
+                more,
+            ]
+            .concat(),
         );
     };
     insert("backlog", 0, &[]);
@@ -150,7 +240,11 @@ fn close_deadlines_go_first_among_equals_but_keep_their_ordering_key() {
     insert("next-in-line", 200, &[("ordering_key", "'a'")]);
     insert("distant", 3_600, &[]);
     insert("less-urgent", 200, &[("priority", "6")]);
-    insert("not-due", 210, &[("not_before_ms", &from_now(&world, 205_000))]);
+    insert(
+        "not-due",
+        210,
+        &[("not_before_ms", &from_now(&world, 205_000))],
+    );
     insert("close", 280, &[]);
     insert("closest", 240, &[]);
     insert("more-urgent", 0, &[("priority", "4")]);
@@ -173,7 +267,9 @@ fn close_deadlines_go_first_among_equals_but_keep_their_ordering_key() {
 
 #[test]
 fn a_close_deadline_fails_over_ahead_of_the_backlog() {
-    let second = BIZPPURIO.replace("'biz'", "'second'").replace("'branch'", "'other'");
+    let second = BIZPPURIO
+        .replace("'biz'", "'second'")
+        .replace("'branch'", "'other'");
     let down = onceward_sandbox::Sandbox::start(Default::default()).expect("started");
     down.refuse(true).expect("closed");
     let world = World::with(&format!(
@@ -186,7 +282,10 @@ fn a_close_deadline_fails_over_ahead_of_the_backlog() {
         "destination = 'biz'\nfallback = 'second'\nfallback_after = '0s'",
     );
     (0..20).for_each(|number| drop(world.insert_with(&number.to_string(), &[TEXT])));
-    let close = world.insert_with("close", &[TEXT, ("expires_at_ms", &from_now(&world, 280_000))]);
+    let close = world.insert_with(
+        "close",
+        &[TEXT, ("expires_at_ms", &from_now(&world, 280_000))],
+    );
     world.exits(0, &["pause"]);
     let _agent = world.start();
     world.exits(0, &["resume"]);
@@ -213,7 +312,12 @@ fn in_a_shared_outbox_a_close_deadline_overtakes_the_backlog_and_old_rows_can_be
     });
     world.exits(0, &["resume"]);
     wait("all are sent", || world.count("SENT") == 201);
-    let place = world.vendor.ledger().order().iter().position(|id| id == "close");
+    let place = world
+        .vendor
+        .ledger()
+        .order()
+        .iter()
+        .position(|id| id == "close");
     assert!(place < Some(20), "{place:?}");
 }
 
@@ -225,7 +329,11 @@ fn limits_count_a_backlog_by_when_it_was_meant_to_go() {
         let created = from_now(&world, -minutes_ago * 60_000);
         world.insert_with(
             key,
-            &[("recipient", &recipient), ("payload", &payload), ("created_at_ms", &created)],
+            &[
+                ("recipient", &recipient),
+                ("payload", &payload),
+                ("created_at_ms", &created),
+            ],
         );
     };
     (0..54).for_each(|i| insert(&format!("regular:{i}"), 1, i, i * 80)); // 18 a day
@@ -234,12 +342,20 @@ fn limits_count_a_backlog_by_when_it_was_meant_to_go() {
     (0..30).for_each(|i| insert(&format!("flooding:{i}"), 4, i, 2_000 + i));
     let _agent = world.start();
     let held = "SELECT rtrim(dedup_key, '0123456789'), count(*) FROM inbox WHERE status = 'HELD' GROUP BY 1";
-    wait("all are decided", || world.count("SENT") + world.count("HELD") == 117);
+    wait("all are decided", || {
+        world.count("SENT") + world.count("HELD") == 117
+    });
     assert_eq!(sql(&world, held), "flooding:|10\nrepeating:|29");
 
-    // One that is released later, or has waited for the morning, is also compared with those that have overtaken it.
+    // One that is released later, or has waited for the morning, is also compared with those that
+    // have overtaken it.
     insert("overtaken:1", 4, 99, 2_100);
     insert("the day before:1", 4, 98, 3_600);
-    wait("both are decided", || world.count("SENT") + world.count("HELD") == 119);
-    assert_eq!(sql(&world, held), "flooding:|10\novertaken:|1\nrepeating:|29");
+    wait("both are decided", || {
+        world.count("SENT") + world.count("HELD") == 119
+    });
+    assert_eq!(
+        sql(&world, held),
+        "flooding:|10\novertaken:|1\nrepeating:|29"
+    );
 }

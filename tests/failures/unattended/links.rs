@@ -2,7 +2,8 @@
 
 use super::*;
 
-const PORTAL: &str = "\n<!DOCTYPE html><html><head><title>Log in to the Wi-Fi</title></head></html>";
+const PORTAL: &str =
+    "\n<!DOCTYPE html><html><head><title>Log in to the Wi-Fi</title></head></html>";
 
 #[test]
 fn a_bad_link_costs_only_the_request_in_flight_and_recovery_follows_the_link() {
@@ -36,22 +37,34 @@ fn survive(destination: &str, fault: &str) {
     wait("the first is sent", || world.status(&first) == "SENT");
     world.faults(&[fault]);
     (0..15).for_each(|number| drop(insert(&number.to_string())));
-    let next_probe =
-        || sql(&world, "SELECT until_ms FROM destination WHERE name = 'biz' AND state = 'CLOSED'");
+    let next_probe = || {
+        sql(
+            &world,
+            "SELECT until_ms FROM destination WHERE name = 'biz' AND state = 'CLOSED'",
+        )
+    };
     for _ in 0..4 {
         let before = next_probe();
         world.skip(18 * HOUR);
-        wait("another probe fails", || !["", &before].contains(&next_probe().as_str()));
+        wait("another probe fails", || {
+            !["", &before].contains(&next_probe().as_str())
+        });
     }
     assert_eq!(world.count("ERROR"), 1, "{destination} {fault}");
     world.faults(&[]);
     wait("the rest is sent within a minute of a probe", || {
         let until_ms: i64 = next_probe().parse().unwrap_or(0);
         assert!(until_ms <= world.now_ms() + 61_000);
-        world.skip(Duration::from_millis((until_ms - world.now_ms()).max(0) as u64));
+        world.skip(Duration::from_millis(
+            (until_ms - world.now_ms()).max(0) as u64
+        ));
         world.count("SENT") == 15
     });
-    assert_eq!(world.vendor.ledger().totals().arrived, 16, "one request for each message");
+    assert_eq!(
+        world.vendor.ledger().totals().arrived,
+        16,
+        "one request for each message"
+    );
 }
 
 #[test]
@@ -70,13 +83,19 @@ fn a_destination_that_was_unreachable_opens_after_a_restart_without_a_message() 
 
 fn behind(receiver: &Receiver, settings: &str) -> World {
     let world = World::with(settings);
-    edit(&world, &world.vendor.address().to_string(), &receiver.address.to_string());
+    edit(
+        &world,
+        &world.vendor.address().to_string(),
+        &receiver.address.to_string(),
+    );
     world
 }
 
 fn outcome(world: &World, key: &str) -> String {
     let id = world.insert(key);
-    wait("it ends", || ["SENT", "ERROR"].contains(&world.status(&id).as_str()));
+    wait("it ends", || {
+        ["SENT", "ERROR"].contains(&world.status(&id).as_str())
+    });
     world.status(&id)
 }
 
@@ -90,11 +109,26 @@ fn a_portals_page_is_no_acceptance_and_stays_a_problem_after_the_portal_is_gone(
     receiver.respond(Some((200, PORTAL)));
     let agent = world.start();
     assert_eq!(outcome(&world, "behind the portal"), "ERROR");
-    assert!(world.exits(1, &["check"]).contains("Their outcome is unknown"));
-    receiver.respond(Some((200, "<?xml version='1.0'?><response><header/><body>OK</body></response>")));
+    assert!(
+        world
+            .exits(1, &["check"])
+            .contains("Their outcome is unknown")
+    );
+    receiver.respond(Some((
+        200,
+        "<?xml version='1.0'?><response><header/><body>OK</body></response>",
+    )));
     assert_eq!(outcome(&world, "after"), "SENT");
-    assert!(world.exits(0, &["check"]).contains("has responded with web pages"));
-    wait("the alert", || agent.log().contains("alert: gateway has responded with web pages"));
+    assert!(
+        world
+            .exits(0, &["check"])
+            .contains("has responded with web pages")
+    );
+    wait("the alert", || {
+        agent
+            .log()
+            .contains("alert: gateway has responded with web pages")
+    });
     world.skip(25 * HOUR);
     assert!(!world.exits(0, &["check"]).contains("web pages"));
 }
@@ -105,9 +139,20 @@ fn a_gateway_that_always_responds_with_a_page_keeps_working() {
     receiver.respond(Some((200, PORTAL)));
     let world = behind(&receiver, "");
     let _agent = world.start();
-    assert_eq!([outcome(&world, "one"), outcome(&world, "two")], ["SENT", "SENT"]);
-    assert!(world.exits(1, &["check"]).contains("2 of them count as SENT"));
-    edit(&world, "type = 'http'", "type = 'http'\naccepted = { status = [200] }");
+    assert_eq!(
+        [outcome(&world, "one"), outcome(&world, "two")],
+        ["SENT", "SENT"]
+    );
+    assert!(
+        world
+            .exits(1, &["check"])
+            .contains("2 of them count as SENT")
+    );
+    edit(
+        &world,
+        "type = 'http'",
+        "type = 'http'\naccepted = { status = [200] }",
+    );
     world.exits(0, &["reload"]);
     assert_eq!(outcome(&world, "three"), "SENT");
     assert!(!world.exits(0, &["check"]).contains("web pages"));
@@ -117,7 +162,10 @@ fn a_gateway_that_always_responds_with_a_page_keeps_working() {
 fn a_proxy_gets_its_password_and_nothing_else_shows_it() {
     let proxy = Receiver::start();
     proxy.respond(Some((407, "")));
-    let keys = format!("proxy = 'http://corp%5Cbranch@{}'\nproxy_password = 'file:proxy'", proxy.address);
+    let keys = format!(
+        "proxy = 'http://corp%5Cbranch@{}'\nproxy_password = 'file:proxy'",
+        proxy.address
+    );
     let world = World::with(&format!("{keys}\n[alert]\nwebhook = 'file:hook'\n{keys}"));
     write_secret(&world, "proxy", "hunter2:@/ %");
     write_secret(&world, "hook", &proxy.url("/hook"));
@@ -125,16 +173,25 @@ fn a_proxy_gets_its_password_and_nothing_else_shows_it() {
     let agent = world.start();
     wait("it closes", || state(&world, "gateway") == "CLOSED");
     let said = world.exits(1, &["check"]) + &world.exits(1, &["check", "--alerts"]) + &agent.log();
-    assert!(said.contains("proxy_password") && !said.contains("hunter2"), "{said}");
+    assert!(
+        said.contains("proxy_password") && !said.contains("hunter2"),
+        "{said}"
+    );
     // printf %s 'corp\branch:hunter2:@/ %' | base64
     assert_eq!(
-        proxy.with("Proxy-Authorization: Basic Y29ycFxicmFuY2g6aHVudGVyMjpALyAl\r\n").len(),
+        proxy
+            .with("Proxy-Authorization: Basic Y29ycFxicmFuY2g6aHVudGVyMjpALyAl\r\n")
+            .len(),
         proxy.with("CONNECT ").len()
     );
     assert!(!proxy.with(&format!("CONNECT {}", proxy.address)).is_empty());
 
     edit(&world, "proxy_password = 'file:proxy'", "");
-    assert!(world.exits(78, &["check"]).contains("proxy_password is required"));
+    assert!(
+        world
+            .exits(78, &["check"])
+            .contains("proxy_password is required")
+    );
 }
 
 #[test]

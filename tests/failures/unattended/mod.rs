@@ -1,4 +1,5 @@
-//! A branch that nobody watches: long outages, links that half work, heartbeats, failed starts and reloads.
+//! A branch that nobody watches: long outages, links that half work, heartbeats, failed starts and
+//! reloads.
 
 mod head_office;
 mod late;
@@ -49,7 +50,10 @@ fn sql(world: &World, sql: &str) -> String {
 }
 
 fn state(world: &World, destination: &str) -> String {
-    sql(world, &format!("SELECT state FROM destination WHERE name = '{destination}'"))
+    sql(
+        world,
+        &format!("SELECT state FROM destination WHERE name = '{destination}'"),
+    )
 }
 
 /// Lets time pass at a hundred times its speed until it is so.
@@ -90,7 +94,9 @@ impl Receiver {
         std::thread::spawn(move || {
             let mut silent = Vec::new();
             for mut stream in listener.incoming().flatten() {
-                let Some(request) = read_request(&stream) else { continue };
+                let Some(request) = read_request(&stream) else {
+                    continue;
+                };
                 let response = *response.lock().expect("sound");
                 requests.lock().expect("sound").push(request);
                 match response {
@@ -131,7 +137,13 @@ fn read_request(stream: &TcpStream) -> Option<String> {
     while !head.ends_with("\r\n\r\n") {
         reader.read_line(&mut head).ok().filter(|read| *read > 0)?;
     }
-    let length =
-        head.to_lowercase().lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
-    reader.take(length.unwrap_or(0)).read_to_string(&mut head).ok().map(|_| head)
+    let length = head
+        .to_lowercase()
+        .lines()
+        .find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+    reader
+        .take(length.unwrap_or(0))
+        .read_to_string(&mut head)
+        .ok()
+        .map(|_| head)
 }

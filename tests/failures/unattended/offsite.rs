@@ -20,25 +20,53 @@ fn store(world: &World) -> String {
 #[track_caller]
 fn stored(world: &World) -> String {
     let said = store(world);
-    said.split_once("Stored snapshot ").unwrap_or_else(|| panic!("{said}")).1[..8].to_owned()
+    said.split_once("Stored snapshot ")
+        .unwrap_or_else(|| panic!("{said}"))
+        .1[..8]
+        .to_owned()
 }
 
 fn files(folder: &Path) -> BTreeSet<PathBuf> {
-    let paths = fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
-    paths.flat_map(|path| if path.is_dir() { files(&path) } else { [path].into() }).collect()
+    let paths = fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .map(|entry| entry.unwrap().path());
+    paths
+        .flat_map(|path| {
+            if path.is_dir() {
+                files(&path)
+            } else {
+                [path].into()
+            }
+        })
+        .collect()
 }
 
 fn problems(world: &World) -> String {
     let metrics = world.exits(0, &["metrics"]);
-    let series = metrics.lines().filter_map(|line| line.strip_prefix("onceward_problem{kind=\"OFFSITE_"));
+    let series = metrics
+        .lines()
+        .filter_map(|line| line.strip_prefix("onceward_problem{kind=\"OFFSITE_"));
     series
-        .map(|line| line.split(",severity").next().unwrap().replace("\",subject=\"", " ").replace('"', ""))
+        .map(|line| {
+            line.split(",severity")
+                .next()
+                .unwrap()
+                .replace("\",subject=\"", " ")
+                .replace('"', "")
+        })
         .collect()
 }
 
 /// Leaves only restic's file.
 fn destroy(world: &World) {
-    for name in ["state", "state-witness", "onceward.toml", "password", "heartbeat"] {
+    for name in [
+        "state",
+        "state-witness",
+        "onceward.toml",
+        "password",
+        "heartbeat",
+    ] {
         let _ = fs::remove_dir_all(world.path(name)).or_else(|_| fs::remove_file(world.path(name)));
     }
 }
@@ -46,7 +74,10 @@ fn destroy(world: &World) {
 #[test]
 #[ignore = "needs restic"]
 fn only_a_change_is_uploaded() {
-    let (world, repository) = (World::with("[alert]\nwebhook = 'env:ONCEWARD_HOOK'"), Repository::new());
+    let (world, repository) = (
+        World::with("[alert]\nwebhook = 'env:ONCEWARD_HOOK'"),
+        Repository::new(),
+    );
     repository.give_to(&world);
     let hook = Receiver::start();
     let agent = world.start_with(&[("HOOK", &hook.url("/"))]);
@@ -55,28 +86,46 @@ fn only_a_change_is_uploaded() {
 
     world.ends(&world.insert("a"), "SENT", 1);
     let first = store(&world);
-    for part in ["Stored snapshot", "It is intact.", "the secret env:ONCEWARD_HOOK", "Keep a copy of"] {
+    for part in [
+        "Stored snapshot",
+        "It is intact.",
+        "the secret env:ONCEWARD_HOOK",
+        "Keep a copy of",
+    ] {
         assert!(first.contains(part), "{part}: {first}");
     }
     assert!(!world.command(&["check"]).out.contains(UNPROVEN));
 
-    let (before, turn) = (files(&repository.path()), || sql(&world, "SELECT number FROM turn"));
+    let (before, turn) = (files(&repository.path()), || {
+        sql(&world, "SELECT number FROM turn")
+    });
     let idle_turn = turn();
     world.skip(2 * HOUR);
-    hurry(&world, "the idle agent has committed", || turn() != idle_turn);
+    hurry(&world, "the idle agent has committed", || {
+        turn() != idle_turn
+    });
     assert_eq!(problems(&world), "OVERDUE copy");
     assert!(store(&world).starts_with("Nothing has changed"));
-    assert_eq!((files(&repository.path()), problems(&world)), (before, String::new()));
+    assert_eq!(
+        (files(&repository.path()), problems(&world)),
+        (before, String::new())
+    );
 
     agent.stop();
-    world.open("outbox").execute_batch("INSERT INTO suppress (recipient) VALUES ('01000000009')").unwrap();
+    world
+        .open("outbox")
+        .execute_batch("INSERT INTO suppress (recipient) VALUES ('01000000009')")
+        .unwrap();
     stored(&world);
     world.insert("queued while the agent is stopped");
     stored(&world);
     world.configure("timeout = '9s'");
     stored(&world);
 
-    world.exits(0, &["backup", "--final", world.path("final").to_str().unwrap()]);
+    world.exits(
+        0,
+        &["backup", "--final", world.path("final").to_str().unwrap()],
+    );
     assert!(store(&world).contains("retired"));
     let listed = repository.run(&["ls", "latest"]);
     assert!(
@@ -92,8 +141,9 @@ fn only_a_change_is_uploaded() {
 fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
     let (monitor, repository) = (Receiver::start(), Repository::new());
     let biz = BIZPPURIO.replace("'off'", "{ poll = '1s' }");
-    let world =
-        World::with(&format!("{biz}\n[alert]\nheartbeat = 'file:heartbeat'\nheartbeat_interval = '1s'"));
+    let world = World::with(&format!(
+        "{biz}\n[alert]\nheartbeat = 'file:heartbeat'\nheartbeat_interval = '1s'"
+    ));
     write_secret(&world, "heartbeat", &monitor.url("/ping"));
     repository.give_to(&world);
     let agent = world.start();
@@ -111,25 +161,50 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
 
     let said = world.exits(0, &["restore", "--offsite"]);
     assert!(
-        said.contains("is intact") && said.contains("onceward adopt") && !said.contains("Could not"),
+        said.contains("is intact")
+            && said.contains("onceward adopt")
+            && !said.contains("Could not"),
         "{said}"
     );
-    assert_eq!(fs::read_to_string(world.path("onceward.toml")).unwrap(), settings);
-    assert_eq!(fs::metadata(world.path("password")).unwrap().permissions().mode() & 0o777, 0o600);
+    assert_eq!(
+        fs::read_to_string(world.path("onceward.toml")).unwrap(),
+        settings
+    );
+    assert_eq!(
+        fs::metadata(world.path("password"))
+            .unwrap()
+            .permissions()
+            .mode()
+            & 0o777,
+        0o600
+    );
 
     // This vendor sees every call, also a login or a poll.
     let vendor = Receiver::start();
     world.write(
         "onceward.toml",
-        &settings.replace(&world.vendor.address().to_string(), &vendor.address.to_string()),
+        &settings.replace(
+            &world.vendor.address().to_string(),
+            &vendor.address.to_string(),
+        ),
     );
     let (beats, agent) = (monitor.with("/ping").len(), world.start());
     world.exits(0, &["resume"]);
     let drill_ends_ms = world.now_ms() + 600_000;
-    hurry(&world, "the drill has run", || world.now_ms() > drill_ends_ms);
+    hurry(&world, "the drill has run", || {
+        world.now_ms() > drill_ends_ms
+    });
     assert!(store(&world).contains("wait for `onceward adopt`"));
-    assert!(world.command(&["check", "--alerts"]).out.contains("not called until"));
-    assert_eq!((vendor.with("").len(), monitor.with("/ping").len()), (0, beats));
+    assert!(
+        world
+            .command(&["check", "--alerts"])
+            .out
+            .contains("not called until")
+    );
+    assert_eq!(
+        (vendor.with("").len(), monitor.with("/ping").len()),
+        (0, beats)
+    );
     agent.stop();
 
     world.write("onceward.toml", &settings);
@@ -138,7 +213,11 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
     world.ends(&world.insert("new"), "SENT", 1);
     world.ends(&world.insert("before"), "SENT", 1);
     world.ends(&after, "HELD", 1);
-    world.ends(&world.insert_with("opted out", &[("recipient", "'01000000009'")]), "SKIPPED", 0);
+    world.ends(
+        &world.insert_with("opted out", &[("recipient", "'01000000009'")]),
+        "SKIPPED",
+        0,
+    );
     stored(&world);
     assert_eq!(repository.branches(), [2]);
 
@@ -150,17 +229,28 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
         &format!("type = 'bizppurio'\nurl = 'http://{}' # ", vendor.address),
     );
     let _agent = world.start();
-    hurry(&world, "it calls both", || !vendor.with("").is_empty() && monitor.with("/ping").len() > beats);
+    hurry(&world, "it calls both", || {
+        !vendor.with("").is_empty() && monitor.with("/ping").len() > beats
+    });
 }
 
 #[test]
 #[ignore = "needs root, mount namespaces and restic"]
 fn an_unplugged_disk_gets_no_repository_in_memory() {
     let world = World::new();
-    write_secret(&world, "restic.env", "RESTIC_REPOSITORY=/run/media/usb/onceward\nRESTIC_PASSWORD=hunter2");
-    let done = crate::support::programs::run_with_empty_run_folder(&world.program(&["backup", "--offsite"]));
+    write_secret(
+        &world,
+        "restic.env",
+        "RESTIC_REPOSITORY=/run/media/usb/onceward\nRESTIC_PASSWORD=hunter2",
+    );
+    let done = crate::support::programs::run_with_empty_run_folder(
+        &world.program(&["backup", "--offsite"]),
+    );
     assert_eq!(done.status.code(), Some(69), "{done:?}");
-    assert!(String::from_utf8_lossy(&done.stderr).contains("is mounted"), "{done:?}");
+    assert!(
+        String::from_utf8_lossy(&done.stderr).contains("is mounted"),
+        "{done:?}"
+    );
     assert_eq!(problems(&world), "FAILING copy");
 }
 
@@ -178,17 +268,31 @@ fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
     };
     let alerts = |text: &str| {
         hurry(&world, text, || {
-            agent.log().lines().any(|line| line.contains("alert: ") && line.contains(text))
+            agent
+                .log()
+                .lines()
+                .any(|line| line.contains("alert: ") && line.contains(text))
         })
     };
 
-    write_secret(&world, "restic.env", "RESTIC_REPOSITORY=mnt/nas\nRESTIC_PASSWORD=hunter2");
+    write_secret(
+        &world,
+        "restic.env",
+        "RESTIC_REPOSITORY=mnt/nas\nRESTIC_PASSWORD=hunter2",
+    );
     fs::create_dir(world.path("mnt")).unwrap();
     fails(69, "FAILING copy", "own disk");
     assert!(fs::read_dir(world.path("mnt")).unwrap().next().is_none());
     let outage_ends_ms = world.now_ms() + 300_000;
-    hurry(&world, "a short outage has passed", || world.now_ms() > outage_ends_ms);
-    assert!(!agent.log().lines().any(|line| line.contains("alert: ") && line.contains("off-site")));
+    hurry(&world, "a short outage has passed", || {
+        world.now_ms() > outage_ends_ms
+    });
+    assert!(
+        !agent
+            .log()
+            .lines()
+            .any(|line| line.contains("alert: ") && line.contains("off-site"))
+    );
     world.skip(HOUR);
     alerts("The off-site copy has failed");
 
@@ -199,13 +303,21 @@ fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
     fs::rename(repository.path(), &away).unwrap();
     fails(69, "FAILING copy", "no longer has the repository");
     let right = fs::read_to_string(world.path("restic.env")).unwrap();
-    write_secret(&world, "restic.env", &right.replace("/repository'", "/repository/'"));
+    write_secret(
+        &world,
+        "restic.env",
+        &right.replace("/repository'", "/repository/'"),
+    );
     fails(69, "FAILING copy", "no longer has the repository");
     world.write("state/offsite.json", "{\"locat");
     fails(69, "FAILING copy", "no longer has the repository");
     fs::rename(away, repository.path()).expect("nothing was created in its place");
 
-    write_secret(&world, "restic.env", &format!("{right}\nRESTIC_PASSWORD=hunter2"));
+    write_secret(
+        &world,
+        "restic.env",
+        &format!("{right}\nRESTIC_PASSWORD=hunter2"),
+    );
     assert!(!fails(69, "FAILING copy", "wrong password").contains("hunter2"));
     write_secret(&world, "restic.env", &right);
 
@@ -215,14 +327,20 @@ fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
     stored(&world);
     for pack in files(&repository.path().join("data")).difference(&old_packs) {
         let zeros = vec![0; fs::metadata(pack).unwrap().len() as usize];
-        fs::remove_file(pack).and_then(|()| fs::write(pack, zeros)).unwrap();
+        fs::remove_file(pack)
+            .and_then(|()| fs::write(pack, zeros))
+            .unwrap();
     }
     world.skip(9 * DAY);
     fails(69, "FAILING proof", "cannot be read back");
     alerts("The off-site copy cannot be read back");
     world.ends(&world.insert("c"), "SENT", 1);
 
-    assert!(world.exits(75, &["restore", "--offsite"]).contains("in use"));
+    assert!(
+        world
+            .exits(75, &["restore", "--offsite"])
+            .contains("in use")
+    );
     agent.stop();
     destroy(&world);
     assert!(world.exits(69, &["restore", "--offsite"]).contains(&good));
@@ -238,10 +356,17 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     for (world, recipient) in [(&one, "'01000000001'"), (&other, "'01000000002'")] {
         repository.give_to(world);
         let _agent = world.start();
-        world.ends(&world.insert_with("a", &[("recipient", recipient)]), "SENT", 1);
+        world.ends(
+            &world.insert_with("a", &[("recipient", recipient)]),
+            "SENT",
+            1,
+        );
         stored(world);
     }
-    assert!(one.exits(0, &["erase", "--to", "01000000001", "--yes"]).contains("for up to 15 days"));
+    assert!(
+        one.exits(0, &["erase", "--to", "01000000001", "--yes"])
+            .contains("for up to 15 days")
+    );
     stored(&one);
     assert_eq!(repository.branches(), [2, 1]);
 
@@ -253,24 +378,34 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
         .spawn()
         .unwrap();
     wait("it has a lock", || {
-        files(&repository.path().join("locks")).iter().any(|lock| lock.file_name().unwrap().len() == 64)
+        files(&repository.path().join("locks"))
+            .iter()
+            .any(|lock| lock.file_name().unwrap().len() == 64)
     });
     dead.kill().and_then(|()| dead.wait()).unwrap();
     let in_own_folder = |mut command: Command| {
-        command.envs(["RUNTIME_DIRECTORY", "TMPDIR"].map(|name| (name, one.path("run")))).output().unwrap()
+        command
+            .envs(["RUNTIME_DIRECTORY", "TMPDIR"].map(|name| (name, one.path("run"))))
+            .output()
+            .unwrap()
     };
     fs::create_dir(one.path("run")).unwrap();
     one.insert("b");
     let mut killed = one.program(&["backup", "--offsite"]);
     killed.env("ONCEWARD_KILL_AT", "offsite-before-upload:1");
     assert!(!in_own_folder(killed).status.success());
-    let left = fs::read_dir(one.path("run")).unwrap().next().expect("a working copy").unwrap();
+    let left = fs::read_dir(one.path("run"))
+        .unwrap()
+        .next()
+        .expect("a working copy")
+        .unwrap();
     assert_eq!(left.metadata().unwrap().permissions().mode() & 0o777, 0o700);
 
     one.skip(15 * DAY);
     let done = in_own_folder(one.program(&["backup", "--offsite"]));
     assert!(
-        done.status.success() && String::from_utf8_lossy(&done.stdout).contains("Removed 2 old snapshots"),
+        done.status.success()
+            && String::from_utf8_lossy(&done.stdout).contains("Removed 2 old snapshots"),
         "{done:?}"
     );
     assert!(!left.path().exists());
@@ -282,14 +417,27 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     assert!(store(&other).contains("Nothing is stored"));
     other.configure("timeout = '9s'");
     let asked = other.exits(64, &["restore", "--offsite"]);
-    let second =
-        asked.split_whitespace().find(|word| word.ends_with("-2")).unwrap_or_else(|| panic!("{asked}"));
-    assert!(other.exits(0, &["restore", "--offsite", second]).contains("The previous file is"));
-    assert!(!fs::read_to_string(other.path("onceward.toml")).unwrap().contains("9s"));
+    let second = asked
+        .split_whitespace()
+        .find(|word| word.ends_with("-2"))
+        .unwrap_or_else(|| panic!("{asked}"));
+    assert!(
+        other
+            .exits(0, &["restore", "--offsite", second])
+            .contains("The previous file is")
+    );
+    assert!(
+        !fs::read_to_string(other.path("onceward.toml"))
+            .unwrap()
+            .contains("9s")
+    );
     assert_eq!(sql(&other, "SELECT recipient FROM inbox"), "01000000002");
 
     one.exits(0, &["restore", "--offsite", second.trim_end_matches("-2")]);
-    assert!(one.exits(64, &["restore", "--offsite", second]).contains("merges the two"));
+    assert!(
+        one.exits(64, &["restore", "--offsite", second])
+            .contains("merges the two")
+    );
     one.exits(0, &["restore", "--offsite", second, "--yes"]);
 }
 
@@ -319,19 +467,29 @@ fn a_damaged_snapshot_file_is_named_and_replaced_within_a_day() {
     world.insert("a");
     stored(&world);
     store(&world);
-    let file = files(&repository.path().join("snapshots")).pop_first().unwrap();
+    let file = files(&repository.path().join("snapshots"))
+        .pop_first()
+        .unwrap();
     let zeros = vec![0; fs::metadata(&file).unwrap().len() as usize];
-    fs::remove_file(&file).and_then(|()| fs::write(&file, zeros)).unwrap();
+    fs::remove_file(&file)
+        .and_then(|()| fs::write(&file, zeros))
+        .unwrap();
     world.skip(DAY);
     assert!(store(&world).contains("It is intact"));
     let said = world.command(&["status"]).out;
     assert!(
-        said.contains(&format!("snapshots/{:.8}", file.file_name().unwrap().to_string_lossy())),
+        said.contains(&format!(
+            "snapshots/{:.8}",
+            file.file_name().unwrap().to_string_lossy()
+        )),
         "{said}"
     );
     fs::remove_file(file).unwrap();
     store(&world);
-    assert_eq!((problems(&world), repository.branches()), (String::new(), vec![1]));
+    assert_eq!(
+        (problems(&world), repository.branches()),
+        (String::new(), vec![1])
+    );
 }
 
 #[test]
@@ -356,7 +514,10 @@ fn a_copy_in_another_folder_begins_a_branch_of_its_own() {
     agent.stop();
     stored(&copy);
     assert!(store(&original).starts_with("Nothing has changed"));
-    assert_eq!((problems(&original), repository.branches()), (String::new(), vec![1, 1]));
+    assert_eq!(
+        (problems(&original), repository.branches()),
+        (String::new(), vec![1, 1])
+    );
 }
 
 #[test]
@@ -371,7 +532,10 @@ fn a_server_notices_that_another_has_continued_its_branch() {
     drill.exits(0, &["adopt"]);
     stored(&drill);
     assert!(store(&original).contains("Another server has continued"));
-    assert_eq!((problems(&original), repository.branches()), ("FAILING branch".into(), vec![2, 1]));
+    assert_eq!(
+        (problems(&original), repository.branches()),
+        ("FAILING branch".into(), vec![2, 1])
+    );
 }
 
 #[test]
@@ -384,7 +548,11 @@ fn a_drill_on_the_same_server_leaves_the_branch_alone() {
     edit(&live, "'state'", &absolute);
     live.insert("a");
     stored(&live);
-    assert!(drill.exits(1, &["restore", "--offsite"]).contains("For a drill"));
+    assert!(
+        drill
+            .exits(1, &["restore", "--offsite"])
+            .contains("For a drill")
+    );
     edit(&drill, &absolute, "'practice'");
     drill.exits(0, &["restore", "--offsite"]);
     assert!(drill.path("practice/inbox/inbox.db").exists());
@@ -400,11 +568,20 @@ fn a_restore_does_not_trust_the_cached_list_of_snapshots() {
     stored(&world);
     world.insert("b");
     let newest = stored(&world);
-    let is_newest = |file: &PathBuf| file.file_name().unwrap().to_string_lossy().starts_with(&newest);
-    let cached =
-        files(&repository.path().with_file_name("cache")).into_iter().find(is_newest).expect("it is cached");
+    let is_newest = |file: &PathBuf| {
+        file.file_name()
+            .unwrap()
+            .to_string_lossy()
+            .starts_with(&newest)
+    };
+    let cached = files(&repository.path().with_file_name("cache"))
+        .into_iter()
+        .find(is_newest)
+        .expect("it is cached");
     let zeros = vec![0; fs::metadata(&cached).unwrap().len() as usize];
-    fs::remove_file(&cached).and_then(|()| fs::write(&cached, zeros)).unwrap();
+    fs::remove_file(&cached)
+        .and_then(|()| fs::write(&cached, zeros))
+        .unwrap();
     destroy(&world);
     assert!(world.exits(0, &["restore", "--offsite"]).contains(&newest));
 }
@@ -418,7 +595,11 @@ fn a_copied_or_damaged_state_is_not_stored() {
     world.ends(&world.insert("a"), "SENT", 1);
     agent.stop();
     fs::rename(world.path("state-witness"), world.path("aside")).unwrap();
-    assert!(world.exits(1, &["backup", "--offsite"]).contains("may be a copy"));
+    assert!(
+        world
+            .exits(1, &["backup", "--offsite"])
+            .contains("may be a copy")
+    );
     assert_eq!(problems(&world), "FAILING copy");
     fs::rename(world.path("aside"), world.path("state-witness")).unwrap();
 
@@ -426,9 +607,15 @@ fn a_copied_or_damaged_state_is_not_stored() {
                   UPDATE sqlite_schema SET sql = replace(sql, '(dedup_key)', '(kind)') WHERE name = 'outbox_conflict_key'";
     world
         .open("outbox")
-        .execute_batch(&format!("INSERT INTO outbox_conflict (dedup_key, kind) VALUES ('a', 'K'); {damage}"))
+        .execute_batch(&format!(
+            "INSERT INTO outbox_conflict (dedup_key, kind) VALUES ('a', 'K'); {damage}"
+        ))
         .unwrap();
-    assert!(world.exits(74, &["backup", "--offsite"]).contains("outbox.db: is damaged"));
+    assert!(
+        world
+            .exits(74, &["backup", "--offsite"])
+            .contains("outbox.db: is damaged")
+    );
     assert!(repository.branches().is_empty());
 }
 
@@ -444,7 +631,11 @@ fn a_replacement_is_told_to_restore_until_it_has_or_gets_its_own_repository() {
     for world in [&replacement, &new] {
         repository.give_to(world);
         assert!(store(world).contains("onceward restore --offsite"));
-        assert!(world.exits(0, &["metrics"]).contains(r#"subject="restore",severity="critical""#));
+        assert!(
+            world
+                .exits(0, &["metrics"])
+                .contains(r#"subject="restore",severity="critical""#)
+        );
     }
 
     let advice = store(&replacement);
@@ -452,26 +643,43 @@ fn a_replacement_is_told_to_restore_until_it_has_or_gets_its_own_repository() {
     stored(&replacement);
     replacement.skip(20 * DAY);
     store(&replacement);
-    assert_eq!((problems(&replacement), repository.branches()), ("FAILING restore".into(), vec![1, 1]));
+    assert_eq!(
+        (problems(&replacement), repository.branches()),
+        ("FAILING restore".into(), vec![1, 1])
+    );
 
-    let branch = advice.split("--offsite ").nth(1).unwrap().split('`').next().unwrap();
+    let branch = advice
+        .split("--offsite ")
+        .nth(1)
+        .unwrap()
+        .split('`')
+        .next()
+        .unwrap();
     let drill = World::new();
     repository.give_to(&drill);
     assert!(
-        drill.exits(0, &["restore", "--offsite", &format!("{branch}-2")]).contains("without the opt-outs")
+        drill
+            .exits(0, &["restore", "--offsite", &format!("{branch}-2")])
+            .contains("without the opt-outs")
     );
 
     replacement.skip(DAY);
     replacement.exits(0, &["restore", "--offsite", branch, "--yes"]);
     replacement.exits(0, &["adopt"]);
     assert!(store(&replacement).contains(&format!("of the branch {branch}.")));
-    assert_eq!((problems(&replacement), repository.branches()), (String::new(), vec![2]));
+    assert_eq!(
+        (problems(&replacement), repository.branches()),
+        (String::new(), vec![2])
+    );
 
     // As release 0.4.0 has left a second branch.
     new.insert("c");
     stored(&new);
     let record = fs::read_to_string(new.path("state/offsite.json")).unwrap();
-    new.write("state/offsite.json", &record.replace("namesakes", "unknown"));
+    new.write(
+        "state/offsite.json",
+        &record.replace("namesakes", "unknown"),
+    );
     store(&new);
     assert_eq!(problems(&new), "");
 
@@ -485,11 +693,21 @@ fn a_replacement_is_told_to_restore_until_it_has_or_gets_its_own_repository() {
 /// Runs a copy that must fail. `script` runs before restic, which it has as `$real`.
 fn fail_with_wrapper(world: &World, script: &str) -> String {
     let real = crate::support::programs::find("restic");
-    world.write("restic", &format!("#!/bin/sh\nreal={}\n{script}\nexec $real \"$@\"\n", real.display()));
+    world.write(
+        "restic",
+        &format!(
+            "#!/bin/sh\nreal={}\n{script}\nexec $real \"$@\"\n",
+            real.display()
+        ),
+    );
     fs::set_permissions(world.path("restic"), Permissions::from_mode(0o755)).unwrap();
 
     let path = format!("{}:/usr/bin:/bin", world.path("").display());
-    let done = world.program(&["backup", "--offsite"]).env("PATH", path).output().unwrap();
+    let done = world
+        .program(&["backup", "--offsite"])
+        .env("PATH", path)
+        .output()
+        .unwrap();
     assert_eq!(done.status.code(), Some(69), "{done:?}");
     String::from_utf8([done.stdout, done.stderr].concat()).unwrap()
 }
@@ -500,7 +718,9 @@ fn an_old_restic_a_lost_race_and_a_refused_deletion_are_named() {
     let (world, raced, repository) = (World::new(), Repository::new(), Repository::new());
     raced.give_to(&world);
     world.insert("a");
-    assert!(fail_with_wrapper(&world, "echo restic 0.11.0 compiled; exit").contains("0.11 is too old"));
+    assert!(
+        fail_with_wrapper(&world, "echo restic 0.11.0 compiled; exit").contains("0.11 is too old")
+    );
 
     let race = r#"R=$RESTIC_REPOSITORY; [ $1 != init ] || { $real init -r $R-other; $real init; cp -rf $R-other/keys $R-other/config $R; exit; }"#;
     assert!(fail_with_wrapper(&world, race).contains("may have created it at once"));
@@ -511,7 +731,10 @@ fn an_old_restic_a_lost_race_and_a_refused_deletion_are_named() {
     world.insert("b");
     world.skip(15 * DAY);
     let said = fail_with_wrapper(&world, "[ $1 != forget ] || exit 0");
-    assert!(said.contains("still lists") && !said.contains("Removed"), "{said}");
+    assert!(
+        said.contains("still lists") && !said.contains("Removed"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -527,7 +750,10 @@ fn a_server_that_is_no_repository_is_named_before_restic_gives_up() {
     );
 
     let said = world.exits(69, &["backup", "--offsite"]);
-    assert!(said.contains(&address.to_string()) && !said.contains("message_type"), "{said}");
+    assert!(
+        said.contains(&address.to_string()) && !said.contains("message_type"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -537,8 +763,20 @@ fn a_comment_is_read_and_the_manuals_password_gets_a_warning() {
     let repository = Repository::new();
     repository.give_to(&world);
     let variables = std::fs::read_to_string(world.path("restic.env")).unwrap();
-    write_secret(&world, "restic.env", &(variables + "RESTIC_PASSWORD='A-LONG-PASSWORD' # see the manual\n"));
+    write_secret(
+        &world,
+        "restic.env",
+        &(variables + "RESTIC_PASSWORD='A-LONG-PASSWORD' # see the manual\n"),
+    );
 
-    assert!(world.exits(0, &["backup", "--offsite"]).contains("from the manual"));
-    assert!(world.exits(0, &["check"]).contains("password is the one from the manual"));
+    assert!(
+        world
+            .exits(0, &["backup", "--offsite"])
+            .contains("from the manual")
+    );
+    assert!(
+        world
+            .exits(0, &["check"])
+            .contains("password is the one from the manual")
+    );
 }

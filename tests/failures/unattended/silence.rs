@@ -62,10 +62,16 @@ fn the_heartbeat_stops_while_no_hook_delivers_alerts() {
     let world = monitored(&monitor, "/ping");
     write_secret(&world, "hook", &hook.url("/hook"));
     let command = "command = ['/bin/true']";
-    edit(&world, "[alert]", &format!("[alert]\nwebhook = 'file:hook'\n{command}"));
+    edit(
+        &world,
+        "[alert]",
+        &format!("[alert]\nwebhook = 'file:hook'\n{command}"),
+    );
     let _agent = world.start();
     world.insert_with("it", &[("destination", "'nowhere'")]);
-    world.hurry("the webhook fails", || sql(&world, "SELECT subject FROM v_problem").contains("webhook"));
+    world.hurry("the webhook fails", || {
+        sql(&world, "SELECT subject FROM v_problem").contains("webhook")
+    });
     beats(&monitor);
 
     edit(&world, command, "");
@@ -81,8 +87,10 @@ fn a_stuck_dispatcher_stops_the_heartbeat() {
     let monitor = Receiver::start();
     let world = monitored(&monitor, "/ping");
     world.write("gate", "");
-    let _agent =
-        world.start_with(&[("WAIT_AT", &format!("turn-before-commit:{}", world.path("gate").display()))]);
+    let _agent = world.start_with(&[(
+        "WAIT_AT",
+        &format!("turn-before-commit:{}", world.path("gate").display()),
+    )]);
     beats(&monitor);
     std::fs::remove_file(world.path("gate")).expect("removed");
     let id = world.insert("it");
@@ -98,11 +106,19 @@ fn a_dead_monitor_changes_nothing_but_is_reported() {
     monitor.respond(Some((200, "OK (not found)")));
     let world = monitored(&monitor, "/hunter2");
     let agent = world.start();
-    let is_failing =
-        || world.command(&["metrics"]).out.contains("onceward_alert_hook_ok{hook=\"heartbeat\"} 0");
+    let is_failing = || {
+        world
+            .command(&["metrics"])
+            .out
+            .contains("onceward_alert_hook_ok{hook=\"heartbeat\"} 0")
+    };
     wait("it is reported", is_failing);
-    let said = world.exits(1, &["check", "--alerts"]) + &world.command(&["status"]).text() + &agent.log();
-    assert!(said.contains("does not know this URL") && !said.contains("hunter2"), "{said}");
+    let said =
+        world.exits(1, &["check", "--alerts"]) + &world.command(&["status"]).text() + &agent.log();
+    assert!(
+        said.contains("does not know this URL") && !said.contains("hunter2"),
+        "{said}"
+    );
     monitor.respond(Some((201, "Created")));
     wait("it recovers", || !is_failing());
 
@@ -120,7 +136,11 @@ fn a_failed_start_is_reported_through_the_last_settings_that_worked() {
     let world = World::with("[alert]\nwebhook = 'file:hook'");
     write_secret(&world, "hook", &hook.url("/hook"));
     world.start().stop();
-    edit(&world, "webhook = ", "interval = '010-1234-5678'\nwebhok = ");
+    edit(
+        &world,
+        "webhook = ",
+        "interval = '010-1234-5678'\nwebhok = ",
+    );
     let alerts = || hook.with("cannot start");
     world.exits(78, &["run"]);
     world.exits(78, &["run"]);
@@ -129,16 +149,32 @@ fn a_failed_start_is_reported_through_the_last_settings_that_worked() {
         "{:?}",
         alerts()
     );
-    assert!(world.command(&["status"]).out.contains("Its last start failed"));
+    assert!(
+        world
+            .command(&["status"])
+            .out
+            .contains("Its last start failed")
+    );
     world.skip(25 * HOUR);
     world.exits(78, &["run"]);
     assert_eq!(alerts().len(), 2);
 
-    edit(&world, "interval = '010-1234-5678'\nwebhok = ", "webhook = ");
+    edit(
+        &world,
+        "interval = '010-1234-5678'\nwebhok = ",
+        "webhook = ",
+    );
     world.start().stop();
-    assert!(!world.command(&["status"]).out.contains("Its last start failed"));
+    assert!(
+        !world
+            .command(&["status"])
+            .out
+            .contains("Its last start failed")
+    );
     let _agent = world.start();
-    hurry(&world, "its end", || hook.with("Resolved: The agent cannot start").len() == 1);
+    hurry(&world, "its end", || {
+        hook.with("Resolved: The agent cannot start").len() == 1
+    });
 }
 
 #[test]
@@ -146,14 +182,21 @@ fn check_finds_what_would_stop_the_next_start() {
     let (hook, other_program) = (Receiver::start(), Receiver::start());
     let world = World::with("[alert]\nwebhook = 'file:hook'");
     write_secret(&world, "hook", &hook.url("/hook"));
-    let own = format!("http = '127.0.0.1:{}'", crate::support::ports::reserve().port());
+    let own = format!(
+        "http = '127.0.0.1:{}'",
+        crate::support::ports::reserve().port()
+    );
     edit(&world, "[listen]", &format!("[listen]\n{own}"));
     world.exits(0, &["check"]);
     let agent = world.start();
     world.exits(0, &["check"]);
     for (old, new, finding) in [
         ("[alert]", "[alert]\nca_file = 'missing.pem'", "missing.pem"),
-        ("state_dir = 'state'", "state_dir = 'stat'", "does not exist"),
+        (
+            "state_dir = 'state'",
+            "state_dir = 'stat'",
+            "does not exist",
+        ),
     ] {
         edit(&world, old, new);
         assert!(world.exits(1, &["check"]).contains(finding));
@@ -191,13 +234,18 @@ fn a_lasting_problem_is_repeated_daily() {
 #[test]
 fn messages_that_a_power_cut_has_delayed_are_summed_up() {
     let world = World::new();
-    let id = world.insert_with("it", &[("not_before_ms", &(world.now_ms() + HOUR_MS).to_string())]);
+    let id = world.insert_with(
+        "it",
+        &[("not_before_ms", &(world.now_ms() + HOUR_MS).to_string())],
+    );
     world.start().kill();
     world.skip(5 * HOUR);
     let agent = world.start();
     world.ends(&id, "SENT", 1);
     hurry(&world, "the summary", || {
-        agent.log().contains("alert: An outage of 5 h has ended: the agent was not running")
+        agent
+            .log()
+            .contains("alert: An outage of 5 h has ended: the agent was not running")
     });
     assert!(agent.log().contains("1 sent late, 0 expired"));
 }
@@ -205,17 +253,33 @@ fn messages_that_a_power_cut_has_delayed_are_summed_up() {
 #[test]
 fn the_alert_lines_that_init_writes_work_when_uncommented() {
     let (world, receiver) = (World::new(), Receiver::start());
-    world.write("onceward.toml", &onceward::config::sample(&world.path("state"), &world.path("socket")));
-    edit(&world, "127.0.0.1:7790", &world.vendor.address().to_string());
+    world.write(
+        "onceward.toml",
+        &onceward::config::sample(&world.path("state"), &world.path("socket")),
+    );
+    edit(
+        &world,
+        "127.0.0.1:7790",
+        &world.vendor.address().to_string(),
+    );
     write_secret(&world, onceward::config::SAMPLE_PASSWORD_FILE, "secret");
     edit(&world, "#[alert]", "[alert]");
     for key in ["webhook", "heartbeat"] {
         edit(&world, &format!("#{key}"), key);
-        write_secret(&world, &format!("{key}-url"), &receiver.url(&format!("/{key}")));
+        write_secret(
+            &world,
+            &format!("{key}-url"),
+            &receiver.url(&format!("/{key}")),
+        );
     }
     let _agent = world.start();
     world.exits(0, &["check", "--alerts"]);
-    assert!(receiver.with("POST /webhook").iter().any(|post| post.contains("test alert")));
+    assert!(
+        receiver
+            .with("POST /webhook")
+            .iter()
+            .any(|post| post.contains("test alert"))
+    );
     assert!(!receiver.with("GET /heartbeat").is_empty());
 }
 
@@ -224,7 +288,10 @@ fn the_alert_lines_that_init_writes_work_when_uncommented() {
 fn alerts_are_current(world: &World, agent: &Agent) {
     let count = || agent.log().matches("alert: PARKED").count();
     let before = count();
-    let id = world.insert_with(&format!("parked {}", world.now_ms()), &[("destination", "'nowhere'")]);
+    let id = world.insert_with(
+        &format!("parked {}", world.now_ms()),
+        &[("destination", "'nowhere'")],
+    );
     wait("it is parked", || world.status(&id) == "PARKED");
     // Skipped once, because on a slow machine `hurry` could use up the delays under test.
     world.skip(Duration::from_secs(5));
@@ -252,7 +319,9 @@ fn backups_that_have_stopped_raise_an_alert_unless_the_timer_catches_up() {
     world.skip(HOUR);
     hurry(&world, "the alert", || agent.log().contains(NO_BACKUP));
     back_up("third");
-    hurry(&world, "its end", || agent.log().contains("alert: Resolved: A backup is due"));
+    hurry(&world, "its end", || {
+        agent.log().contains("alert: Resolved: A backup is due")
+    });
 }
 
 #[test]
@@ -276,9 +345,17 @@ fn a_new_installation_gets_two_days_for_its_first_backup_across_restarts() {
 fn a_crash_loop_raises_one_alert_and_a_clean_stop_none() {
     let world = World::with("[alert]\ninterval = '1s'");
     let log = || std::fs::read_to_string(world.path("log")).expect("read");
-    let alerts = || log().matches("alert: The agent has restarted after a crash").count();
+    let alerts = || {
+        log()
+            .matches("alert: The agent has restarted after a crash")
+            .count()
+    };
     let first = world.start();
-    assert_ne!(world.command(&["run"]).code, 0, "a second agent is refused, and is no crash");
+    assert_ne!(
+        world.command(&["run"]).code,
+        0,
+        "a second agent is refused, and is no crash"
+    );
     first.stop();
     let agent = world.start();
     alerts_are_current(&world, &agent);
@@ -290,7 +367,10 @@ fn a_crash_loop_raises_one_alert_and_a_clean_stop_none() {
     for _ in 0..2 {
         agent.kill();
         // As if the run had died before it stored what it had reported.
-        world.open("inbox").execute("DELETE FROM meta WHERE key = 'alerts log'", []).expect("deleted");
+        world
+            .open("inbox")
+            .execute("DELETE FROM meta WHERE key = 'alerts log'", [])
+            .expect("deleted");
         agent = world.start();
         alerts_are_current(&world, &agent);
     }
@@ -302,5 +382,9 @@ fn a_crash_loop_raises_one_alert_and_a_clean_stop_none() {
     let agent = world.start();
     world.hurry("the alert about a later crash", || alerts() == 2);
     world.skip(HOUR);
-    hurry(&world, "its end", || agent.log().contains("Resolved: The agent has restarted after a crash"));
+    hurry(&world, "its end", || {
+        agent
+            .log()
+            .contains("Resolved: The agent has restarted after a crash")
+    });
 }

@@ -10,7 +10,10 @@ const IN_LINE: (&str, &str) = ("ordering_key", "'01012345678'");
 fn pass_days(world: &World, count: u32, length: Duration) {
     for _ in 0..count {
         world.skip(length);
-        let query = format!("SELECT max(began_ms) > {} FROM day", world.now_ms() - HOUR_MS);
+        let query = format!(
+            "SELECT max(began_ms) > {} FROM day",
+            world.now_ms() - HOUR_MS
+        );
         hurry(world, "the day has begun", || sql(world, &query) == "1");
     }
 }
@@ -46,24 +49,52 @@ fn undecided_messages_end_after_counted_days_and_send_nothing() {
 
     hold(&world, "held", &[IN_LINE]);
     world.insert_with("behind", &[IN_LINE]);
-    hold(&world, "later", &[("not_before_ms", &(world.now_ms() + 24 * 300 * HOUR_MS).to_string())]);
-    world.ends(&world.insert_with("parked", &[("destination", "'unknown'")]), "PARKED", 0);
+    hold(
+        &world,
+        "later",
+        &[(
+            "not_before_ms",
+            &(world.now_ms() + 24 * 300 * HOUR_MS).to_string(),
+        )],
+    );
+    world.ends(
+        &world.insert_with("parked", &[("destination", "'unknown'")]),
+        "PARKED",
+        0,
+    );
     pass_days(&world, 1, 100 * DAY);
     pass_days(&world, 1, DAY);
-    assert_eq!(states(&world), "doubt HELD, held HELD, behind PENDING, later HELD, parked PARKED");
+    assert_eq!(
+        states(&world),
+        "doubt HELD, held HELD, behind PENDING, later HELD, parked PARKED"
+    );
 
     pass_days(&world, 2, DAY);
-    hurry(&world, "they have ended", || states(&world).contains("parked EXPIRED"));
-    assert_eq!(states(&world), "doubt ERROR wiped, held EXPIRED, behind HELD, later HELD, parked EXPIRED");
+    hurry(&world, "they have ended", || {
+        states(&world).contains("parked EXPIRED")
+    });
+    assert_eq!(
+        states(&world),
+        "doubt ERROR wiped, held EXPIRED, behind HELD, later HELD, parked EXPIRED"
+    );
     hurry(&world, "it alerts", || {
-        agent.log().lines().any(|line| line.contains("alert: ") && line.contains("nobody decided"))
+        agent
+            .log()
+            .lines()
+            .any(|line| line.contains("alert: ") && line.contains("nobody decided"))
     });
 
-    assert!(world.exits(0, &["queue", "--trouble"]).contains("Needs attention: 2 messages expired"));
+    assert!(
+        world
+            .exits(0, &["queue", "--trouble"])
+            .contains("Needs attention: 2 messages expired")
+    );
 
     pass_days(&world, 12, DAY);
     let kept = "SELECT dedup_key FROM outbox WHERE recipient <> '' OR ordering_key NOT NULL";
-    hurry(&world, "they are wiped", || world.rows("outbox", kept) == "later");
+    hurry(&world, "they are wiped", || {
+        world.rows("outbox", kept) == "later"
+    });
     assert_eq!(sql(&world, "SELECT count(ordering_key) FROM inbox"), "0");
 
     // The backup still has the first one's text.
@@ -86,40 +117,91 @@ fn without_the_setting_they_stay_and_their_age_is_named() {
     world.exits(0, &["purge"]);
 
     assert_eq!(states(&world), "held HELD");
-    assert!(world.command(&["check"]).out.contains("1 message has waited for a decision"));
-    assert!(world.exits(64, &["release", "--all"]).contains("The oldest was due 400 days ago."));
+    assert!(
+        world
+            .command(&["check"])
+            .out
+            .contains("1 message has waited for a decision")
+    );
+    assert!(
+        world
+            .exits(64, &["release", "--all"])
+            .contains("The oldest was due 400 days ago.")
+    );
 }
 
 #[test]
 fn an_erasure_reaches_a_lists_condition_and_a_restore_asks_to_repeat_it() {
     let world = World::with(BIZPPURIO);
     let [file, backup] = ["list.csv", "backup"].map(|name| world.path(name).display().to_string());
-    world.write("list.csv", "Phone,Guardian\n010-2000-0001,Zenobia\n010-2000-0002,Yuri\n");
+    world.write(
+        "list.csv",
+        "Phone,Guardian\n010-2000-0001,Zenobia\n010-2000-0002,Yuri\n",
+    );
     let conditions = ["--where", "Guardian=Zenobia", "--where", "Guardian=Yuri"];
     world.exits(
         0,
         &[
-            &["send", &file, "--batch", "b", "--dest", "biz", "--text", "Dear #{Guardian}", "--yes"][..],
+            &[
+                "send",
+                &file,
+                "--batch",
+                "b",
+                "--dest",
+                "biz",
+                "--text",
+                "Dear #{Guardian}",
+                "--yes",
+            ][..],
             &conditions,
         ]
         .concat(),
     );
     world.exits(0, &["backup", &backup]);
 
-    assert!(world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]).contains("The list b remembers"));
+    assert!(
+        world
+            .exits(0, &["erase", "--to", "010-2000-0001", "--yes"])
+            .contains("The list b remembers")
+    );
     for (database, table) in [("inbox", "meta"), ("outbox", "outbox_meta")] {
-        let stored = world.rows(database, &format!("SELECT value FROM {table} WHERE key = 'batch:b'"));
-        assert!(stored.contains("Yuri") && !stored.contains("Zenobia"), "{stored}");
+        let stored = world.rows(
+            database,
+            &format!("SELECT value FROM {table} WHERE key = 'batch:b'"),
+        );
+        assert!(
+            stored.contains("Yuri") && !stored.contains("Zenobia"),
+            "{stored}"
+        );
     }
-    let update =
-        world.command(&["send", &file, "--batch", "b", "--text", "Dear #{Guardian}", "--update", "--yes"]);
-    assert!(update.code != 0 && update.text().contains("Give all its conditions again"), "{}", update.text());
+    let update = world.command(&[
+        "send",
+        &file,
+        "--batch",
+        "b",
+        "--text",
+        "Dear #{Guardian}",
+        "--update",
+        "--yes",
+    ]);
+    assert!(
+        update.code != 0 && update.text().contains("Give all its conditions again"),
+        "{}",
+        update.text()
+    );
 
-    assert!(world.exits(0, &["restore", &backup]).contains("run `onceward erase` for them again"));
+    assert!(
+        world
+            .exits(0, &["restore", &backup])
+            .contains("run `onceward erase` for them again")
+    );
     for (database, table) in [("inbox", "meta"), ("outbox", "outbox_meta")] {
         assert!(
             !world
-                .rows(database, &format!("SELECT value FROM {table} WHERE key = 'batch:b'"))
+                .rows(
+                    database,
+                    &format!("SELECT value FROM {table} WHERE key = 'batch:b'")
+                )
                 .contains("Zenobia")
         );
     }
@@ -139,8 +221,14 @@ fn a_restore_names_the_application_that_is_missing() {
     world.lose_disk();
     std::fs::rename(&shop, &away).unwrap();
 
-    for said in [world.exits(0, &["restore", &backup]), world.exits(75, &["adopt"])] {
-        assert!(said.contains(&shop) && said.contains("usermod") && !said.contains("as usual"), "{said}");
+    for said in [
+        world.exits(0, &["restore", &backup]),
+        world.exits(75, &["adopt"]),
+    ] {
+        assert!(
+            said.contains(&shop) && said.contains("usermod") && !said.contains("as usual"),
+            "{said}"
+        );
     }
     std::fs::rename(&away, &shop).unwrap();
     assert!(world.exits(0, &["adopt"]).contains("as usual"));
@@ -166,7 +254,18 @@ fn a_list_still_cancels_by_its_conditions_after_an_erasure() {
         ];
         world.exits(
             0,
-            &[&send[..], &["--where", "Plan=basic", "--where", "Consent=yes", "--update", "--yes"]].concat(),
+            &[
+                &send[..],
+                &[
+                    "--where",
+                    "Plan=basic",
+                    "--where",
+                    "Consent=yes",
+                    "--update",
+                    "--yes",
+                ],
+            ]
+            .concat(),
         );
     };
     upload("010-2000-0001,basic,yes\n");
@@ -174,5 +273,11 @@ fn a_list_still_cancels_by_its_conditions_after_an_erasure() {
 
     upload("010-2000-0002,basic,yes\n010-2000-0003,basic,yes\n");
     upload("010-2000-0002,basic,no\n010-2000-0003,basic,yes\n");
-    assert_eq!(sql(&world, "SELECT status FROM inbox WHERE recipient LIKE '%0002'"), "CANCELLED");
+    assert_eq!(
+        sql(
+            &world,
+            "SELECT status FROM inbox WHERE recipient LIKE '%0002'"
+        ),
+        "CANCELLED"
+    );
 }

@@ -1,4 +1,5 @@
-//! A row can be visible before it is durable. Confirming a duplicate must therefore make the original durable, too.
+//! A row can be visible before it is durable. Confirming a duplicate must therefore make the
+//! original durable, too.
 
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -16,7 +17,14 @@ fn a_repeated_insert_is_not_acknowledged_before_it_is_replicated() {
     let standby = primary.synchronous_standby();
     let start_bridge = |server: &Server| {
         let database = format!("postgres://app@127.0.0.1:{}/postgres", server.port);
-        let arguments = ["--broker", "env:BROKER", "--take", "orders", "--outbox", "env:DATABASE"];
+        let arguments = [
+            "--broker",
+            "env:BROKER",
+            "--take",
+            "orders",
+            "--outbox",
+            "env:DATABASE",
+        ];
         Bridge::start(&world, &rabbitmq, &database, &arguments)
     };
     let is_acknowledged = || rabbitmq.queues().contains("orders\t0");
@@ -25,15 +33,27 @@ fn a_repeated_insert_is_not_acknowledged_before_it_is_replicated() {
 
     standby.cut_off();
     let bridge = start_bridge(&primary);
-    wait("the commit waits for the standby", || primary.sessions_waiting_for("SyncRep") == 1);
+    wait("the commit waits for the standby", || {
+        primary.sessions_waiting_for("SyncRep") == 1
+    });
     primary.crash_and_restart();
-    assert_eq!(primary.count("PENDING"), 1, "recovery makes the unreplicated row visible");
-    // The first retry waits in any case, because the first use of a sequence after a restart writes to the WAL.
-    wait("the bridge retries", || primary.sessions_waiting_for("SyncRep") == 1);
+    assert_eq!(
+        primary.count("PENDING"),
+        1,
+        "recovery makes the unreplicated row visible"
+    );
+    // The first retry waits in any case, because the first use of a sequence after a restart writes
+    // to the WAL.
+    wait("the bridge retries", || {
+        primary.sessions_waiting_for("SyncRep") == 1
+    });
     primary.sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
-    wait("the bridge retries again", || primary.sessions_waiting_for("SyncRep") == 1 || is_acknowledged());
+    wait("the bridge retries again", || {
+        primary.sessions_waiting_for("SyncRep") == 1 || is_acknowledged()
+    });
     if !is_acknowledged() {
-        // Unlike a wait for the standby, a lock wait ends with the statement timeout and frees its connection.
+        // Unlike a wait for the standby, a lock wait ends with the statement timeout and frees its
+        // connection.
         wait("further retries queue behind that commit", || {
             std::thread::sleep(Duration::from_millis(500));
             primary.sessions_waiting_for("advisory") == 1
@@ -44,13 +64,20 @@ fn a_repeated_insert_is_not_acknowledged_before_it_is_replicated() {
     standby.promote();
     let _bridge = start_bridge(&standby);
     wait("the message is acknowledged", is_acknowledged);
-    assert_eq!(standby.count("PENDING"), 1, "the message survives the failover");
+    assert_eq!(
+        standby.count("PENDING"),
+        1,
+        "the message survives the failover"
+    );
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
 fn a_repeated_key_import_waits_for_the_standby() {
-    check_repeated_command(&["source", "import-keys", "shop", "--from", "outbox"], "outbox_key");
+    check_repeated_command(
+        &["source", "import-keys", "shop", "--from", "outbox"],
+        "outbox_key",
+    );
 }
 
 #[test]
@@ -76,7 +103,9 @@ fn a_repeated_erasure_waits_for_the_standby() {
 
     standby.cut_off();
     let mut first = erase();
-    wait("the commit waits for the standby", || primary.sessions_waiting_for("SyncRep") == 1);
+    wait("the commit waits for the standby", || {
+        primary.sessions_waiting_for("SyncRep") == 1
+    });
     primary.crash_and_restart();
     first.wait().expect("the command exits");
 
@@ -85,13 +114,21 @@ fn a_repeated_erasure_waits_for_the_standby() {
     wait("the command commits again", || {
         primary.sessions_waiting_for("SyncRep") == 1 || has_exited(&mut second)
     });
-    assert!(!has_exited(&mut second), "the command did not wait for the standby");
+    assert!(
+        !has_exited(&mut second),
+        "the command did not wait for the standby"
+    );
     standby.follow(&primary);
     second.wait().expect("the command exits");
-    wait("the standby has no recipient", || standby.sql("SELECT recipient FROM onceward.outbox").is_empty());
+    wait("the standby has no recipient", || {
+        standby
+            .sql("SELECT recipient FROM onceward.outbox")
+            .is_empty()
+    });
 }
 
-/// Crashes the primary while a command that writes to `table` waits for the standby, and runs the command again.
+/// Crashes the primary while a command that writes to `table` waits for the standby, and runs the
+/// command again.
 fn check_repeated_command(arguments: &[&str], table: &str) {
     let mut primary = Server::start();
     let standby = primary.synchronous_standby();
@@ -99,7 +136,13 @@ fn check_repeated_command(arguments: &[&str], table: &str) {
     let id = world.insert("order:1");
     let _agent = world.start();
     world.ends(&id, "SENT", 1);
-    let spawn = || world.program(arguments).stdout(Stdio::null()).spawn().expect("the command starts");
+    let spawn = || {
+        world
+            .program(arguments)
+            .stdout(Stdio::null())
+            .spawn()
+            .expect("the command starts")
+    };
     let has_exited = |command: &mut Child| command.try_wait().expect("a status").is_some();
     // The lock on the table distinguishes the command's commit from the agent's heartbeat.
     let is_committing = |server: &Server| {
@@ -111,16 +154,25 @@ fn check_repeated_command(arguments: &[&str], table: &str) {
 
     standby.cut_off();
     let mut first = spawn();
-    wait("the commit waits for the standby", || is_committing(&primary));
+    wait("the commit waits for the standby", || {
+        is_committing(&primary)
+    });
     primary.crash_and_restart();
     first.wait().expect("the command exits");
 
     let mut second = spawn();
-    wait("the command commits again", || is_committing(&primary) || has_exited(&mut second));
-    assert!(!has_exited(&mut second), "the command did not wait for the standby");
+    wait("the command commits again", || {
+        is_committing(&primary) || has_exited(&mut second)
+    });
+    assert!(
+        !has_exited(&mut second),
+        "the command did not wait for the standby"
+    );
     standby.follow(&primary);
     assert!(second.wait().expect("the command exits").success());
-    wait("the standby has the row", || standby.sql(&format!("SELECT count(*) FROM onceward.{table}")) != "0");
+    wait("the standby has the row", || {
+        standby.sql(&format!("SELECT count(*) FROM onceward.{table}")) != "0"
+    });
 }
 
 #[test]
@@ -134,7 +186,10 @@ fn a_duplicate_of_an_unsynced_sqlite_row_is_synced() {
              INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('order:1', 'K', '01000000001', '{}')",
         )
         .expect("inserted");
-    world.write("messages.jsonl", &MESSAGE.replacen('{', r#"{"dedup_key": "order:1", "#, 1));
+    world.write(
+        "messages.jsonl",
+        &MESSAGE.replacen('{', r#"{"dedup_key": "order:1", "#, 1),
+    );
 
     let enqueue = world.program(&["enqueue"]);
     let done = Command::new(programs::find("strace"))
@@ -147,5 +202,8 @@ fn a_duplicate_of_an_unsynced_sqlite_row_is_synced() {
     let trace = String::from_utf8_lossy(&done.stderr);
     assert!(done.status.success(), "{trace}");
     assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox"), Some(1));
-    assert!(trace.contains("outbox.db-wal>"), "the write-ahead log was not synced: {trace}");
+    assert!(
+        trace.contains("outbox.db-wal>"),
+        "the write-ahead log was not synced: {trace}"
+    );
 }

@@ -1,13 +1,16 @@
-//! Messages go through RabbitMQ and back, as in systems that have a queue between their outbox and their sender:
+//! Messages go through RabbitMQ and back, as in systems that have a queue between their outbox and
+//! their sender:
 //!
 //! ```text
 //! outbox > agent > bridge > RabbitMQ > bridge  > outbox     > agent         > vendor
 //!                                    > bridges > PostgreSQL > another agent > vendor
 //! ```
 //!
-//! The bridges are killed again and again, and their connections cut. Each vendor must get each message once.
+//! The bridges are killed again and again, and their connections cut. Each vendor must get each
+//! message once.
 //!
-//! `cargo test` does not build the bridge's binary: run `cargo build --package onceward-bridge` first.
+//! `cargo test` does not build the bridge's binary: run `cargo build --package onceward-bridge`
+//! first.
 
 mod durability;
 mod parked;
@@ -38,7 +41,8 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     let server = Server::start();
     let pgbouncer = PgBouncer::start(&server);
     let port = rabbitmq.free_port;
-    // What takes from the queues drops repeats, so a message whose confirmation was lost is simply published again.
+    // What takes from the queues drops repeats, so a message whose confirmation was lost is simply
+    // published again.
     let destinations = ["orders", "points"].map(|queue| {
         format!(
             "[[destination]]\nname = '{queue}'\ntype = 'http'\nurl = 'http://127.0.0.1:{port}/?routing_key={queue}'
@@ -54,19 +58,33 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
         let database = format!("postgres://postgres@127.0.0.1:{}/postgres", pgbouncer.port);
         Bridge::start(&world, &rabbitmq, &database, arguments)
     };
-    let (listen, socket) = (format!("127.0.0.1:{port}"), world.path("socket").display().to_string());
+    let (listen, socket) = (
+        format!("127.0.0.1:{port}"),
+        world.path("socket").display().to_string(),
+    );
     let certificate = rabbitmq.certificate().display().to_string();
     let publishes = ["--broker", "env:BROKER", "--listen", &listen];
     let takes = [&publishes[..], &["--take", "orders", "--socket", &socket]].concat();
-    let untrusting = ["--broker", "env:BROKER_TLS", "--take", "points", "--outbox", "env:DATABASE"];
+    let untrusting = [
+        "--broker",
+        "env:BROKER_TLS",
+        "--take",
+        "points",
+        "--outbox",
+        "env:DATABASE",
+    ];
     let inserts = [&untrusting[..], &["--ca-file", &certificate]].concat();
 
     // Nobody has made the queues yet.
     let bridge = start(&publishes);
-    wait("a message is refused", || world.ask("inbox", "SELECT count(*) > 0 FROM attempt") == Some(true));
+    wait("a message is refused", || {
+        world.ask("inbox", "SELECT count(*) > 0 FROM attempt") == Some(true)
+    });
     drop(bridge);
     let bridge = start(&untrusting);
-    wait("nobody is trusted unseen", || agent.log().contains("invalid peer certificate"));
+    wait("nobody is trusted unseen", || {
+        agent.log().contains("invalid peer certificate")
+    });
     drop(bridge);
 
     let arrived = |world: &World| world.vendor.ledger().totals().arrived as usize;
@@ -77,7 +95,10 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
         *bridge = start(arguments);
         world.skip(Duration::from_secs(60)); // no pause outlasts a restart
         let world = [&world, &sharing][kill % 2];
-        world.vendor.ledger().wait_for(arrived(world) + fastrand::usize(1..60), Duration::from_secs(2));
+        world.vendor.ledger().wait_for(
+            arrived(world) + fastrand::usize(1..60),
+            Duration::from_secs(2),
+        );
         if kill == 5 {
             rabbitmq.ctl(&["close_all_connections", "a test"]);
         } else if kill % 3 == 0 {
@@ -87,7 +108,8 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     }
     let different = |world: &World| world.vendor.ledger().all().len();
     wait("all have been sent", || {
-        std::thread::sleep(Duration::from_millis(200)); // keeps the skipped time within idempotency_window
+        // keeps the skipped time within idempotency_window
+        std::thread::sleep(Duration::from_millis(200));
         world.skip(Duration::from_secs(60));
         (different(&world), different(&sharing)) == (EVENTS, EVENTS)
     });
@@ -95,19 +117,27 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     // One comes twice, one has no id, one is no message, and one has a priority that there is not.
     let odd = MESSAGE.replace("{}", r#"{}, "priority": 10"#);
     for queue in ["orders", "points"] {
-        for (id, body) in
-            [("once", MESSAGE), ("once", MESSAGE), ("", MESSAGE), ("bad", "Hello"), ("odd", &odd)]
-        {
+        for (id, body) in [
+            ("once", MESSAGE),
+            ("once", MESSAGE),
+            ("", MESSAGE),
+            ("bad", "Hello"),
+            ("odd", &odd),
+        ] {
             publish(port, queue, id, body);
         }
     }
     wait("the others are parked", || {
         let log = agent.log();
-        ["orders", "points"].iter().all(|queue| log.matches(&format!("to {queue}.parked:")).count() >= 3)
+        ["orders", "points"]
+            .iter()
+            .all(|queue| log.matches(&format!("to {queue}.parked:")).count() >= 3)
     });
     wait("nothing is left", || {
         let queues = rabbitmq.queues();
-        ["orders\t0", "points\t0"].iter().all(|queue| queues.contains(queue))
+        ["orders\t0", "points\t0"]
+            .iter()
+            .all(|queue| queues.contains(queue))
     });
     drop(bridges);
 
@@ -117,7 +147,9 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     publish(port, "points", "late", MESSAGE);
     bridge.stop();
     let bridge = start(&inserts);
-    wait("the last one has been sent", || different(&sharing) == EVENTS + 2);
+    wait("the last one has been sent", || {
+        different(&sharing) == EVENTS + 2
+    });
     bridge.stop();
     for (world, count) in [(&world, EVENTS + 1), (&sharing, EVENTS + 2)] {
         assert_eq!((arrived(world), different(world)), (count, count));
@@ -133,7 +165,8 @@ fn insert_events(world: &World) {
     for event in 0..2 * EVENTS {
         let insert = "INSERT INTO outbox (dedup_key, kind, recipient, payload, destination) VALUES (?1, 'RELAY', '', ?2, ?3)";
         let queue = ["orders", "points"][event % 2];
-        tx.execute(insert, (event.to_string(), MESSAGE, queue)).expect("inserted");
+        tx.execute(insert, (event.to_string(), MESSAGE, queue))
+            .expect("inserted");
     }
     tx.commit().expect("committed");
 }
@@ -143,7 +176,8 @@ fn publish(port: u16, queue: &str, id: &str, body: &str) {
     let socket = TcpStream::connect(("127.0.0.1", port)).expect("the bridge listens");
     let path = format!("/?routing_key={queue}");
     let (status, text) =
-        onceward_wire::post(socket, &path, &[("X-Reference", id)], body.as_bytes()).expect("an answer");
+        onceward_wire::post(socket, &path, &[("X-Reference", id)], body.as_bytes())
+            .expect("an answer");
     assert_eq!(status, 200, "{}", String::from_utf8_lossy(&text));
 }
 
@@ -154,7 +188,11 @@ impl Bridge {
     /// It writes into the agent's log, which a failed test shows.
     fn start(world: &World, rabbitmq: &RabbitMq, database: &str, arguments: &[&str]) -> Self {
         let program = Path::new(env!("CARGO_BIN_EXE_onceward")).with_file_name("onceward-bridge");
-        let log = File::options().create(true).append(true).open(world.path("log")).expect("opens");
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(world.path("log"))
+            .expect("opens");
         let bridge = Command::new(program)
             .args(arguments)
             .env("BROKER", rabbitmq.address())
@@ -164,7 +202,9 @@ impl Bridge {
             .spawn();
         let bridge = Self(bridge.expect("run `cargo build --package onceward-bridge` first"));
         if arguments.contains(&"--listen") {
-            wait("the bridge listens", || TcpStream::connect(("127.0.0.1", rabbitmq.free_port)).is_ok());
+            wait("the bridge listens", || {
+                TcpStream::connect(("127.0.0.1", rabbitmq.free_port)).is_ok()
+            });
         }
         bridge
     }

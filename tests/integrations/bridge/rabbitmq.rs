@@ -9,12 +9,14 @@ use crate::support::{ports, programs, wait};
 
 pub struct RabbitMq {
     folder: tempfile::TempDir,
-    /// Its own, with TLS, for epmd (which tells Erlang programs where others are) and for other Erlang programs.
+    /// Its own, with TLS, for epmd (which tells Erlang programs where others are) and for other
+    /// Erlang programs.
     ports: [u16; 4],
     /// For the test.
     pub free_port: u16,
     children: Vec<Child>,
-    /// The conda environment that has RabbitMQ and Erlang. `None` selects the system's installation.
+    /// The conda environment that has RabbitMQ and Erlang. `None` selects the system's
+    /// installation.
     prefix: Option<PathBuf>,
 }
 
@@ -38,16 +40,32 @@ impl RabbitMq {
     fn launch(prefix: Option<PathBuf>) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let [ports @ .., free_port] = [(); 5].map(|()| ports::reserve().port());
-        let mut server = Self { folder, ports, free_port, children: Vec::new(), prefix };
+        let mut server = Self {
+            folder,
+            ports,
+            free_port,
+            children: Vec::new(),
+            prefix,
+        };
         server.make_certificate();
-        let epmd =
-            server.run(&programs::find("epmd")).args(["-address", "127.0.0.1"]).spawn().expect("epmd runs");
+        let epmd = server
+            .run(&programs::find("epmd"))
+            .args(["-address", "127.0.0.1"])
+            .spawn()
+            .expect("epmd runs");
         server.children.push(epmd);
         let log = File::create(server.folder.path().join("log")).expect("made");
-        let started = server.run(&server.program("rabbitmq-server")).stdout(log).spawn();
-        server.children.push(started.expect("rabbitmq-server is installed"));
+        let started = server
+            .run(&server.program("rabbitmq-server"))
+            .stdout(log)
+            .spawn();
+        server
+            .children
+            .push(started.expect("rabbitmq-server is installed"));
         wait("RabbitMQ listens", || {
-            ports[..2].iter().all(|port| TcpStream::connect(("127.0.0.1", *port)).is_ok())
+            ports[..2]
+                .iter()
+                .all(|port| TcpStream::connect(("127.0.0.1", *port)).is_ok())
         });
         server
     }
@@ -66,7 +84,8 @@ impl RabbitMq {
     }
 
     fn make_certificate(&self) {
-        let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
+        let made =
+            rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
         let (certificate, key) = (self.certificate(), self.folder.path().join("key.pem"));
         let settings = format!(
             "listeners.ssl.1 = 127.0.0.1:{}\nssl_options.certfile = {}\nssl_options.keyfile = {}\n",
@@ -75,9 +94,11 @@ impl RabbitMq {
             key.display()
         );
         let (pem, key_pem) = (made.cert.pem(), made.signing_key.serialize_pem());
-        for (path, text) in
-            [(certificate, pem), (key, key_pem), (self.folder.path().join("rabbitmq.conf"), settings)]
-        {
+        for (path, text) in [
+            (certificate, pem),
+            (key, key_pem),
+            (self.folder.path().join("rabbitmq.conf"), settings),
+        ] {
             std::fs::write(path, text).expect("written");
         }
     }
@@ -85,8 +106,12 @@ impl RabbitMq {
     /// Runs `rabbitmqctl`, which takes a second.
     #[track_caller]
     pub fn ctl(&self, arguments: &[&str]) -> String {
-        let done =
-            self.run(&self.program("rabbitmqctl")).arg("-q").args(arguments).output().expect("it runs");
+        let done = self
+            .run(&self.program("rabbitmqctl"))
+            .arg("-q")
+            .args(arguments)
+            .output()
+            .expect("it runs");
         let text = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
         assert!(done.status.success(), "{arguments:?}: {text}");
         text
@@ -100,15 +125,23 @@ impl RabbitMq {
     /// Runs a command of `client.py`, and returns its output.
     #[track_caller]
     pub fn client(&self, arguments: &[&str]) -> String {
-        let done = Command::new("/usr/bin/python3") // the interpreter that sees the distribution's python3-pika
+        // the interpreter that sees the distribution's python3-pika
+        let done = Command::new("/usr/bin/python3")
             .args([
-                concat!(env!("CARGO_MANIFEST_DIR"), "/tests/integrations/bridge/client.py"),
+                concat!(
+                    env!("CARGO_MANIFEST_DIR"),
+                    "/tests/integrations/bridge/client.py"
+                ),
                 &self.address(),
             ])
             .args(arguments)
             .output()
             .expect("Python runs");
-        assert!(done.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&done.stderr));
+        assert!(
+            done.status.success(),
+            "{arguments:?}: {}",
+            String::from_utf8_lossy(&done.stderr)
+        );
         String::from_utf8_lossy(&done.stdout).trim().to_owned()
     }
 
@@ -122,7 +155,8 @@ impl RabbitMq {
     fn run(&self, program: &Path) -> Command {
         let folder: &Path = self.folder.path();
         // Idle schedulers would otherwise spin.
-        let flags = "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none";
+        let flags =
+            "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none";
         let mut command = Command::new(program);
         if let Some(prefix) = &self.prefix {
             command.env("PATH", format!("{}/bin:/usr/bin:/bin", prefix.display()));
@@ -131,7 +165,10 @@ impl RabbitMq {
             .env("HOME", folder) // has the password of Erlang programs
             .env("ERL_EPMD_ADDRESS", "127.0.0.1")
             .env("ERL_EPMD_PORT", self.ports[2].to_string())
-            .env("RABBITMQ_NODENAME", format!("test{}@localhost", self.ports[0]))
+            .env(
+                "RABBITMQ_NODENAME",
+                format!("test{}@localhost", self.ports[0]),
+            )
             .env("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1")
             .env("RABBITMQ_NODE_PORT", self.ports[0].to_string())
             .env("RABBITMQ_DIST_PORT", self.ports[3].to_string())
@@ -143,7 +180,8 @@ impl RabbitMq {
             .env("RABBITMQ_CONF_ENV_FILE", "/dev/null")
             .env("RABBITMQ_CONFIG_FILE", folder.join("rabbitmq"))
             .env("RABBITMQ_ENABLED_PLUGINS_FILE", folder.join("plugins"))
-            .env("RUNNING_UNDER_SYSTEMD", "1") // the server is the child itself, not a script before it
+            // the server is the child itself, not a script before it
+            .env("RUNNING_UNDER_SYSTEMD", "1")
             .stdin(Stdio::null());
         command
     }
@@ -157,7 +195,10 @@ impl Drop for RabbitMq {
         }
         if std::thread::panicking() {
             let log = std::fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
-            println!("{}", log.lines().rev().take(30).collect::<Vec<_>>().join("\n"));
+            println!(
+                "{}",
+                log.lines().rev().take(30).collect::<Vec<_>>().join("\n")
+            );
         }
     }
 }

@@ -35,15 +35,20 @@ impl App {
     /// Copies an example and the test scripts into the folder.
     pub fn with_example(self, name: &str) -> Self {
         let repository = Path::new(env!("CARGO_MANIFEST_DIR"));
-        let folders = [&format!("examples/{name}/."), "tests/integrations/frameworks/scripts/."]
-            .map(|folder| repository.join(folder));
+        let folders = [
+            &format!("examples/{name}/."),
+            "tests/integrations/frameworks/scripts/.",
+        ]
+        .map(|folder| repository.join(folder));
         self.run(Command::new("cp").arg("-r").args(folders).arg("."));
         self.write("outbox.sql", &self.onceward("schema --outbox"));
         self
     }
 
     pub fn with_drizzle_packages(self) -> Self {
-        let kit = programs::find("drizzle-kit").canonicalize().expect("installed");
+        let kit = programs::find("drizzle-kit")
+            .canonicalize()
+            .expect("installed");
         self.with_node_modules(kit.ancestors().nth(2).expect("in node_modules"))
     }
 
@@ -62,8 +67,12 @@ impl App {
     pub fn run(&self, command: &mut Command) -> String {
         // Otherwise every run compiles its framework again.
         command.env_remove("PYTHONDONTWRITEBYTECODE");
-        let output = command.current_dir(self.folder.path()).output().expect("the program is installed");
-        let [out, error] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+        let output = command
+            .current_dir(self.folder.path())
+            .output()
+            .expect("the program is installed");
+        let [out, error] =
+            [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         assert!(output.status.success(), "{command:?}\n{out}{error}");
         out.into_owned()
     }
@@ -99,20 +108,32 @@ impl App {
         self.sql(&insert(table, key, text));
     }
 
-    /// Waits until the inbox has exactly these messages, as sorted `KEY=STATUS`. A derived key ends at its `#`.
+    /// Waits until the inbox has exactly these messages, as sorted `KEY=STATUS`. A derived key ends
+    /// at its `#`.
     #[track_caller]
     pub fn expect(&self, messages: &str) {
         let sql = "SELECT substr(dedup_key, 1, instr(dedup_key || '#', '#')) || '=' || status FROM inbox ORDER BY 1";
-        wait(messages, || self.rows("inbox", sql).replace('\n', " ") == messages);
-        assert_eq!(self.vendor.ledger().totals().arrived, messages.matches("=SENT").count() as u64);
+        wait(messages, || {
+            self.rows("inbox", sql).replace('\n', " ") == messages
+        });
+        assert_eq!(
+            self.vendor.ledger().totals().arrived,
+            messages.matches("=SENT").count() as u64
+        );
     }
 
     /// Both `check` and `status` report drift, and name this difference.
     #[track_caller]
     pub fn assert_drifted(&self, difference: &str) {
         let check = self.command(&["check"]);
-        assert!(check.code == 1 && check.text().contains(difference), "{}", check.text());
-        wait("status reports drift", || self.onceward("status --json").contains("SOURCE_DRIFT"));
+        assert!(
+            check.code == 1 && check.text().contains(difference),
+            "{}",
+            check.text()
+        );
+        wait("status reports drift", || {
+            self.onceward("status --json").contains("SOURCE_DRIFT")
+        });
     }
 
     #[track_caller]

@@ -1,16 +1,19 @@
-//! Each recipe in `examples/follow` with its real framework and its own migration tool, at the default connection settings.
-//! Only libSQL and ActiveRecord get a busy timeout, because they have none by default.
+//! Each recipe in `examples/follow` with its real framework and its own migration tool, at the
+//! default connection settings. Only libSQL and ActiveRecord get a busy timeout, because they have
+//! none by default.
 
 use super::app::App;
 use crate::support::World;
 
-/// How a framework uses its recipe. The commands are shell lines, and the programs are `scripts/followed*`.
+/// How a framework uses its recipe. The commands are shell lines, and the programs are
+/// `scripts/followed*`.
 pub struct Recipe {
     /// Links the framework's packages into the folder.
     packages: fn(App) -> App,
     /// Creates the table.
     migrate: &'static str,
-    /// A later migration that adds the column `priority`. Where the tool can copy the table, it does.
+    /// A later migration that adds the column `priority`. Where the tool can copy the table, it
+    /// does.
     alter: &'static str,
     /// Takes a prefix for its keys.
     scenario: &'static str,
@@ -84,22 +87,37 @@ impl Recipe {
         app.onceward("source add shop app.db --follow"); // refuses a table without AUTOINCREMENT
         let agent = app.start();
         let results = |round| {
-            format!("{round}-cancelled=CANCELLED {round}-later=PENDING {round}-moved=SENT {round}-sent=SENT")
+            format!(
+                "{round}-cancelled=CANCELLED {round}-later=PENDING {round}-moved=SENT {round}-sent=SENT"
+            )
         };
 
         app.shell(&format!("TZ=Asia/Seoul {} 1-", self.scenario));
         app.expect(&results(1));
         let later = "SELECT datetime(not_before_ms / 1000, 'unixepoch', '+9 hours') FROM inbox WHERE dedup_key = '1-later'";
-        assert_eq!(app.rows("inbox", later), "2099-01-01 00:00:00", "the language's own date");
+        assert_eq!(
+            app.rows("inbox", later),
+            "2099-01-01 00:00:00",
+            "the language's own date"
+        );
         app.shell(self.alter);
         app.shell(&format!("{} 2-", self.scenario));
         app.expect(&format!("{} {}", results(1), results(2)));
 
         let table = app.query("SELECT lower(sql) FROM sqlite_master WHERE name = 'onceward_log'");
-        assert!(table.contains("autoincrement") && table.contains("priority"), "{table}");
+        assert!(
+            table.contains("autoincrement") && table.contains("priority"),
+            "{table}"
+        );
         let timed = format!("created_at_ms BETWEEN {began_ms} AND {}", app.now_ms());
-        assert_eq!(app.query(&format!("SELECT count(*) FROM onceward_log WHERE {timed}")), "14");
-        assert_eq!(app.rows("inbox", "SELECT DISTINCT payload ->> 'text' FROM inbox"), "It's 100% 준비");
+        assert_eq!(
+            app.query(&format!("SELECT count(*) FROM onceward_log WHERE {timed}")),
+            "14"
+        );
+        assert_eq!(
+            app.rows("inbox", "SELECT DISTINCT payload ->> 'text' FROM inbox"),
+            "It's 100% 준비"
+        );
         app.onceward("check");
         agent.stop();
     }

@@ -5,11 +5,17 @@ use crate::support::wait;
 
 const FORMAT_1: &str = include_str!("../../../src/store/db/migrations/outbox/0001_initial.sql");
 
-/// The table as an ORM recreates it: without triggers, index and UNIQUE, and with a constant as the default id.
+/// The table as an ORM recreates it: without triggers, index and UNIQUE, and with a constant as the
+/// default id.
 fn recreated() -> String {
     let table = &FORMAT_1[..FORMAT_1.find("CREATE INDEX").expect("an index")];
-    let [id, after_id] = ["  message_id ", "  reason "].map(|column| table.find(column).expect("a column"));
-    let table = format!("{}message_id TEXT NOT NULL DEFAULT 'ow-0',{}", &table[..id], &table[after_id..]);
+    let [id, after_id] =
+        ["  message_id ", "  reason "].map(|column| table.find(column).expect("a column"));
+    let table = format!(
+        "{}message_id TEXT NOT NULL DEFAULT 'ow-0',{}",
+        &table[..id],
+        &table[after_id..]
+    );
     format!(
         "BEGIN IMMEDIATE; CREATE TABLE copy AS SELECT * FROM outbox; DROP TABLE outbox; {}
          INSERT INTO outbox SELECT * FROM copy; DROP TABLE copy; COMMIT",
@@ -32,17 +38,25 @@ fn it_sends_each_event_once_and_alerts_until_the_repair() {
     app.sql(&recreated());
     app.onceward("resume");
     let agent = app.start();
-    for (key, text) in
-        [("a", "first"), ("a", "first"), ("b", "first"), ("b", "corrected"), ("queued", "first")]
-    {
+    for (key, text) in [
+        ("a", "first"),
+        ("a", "first"),
+        ("b", "first"),
+        ("b", "corrected"),
+        ("queued", "first"),
+    ] {
         app.enqueue("outbox", key, text);
     }
     app.expect("a=SENT b#=HELD b=SENT queued=SENT");
-    wait("the alert", || agent.log().contains("The outbox shop needs repair"));
+    wait("the alert", || {
+        agent.log().contains("The outbox shop needs repair")
+    });
     app.assert_drifted("still sent");
 
     app.sql("DELETE FROM outbox WHERE dedup_key = 'a'; UPDATE outbox SET status = 'PENDING' WHERE dedup_key = 'queued'");
-    ["a", "c"].iter().for_each(|key| app.enqueue("outbox", key, "first"));
+    ["a", "c"]
+        .iter()
+        .for_each(|key| app.enqueue("outbox", key, "first"));
     app.expect("a=SENT b#=HELD b=SENT c=SENT queued=SENT");
 
     app.onceward("pause");
@@ -56,9 +70,10 @@ fn it_sends_each_event_once_and_alerts_until_the_repair() {
 
 #[test]
 fn it_is_suspended_without_its_metadata_or_row_ids() {
-    for damage in
-        ["DELETE FROM outbox_meta".to_owned(), recreated().replace("INTEGER PRIMARY KEY", "INTEGER")]
-    {
+    for damage in [
+        "DELETE FROM outbox_meta".to_owned(),
+        recreated().replace("INTEGER PRIMARY KEY", "INTEGER"),
+    ] {
         let app = app();
         app.sql(&damage);
         app.assert_drifted("not sent");
@@ -78,11 +93,19 @@ fn the_built_in_outbox_keeps_sending_after_its_automatic_migration() {
     outbox.execute_batch(&downgrade).expect("downgraded");
     let agent = app.start();
     outbox
-        .execute_batch(&["a", "a", "b"].map(|key| insert("outbox", key, "first")).concat())
+        .execute_batch(
+            &["a", "a", "b"]
+                .map(|key| insert("outbox", key, "first"))
+                .concat(),
+        )
         .expect("inserted");
     app.expect("a=SENT b=SENT");
-    wait("the alert", || agent.log().contains("The outbox outbox needs repair"));
+    wait("the alert", || {
+        agent.log().contains("The outbox outbox needs repair")
+    });
     app.onceward("migrate outbox");
-    outbox.execute_batch("DROP TRIGGER outbox_delete").expect("dropped");
+    outbox
+        .execute_batch("DROP TRIGGER outbox_delete")
+        .expect("dropped");
     app.assert_drifted("not sent");
 }

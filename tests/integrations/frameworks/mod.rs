@@ -1,4 +1,5 @@
-//! Onceward as a guest in an application's database: table names, schema drift, privileges, and the recipes in `examples/`.
+//! Onceward as a guest in an application's database: table names, schema drift, privileges, and the
+//! recipes in `examples/`.
 //!
 //! `.ci/install-frameworks` installs what the ignored tests need.
 

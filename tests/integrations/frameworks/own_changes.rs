@@ -17,7 +17,10 @@ fn insert(app: &App, key: &str, column: &str, value: &str) {
 fn drift(app: &App) {
     app.sql("DROP TRIGGER outbox_update");
     wait("the source is suspended", || {
-        app.ask("inbox", "SELECT count(*) FROM meta WHERE key = 'drift shop'") == Some(1)
+        app.ask(
+            "inbox",
+            "SELECT count(*) FROM meta WHERE key = 'drift shop'",
+        ) == Some(1)
     });
 }
 
@@ -27,9 +30,12 @@ fn repair(app: &App) -> String {
     wait("the rows are compared", || {
         app.query("SELECT count(*) FROM outbox_meta WHERE key = 'repaired'") == "0"
     });
-    rows_as_text(&app.open("inbox"), "SELECT dedup_key FROM inbox WHERE status = 'HELD' ORDER BY 1")
-        .expect("read")
-        .replace('\n', " ")
+    rows_as_text(
+        &app.open("inbox"),
+        "SELECT dedup_key FROM inbox WHERE status = 'HELD' ORDER BY 1",
+    )
+    .expect("read")
+    .replace('\n', " ")
 }
 
 #[test]
@@ -48,11 +54,18 @@ fn a_reschedule_or_an_early_release_is_no_change_of_the_row() {
             != NEXT_CENTURY_MS.to_string()
     });
     drift(&app);
-    for (key, year) in [("moved", 2090), ("moved", 2091), ("immediate", 2090), ("both", 2090)] {
+    for (key, year) in [
+        ("moved", 2090),
+        ("moved", 2091),
+        ("immediate", 2090),
+        ("both", 2090),
+    ] {
         app.onceward(&format!("reschedule {key} --at {year}-01-01T09:00"));
     }
     app.onceward("release --now early");
-    app.sql("UPDATE outbox SET not_before_ms = 9000000000000 WHERE dedup_key IN ('edited', 'both')");
+    app.sql(
+        "UPDATE outbox SET not_before_ms = 9000000000000 WHERE dedup_key IN ('edited', 'both')",
+    );
     assert_eq!(repair(&app), "both edited");
     app.onceward("resume");
     app.expect("both=HELD early=SENT edited=HELD immediate=PENDING moved=PENDING");
@@ -76,7 +89,10 @@ fn a_release_to_another_destination_or_under_a_binary_key_is_no_change_of_the_ro
 
 #[test]
 fn a_failover_is_no_change_of_the_row() {
-    let (app, second) = (App::added(), Sandbox::start(Options::default()).expect("starts"));
+    let (app, second) = (
+        App::added(),
+        Sandbox::start(Options::default()).expect("starts"),
+    );
     let neutral = "payload = 'neutral'\nbody = '{\"text\": {{ text }}}'";
     app.configure(&format!(
         "{neutral}\n[[destination]]\nname = 'second'\ntype = 'http'\nurl = 'http://{}/send'\nnot_sent = {{ status = [503] }}\n{neutral}
@@ -85,12 +101,17 @@ fn a_failover_is_no_change_of_the_row() {
     ));
     let settings = std::fs::read_to_string(app.path("onceward.toml")).expect("readable");
     let route = "destination = 'gateway'\nfallback = 'second'\nfallback_after = '0s'";
-    app.write("onceward.toml", &settings.replace("destination = 'gateway'", route));
+    app.write(
+        "onceward.toml",
+        &settings.replace("destination = 'gateway'", route),
+    );
     app.vendor.refuse(true).expect("closed");
     second.set_faults(vec!["status=503".parse().expect("a fault")]);
     insert(&app, "'a'", "destination", "'gateway'");
     let _agent = app.start();
-    wait("it has moved", || app.ask("inbox", "SELECT destination FROM inbox") == Some("second".to_owned()));
+    wait("it has moved", || {
+        app.ask("inbox", "SELECT destination FROM inbox") == Some("second".to_owned())
+    });
     drift(&app);
     assert_eq!(repair(&app), "");
 }
@@ -100,8 +121,12 @@ fn a_copy_needs_no_row_but_an_applications_key_with_the_same_suffix_does() {
     let app = App::added();
     let _agent = app.start();
     app.faults(&["status=400"]);
-    ["a", "b"].iter().for_each(|key| app.enqueue("outbox", key, "first"));
-    wait("both have failed", || app.query("SELECT count(*) FROM outbox WHERE status = 'FAILED'") == "2");
+    ["a", "b"]
+        .iter()
+        .for_each(|key| app.enqueue("outbox", key, "first"));
+    wait("both have failed", || {
+        app.query("SELECT count(*) FROM outbox WHERE status = 'FAILED'") == "2"
+    });
     app.onceward("pause");
     app.onceward("resend a");
     app.enqueue("outbox", "b#resend", "first");

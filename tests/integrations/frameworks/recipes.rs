@@ -1,4 +1,5 @@
-//! Each recipe with its real framework, and the damage that the same framework does without the recipe's settings.
+//! Each recipe with its real framework, and the damage that the same framework does without the
+//! recipe's settings.
 
 use super::app::App;
 
@@ -9,7 +10,10 @@ fn assert_scenario(app: &App, command: &str) {
     let agent = app.start();
     app.shell(command);
     app.expect("cancelled=CANCELLED later=PENDING moved=SENT sent=SENT");
-    assert_eq!(app.query("SELECT DISTINCT payload ->> 'text' FROM outbox"), "It's 100% 준비");
+    assert_eq!(
+        app.query("SELECT DISTINCT payload ->> 'text' FROM outbox"),
+        "It's 100% 준비"
+    );
     agent.stop();
 }
 
@@ -17,7 +21,12 @@ fn assert_scenario(app: &App, command: &str) {
 #[track_caller]
 fn assert_repaired(app: &App, difference: &str) {
     app.sql("DELETE FROM outbox WHERE dedup_key = 'later'");
-    for (key, text) in [("a", "first"), ("a", "corrected"), ("b", "first"), ("sent", "It''s 100% 준비")] {
+    for (key, text) in [
+        ("a", "first"),
+        ("a", "corrected"),
+        ("b", "first"),
+        ("sent", "It''s 100% 준비"),
+    ] {
         app.enqueue("outbox", key, text);
     }
     let _agent = app.start();
@@ -25,7 +34,10 @@ fn assert_repaired(app: &App, difference: &str) {
     app.onceward("migrate");
     app.assert_intact();
     app.expect("a#=HELD a=SENT b=SENT cancelled=CANCELLED later=HELD moved=SENT sent=SENT");
-    assert_eq!(app.query("SELECT * FROM outbox WHERE message_id NOT GLOB 'ow-*' OR created_at_ms = 0"), "");
+    assert_eq!(
+        app.query("SELECT * FROM outbox WHERE message_id NOT GLOB 'ow-*' OR created_at_ms = 0"),
+        ""
+    );
 }
 
 #[test]
@@ -55,7 +67,11 @@ fn sqlalchemy_and_alembic() {
 fn activerecord_and_schema_rb() {
     let app = App::new().with_example("activerecord");
     let reload = "File.open('schema.rb', 'w') { |file| ActiveRecord::SchemaDumper.dump(ActiveRecord::Base.connection, file) }; load './schema.rb'";
-    let ruby = |code: &str| app.shell(&format!("ruby -r ./database -e \"{code}; {reload}\"; cat schema.rb"));
+    let ruby = |code: &str| {
+        app.shell(&format!(
+            "ruby -r ./database -e \"{code}; {reload}\"; cat schema.rb"
+        ))
+    };
     app.shell("ruby outbox_test.rb");
     ruby("ActiveRecord::MigrationContext.new('migrate', ActiveRecord::SchemaMigration).migrate");
     assert_scenario(&app, "ruby scenario.rb");
@@ -73,7 +89,9 @@ fn drizzle_and_push() {
     app.shell("drizzle-kit push --force");
     assert_eq!(app.query("SELECT count(*) FROM orders"), "0");
     app.assert_intact();
-    app.shell("drizzle-kit push --force --dialect sqlite --url file:app.db --schema declared-outbox.ts");
+    app.shell(
+        "drizzle-kit push --force --dialect sqlite --url file:app.db --schema declared-outbox.ts",
+    );
     assert_repaired(&app, "missing table outbox_meta");
 }
 
@@ -92,6 +110,8 @@ fn knex_hits_both_traps_and_the_recipe_avoids_them() {
     let app = App::added().with_knex_packages().with_example("knex");
     let _agent = app.start();
     app.shell("node --experimental-strip-types knex-traps.ts");
-    let orders: String = (10..30).map(|order| format!(" order-{order}=SENT")).collect();
+    let orders: String = (10..30)
+        .map(|order| format!(" order-{order}=SENT"))
+        .collect();
     app.expect(&format!("a=SENT b=SENT immediate=SENT{orders}"));
 }

@@ -28,7 +28,10 @@ fn a_name_that_cannot_be_used_is_refused_in_one_line() {
     assert_eq!(app.query("SELECT name FROM sqlite_schema"), "outbox");
     app.sql(&app.onceward("schema --outbox --table sms"));
     refused("second", "table sms");
-    assert!(app.onceward("source add shop app.db").contains("BEGIN IMMEDIATE"));
+    assert!(
+        app.onceward("source add shop app.db")
+            .contains("BEGIN IMMEDIATE")
+    );
     app.assert_intact();
 }
 

@@ -11,13 +11,21 @@ const EXPECTED: [(&str, &str, &str); 4] = [
         "HELD",
         "0001|김하늘님, 주문하신 상품을 발송했습니다.\n우체국 A1\n0002|이바다님, 주문하신 상품을 발송했습니다.",
     ),
-    ("woocommerce", "HELD", "0001|Ann, your order 1 is on its way."),
+    (
+        "woocommerce",
+        "HELD",
+        "0001|Ann, your order 1 is on its way.",
+    ),
     (
         "easyappointments",
         "PENDING",
         "0001|Ann Lee, see you at 2100-01-09 10:00.\n0002|Ben, see you at 2100-01-09 11:00.",
     ),
-    ("openemr", "PENDING", "0001|Ann Lee, see you at 2100-01-09 10:30."),
+    (
+        "openemr",
+        "PENDING",
+        "0001|Ann Lee, see you at 2100-01-09 10:30.",
+    ),
 ];
 
 fn each_selects_what_its_comments_say(flavour: Flavour) {
@@ -25,7 +33,8 @@ fn each_selects_what_its_comments_say(flavour: Flavour) {
     database.sql(include_str!("examples.sql"));
 
     for (name, status, expected) in EXPECTED {
-        let file = std::fs::read_to_string(manual::path(&format!("examples/queries/{name}.sql"))).unwrap();
+        let file =
+            std::fs::read_to_string(manual::path(&format!("examples/queries/{name}.sql"))).unwrap();
         let lines = file.lines().map(|line| match line.split(' ').next() {
             Some("database") => "database = 'shop'",
             Some("password") => "password = 'file:shop.password'",
@@ -36,7 +45,11 @@ fn each_selects_what_its_comments_say(flavour: Flavour) {
         shop.add_job(name, &Vec::from_iter(lines).join("\n"), &database);
         let said = shop.job(0, &[name]);
         assert_eq!(shop.messages(status), expected, "{name}: {said}");
-        assert_eq!(shop.world.rows("inbox", "SELECT cause FROM unused_input"), "", "{name}");
+        assert_eq!(
+            shop.world.rows("inbox", "SELECT cause FROM unused_input"),
+            "",
+            "{name}"
+        );
     }
 }
 

@@ -1,4 +1,5 @@
-//! The jobs of docs/administrators/other-software.md, taken from that page, on real databases. `packaging/test-job` runs their user and units.
+//! The jobs of docs/administrators/other-software.md, taken from that page, on real databases.
+//! `packaging/test-job` runs their user and units.
 
 mod examples;
 mod mysql;
@@ -30,14 +31,23 @@ fn awkward_visits() -> String {
 /// The manual's reminders, for another database.
 fn reminders(login: &str, query: &str) -> String {
     let (_, options) = job_file("Reminders").split_once("[reminders]").unwrap();
-    format!("/*\n{login}\n[reminders]{}*/\n{query}", options.split_once("*/").unwrap().0)
+    format!(
+        "/*\n{login}\n[reminders]{}*/\n{query}",
+        options.split_once("*/").unwrap().0
+    )
 }
 
 impl Shop {
     fn sends_the_first_order_once(&self) {
         let preview = self.job(0, &["shipped", "--dry-run"]);
-        assert!(preview.contains("김하늘") && preview.contains("to 010****01"), "{preview}");
-        assert!(self.job(0, &["shipped"]).contains("1 new, 0 already known, 1 rejected"));
+        assert!(
+            preview.contains("김하늘") && preview.contains("to 010****01"),
+            "{preview}"
+        );
+        assert!(
+            self.job(0, &["shipped"])
+                .contains("1 new, 0 already known, 1 rejected")
+        );
 
         self.world.exits(0, &["release", "--job", "shipped"]);
         wait("it is sent", || self.world.count("SENT") == 1);
@@ -53,7 +63,10 @@ impl Shop {
     #[track_caller]
     fn reads_awkward_visits_exactly(&self) {
         let said = self.job(0, &["visits"]);
-        assert!(said.contains("1 invalid") && !said.contains("Warning: a"), "{said}");
+        assert!(
+            said.contains("1 invalid") && !said.contains("Warning: a"),
+            "{said}"
+        );
 
         let expected = [
             "0001|물은 됩니다.\n금식하세요., see you at 2100-01-09 10:00.",
@@ -62,7 +75,10 @@ impl Shop {
             "0004|Screen 27\", see you at 2100-01-09 13:00.",
             "0005|None, see you at 2100-01-09 14:00.",
         ];
-        assert_eq!(self.messages("PENDING").replace('\t', " "), expected.join("\n"));
+        assert_eq!(
+            self.messages("PENDING").replace('\t', " "),
+            expected.join("\n")
+        );
     }
 }
 
@@ -76,12 +92,23 @@ fn the_recipe_works_on(flavour: Flavour) {
     database.sql("SET GLOBAL time_zone = '+05:00'");
     shop.repeats_nothing();
 
-    shop.add_job("shipped", &job_file("2.").replace("Asia/Seoul", "+09:00"), &database);
+    shop.add_job(
+        "shipped",
+        &job_file("2.").replace("Asia/Seoul", "+09:00"),
+        &database,
+    );
     shop.repeats_nothing();
     database.sql("SET time_zone = '+09:00'; ALTER TABLE orders MODIFY ordered_at TIMESTAMP NULL");
-    shop.add_job("shipped", &job_file("2.").replace("Asia/Seoul", "UTC"), &database);
+    shop.add_job(
+        "shipped",
+        &job_file("2.").replace("Asia/Seoul", "UTC"),
+        &database,
+    );
     let said = shop.job(0, &["shipped"]);
-    assert!(said.contains("time_zone has changed") && said.contains("1 message is HELD"), "{said}");
+    assert!(
+        said.contains("time_zone has changed") && said.contains("1 message is HELD"),
+        "{said}"
+    );
 
     database.sql(account("Reminders"));
     database.sql("ALTER TABLE visits MODIFY starts_at DATETIME");
@@ -130,21 +157,30 @@ fn the_recipe_works_on_postgresql() {
     let name = server.sql("SELECT current_database()");
     let login = format!("database = '{name}'\nport = {}", server.port);
     // With a key that shows the time as the session does.
-    let file = job_file("PostgreSQL").replace("extract(epoch FROM ordered_at)::bigint", "ordered_at");
+    let file =
+        job_file("PostgreSQL").replace("extract(epoch FROM ordered_at)::bigint", "ordered_at");
     for file in [job_file("PostgreSQL"), &file] {
-        shop.world.write("jobs/shipped.sql", &file.replace("database = \"shop\"", &login));
+        shop.world.write(
+            "jobs/shipped.sql",
+            &file.replace("database = \"shop\"", &login),
+        );
         assert!(shop.job(0, &["shipped", "--dry-run"]).contains("1 new"));
     }
     shop.sends_the_first_order_once();
 
-    server.sql(&format!("ALTER DATABASE {name} SET timezone = 'America/St_Johns'"));
+    server.sql(&format!(
+        "ALTER DATABASE {name} SET timezone = 'America/St_Johns'"
+    ));
     server.sql("ALTER ROLE onceward_job SET datestyle = 'German'");
     shop.repeats_nothing();
 
     server.sql("GRANT SELECT ON visits TO onceward_job");
     server.sql(&awkward_visits());
     let query = r#"SELECT name AS "Name", phone AS "Phone", to_char(starts_at, 'YYYY-MM-DD HH24:MI') AS "Time" FROM visits"#;
-    shop.world.write("jobs/visits.sql", &reminders(&format!("type = 'postgresql'\n{login}"), query));
+    shop.world.write(
+        "jobs/visits.sql",
+        &reminders(&format!("type = 'postgresql'\n{login}"), query),
+    );
     shop.reads_awkward_visits_exactly();
 
     server.sql("ALTER TABLE orders RENAME COLUMN phone TO mobile");
@@ -158,15 +194,23 @@ fn the_recipe_works_on_sqlite() {
     let path = shop.world.path("shop.db").display().to_string();
     let database = rusqlite::Connection::open(&path).unwrap();
     database.execute_batch(SCHEMA).unwrap();
-    shop.world.write("jobs/shipped.sql", &job_file("SQLite").replace("/srv/shop/shop.db", &path));
+    shop.world.write(
+        "jobs/shipped.sql",
+        &job_file("SQLite").replace("/srv/shop/shop.db", &path),
+    );
     shop.sends_the_first_order_once();
 
     database.execute_batch(&awkward_visits()).unwrap();
     let query = "SELECT name AS Name, phone AS Phone, starts_at AS Time FROM visits";
-    shop.world.write("jobs/visits.sql", &reminders(&format!("type = 'sqlite'\ndatabase = '{path}'"), query));
+    shop.world.write(
+        "jobs/visits.sql",
+        &reminders(&format!("type = 'sqlite'\ndatabase = '{path}'"), query),
+    );
     shop.reads_awkward_visits_exactly();
 
-    database.execute_batch("ALTER TABLE orders RENAME COLUMN phone TO mobile").unwrap();
+    database
+        .execute_batch("ALTER TABLE orders RENAME COLUMN phone TO mobile")
+        .unwrap();
     shop.job(1, &["shipped"]);
 }
 
@@ -178,7 +222,10 @@ fn a_missing_file_or_client_is_a_failed_run() {
     shop.alerts("The job shipped has failed: its file is missing or invalid");
 
     shop.world.write("jobs/shipped.sql", job_file("2."));
-    assert!(shop.job(1, &["shipped"]).contains("mysql or mariadb is not on PATH"));
+    assert!(
+        shop.job(1, &["shipped"])
+            .contains("mysql or mariadb is not on PATH")
+    );
 }
 
 #[test]
@@ -195,13 +242,18 @@ fn a_command_of_0_5_0_keeps_its_keys_when_it_is_pinned_and_then_moved() {
             database.port
         );
         let source = format!("source {}", shop.world.path("old.sql").display());
-        shop.world.exits(code, &Vec::from_iter(command.split(' ').chain([source.as_str()])))
+        shop.world.exits(
+            code,
+            &Vec::from_iter(command.split(' ').chain([source.as_str()])),
+        )
     };
     assert!(run(0, query).contains("1 new"));
     assert!(run(1, "SELECT missing FROM orders").contains("although it exited with 0"));
 
     database.sql("SET GLOBAL time_zone = '+00:00'");
-    assert!(run(0, &format!("SET time_zone = '+09:00';{query}")).contains("0 new, 1 already known"));
+    assert!(
+        run(0, &format!("SET time_zone = '+09:00';{query}")).contains("0 new, 1 already known")
+    );
     assert!(shop.job(0, &["shipped"]).contains("0 new, 1 already known"));
 }
 
@@ -225,7 +277,12 @@ fn each_way_in_which_a_job_breaks_raises_an_alert() {
             "15m",
             "exited with 1",
         ),
-        (hanging_view, "DROP VIEW orders; RENAME TABLE real_orders TO orders", "1s", "did not end"),
+        (
+            hanging_view,
+            "DROP VIEW orders; RENAME TABLE real_orders TO orders",
+            "1s",
+            "did not end",
+        ),
     ] {
         database.sql(fault);
         shop.add_job(
@@ -244,7 +301,10 @@ fn each_way_in_which_a_job_breaks_raises_an_alert() {
 
     shop.world.skip(Duration::from_secs(16 * 60));
     shop.alerts("The job shipped is overdue");
-    assert!(!shop.agent.log().contains("onceward_job"), "the program's words stay out of the log");
+    assert!(
+        !shop.agent.log().contains("onceward_job"),
+        "the program's words stay out of the log"
+    );
 }
 
 #[test]
@@ -264,11 +324,15 @@ fn no_order_goes_twice_after_a_dead_disk() {
     shop.world.exits(0, &["restore", &backup]);
     shop.agent = shop.world.start();
     shop.world.exits(0, &["adopt"]);
-    assert!(shop.job(0, &["shipped"]).contains("2 messages are HELD in doubt"));
+    assert!(
+        shop.job(0, &["shipped"])
+            .contains("2 messages are HELD in doubt")
+    );
 
     shop.world.exits(0, &["adopt", "--accounted", "--yes"]);
     shop.world.command(&["release", "--restored", "--yes"]);
-    shop.world.hurry("all have gone", || shop.world.count("SENT") == 3);
+    shop.world
+        .hurry("all have gone", || shop.world.count("SENT") == 3);
     assert_eq!(shop.texts().len(), 3);
 }
 
@@ -281,16 +345,25 @@ fn reminders_follow_a_booking_system() {
     let waiting_time = |change: &str| {
         database.sql(&format!("SET time_zone = '+09:00'; {change}"));
         shop.job(0, &["visits"]);
-        shop.messages("PENDING").rsplit(' ').next().unwrap().to_owned()
+        shop.messages("PENDING")
+            .rsplit(' ')
+            .next()
+            .unwrap()
+            .to_owned()
     };
 
     assert_eq!(waiting_time("DO 0"), "");
-    let booking =
-        "INSERT INTO visits VALUES ('김하늘', '010-2000-0001', CURDATE() + INTERVAL 134 HOUR, 'booked')";
+    let booking = "INSERT INTO visits VALUES ('김하늘', '010-2000-0001', CURDATE() + INTERVAL 134 HOUR, 'booked')";
     assert_eq!(waiting_time(booking), "14:00.");
     assert_eq!(waiting_time("SET GLOBAL time_zone = '-03:00'"), "14:00.");
-    assert_eq!(waiting_time("UPDATE visits SET starts_at = starts_at + INTERVAL 25 HOUR"), "15:00.");
+    assert_eq!(
+        waiting_time("UPDATE visits SET starts_at = starts_at + INTERVAL 25 HOUR"),
+        "15:00."
+    );
     assert_eq!(waiting_time("UPDATE visits SET status = 'cancelled'"), "");
     shop.alerts("The job visits cancelled most");
-    assert_eq!(waiting_time("UPDATE visits SET status = 'booked'"), "15:00.");
+    assert_eq!(
+        waiting_time("UPDATE visits SET status = 'booked'"),
+        "15:00."
+    );
 }

@@ -20,7 +20,11 @@ impl Flavour {
             Self::MySql9 => "mysql9",
         };
         let path = manual::path(&format!("target/tools/{folder}/bin/{of_mysql}"));
-        assert!(path.exists(), "run `.ci/install tests` to get {}", path.display());
+        assert!(
+            path.exists(),
+            "run `.ci/install tests` to get {}",
+            path.display()
+        );
         path
     }
 
@@ -78,9 +82,19 @@ impl MySql {
             .spawn()
             .unwrap();
 
-        let database = Self { server, folder, flavour, port };
+        let database = Self {
+            server,
+            folder,
+            flavour,
+            port,
+        };
         wait("the server listens", || {
-            database.as_root("CREATE DATABASE shop CHARACTER SET utf8mb4").output().unwrap().status.success()
+            database
+                .as_root("CREATE DATABASE shop CHARACTER SET utf8mb4")
+                .output()
+                .unwrap()
+                .status
+                .success()
         });
         database
     }

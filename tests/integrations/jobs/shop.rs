@@ -13,7 +13,13 @@ const PAGE: &str = include_str!("../../../docs/administrators/other-software.md"
 /// The first text between these marks, below a heading of the manual's page.
 pub fn excerpt(heading: &str, start: &str, end: &str) -> &'static str {
     let (_, section) = PAGE.split_once(&format!("\n## {heading}")).unwrap();
-    section.split_once(start).unwrap().1.split_once(end).unwrap().0
+    section
+        .split_once(start)
+        .unwrap()
+        .1
+        .split_once(end)
+        .unwrap()
+        .0
 }
 
 pub fn job_file(heading: &str) -> &'static str {
@@ -37,7 +43,10 @@ impl Shop {
              from = '0212345678'\n[alert]\ninterval = '1s'",
         );
         let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-        let hook = format!("command = ['/bin/sh', '-c', 'cat >> {}']", world.path("alerts").display());
+        let hook = format!(
+            "command = ['/bin/sh', '-c', 'cat >> {}']",
+            world.path("alerts").display()
+        );
         world.write(
             "onceward.toml",
             &(settings.replace("destination = 'gateway'", "destination = 'sol'") + &hook),
@@ -47,10 +56,18 @@ impl Shop {
         for folder in ["bin", "jobs"] {
             std::fs::create_dir(world.path(folder)).unwrap();
         }
-        std::os::unix::fs::symlink(client, world.path("bin").join(client.file_name().unwrap())).unwrap();
+        std::os::unix::fs::symlink(client, world.path("bin").join(client.file_name().unwrap()))
+            .unwrap();
         world.write("jobs/shop.password", excerpt("1.", "<<'END'\n", "END\n"));
-        std::fs::set_permissions(world.path("jobs/shop.password"), Permissions::from_mode(0o600)).unwrap();
-        Self { agent: world.start(), world }
+        std::fs::set_permissions(
+            world.path("jobs/shop.password"),
+            Permissions::from_mode(0o600),
+        )
+        .unwrap();
+        Self {
+            agent: world.start(),
+            world,
+        }
     }
 
     /// With the manual's tables, its account and its job `shipped`.
@@ -65,14 +82,20 @@ impl Shop {
 
     pub fn add_job(&self, name: &str, file: &str, database: &MySql) {
         let login = format!("port = {}", database.port);
-        self.world.write(&format!("jobs/{name}.sql"), &file.replace("port = 3306", &login));
+        self.world.write(
+            &format!("jobs/{name}.sql"),
+            &file.replace("port = 3306", &login),
+        );
     }
 
     /// Runs `onceward job` without a locale, and in an odd time zone.
     #[track_caller]
     pub fn job(&self, code: i32, arguments: &[&str]) -> String {
         let mut command = self.world.program(&[&["job"], arguments].concat());
-        command.env("PATH", self.world.path("bin")).env("LC_ALL", "C").env("TZ", "America/Adak");
+        command
+            .env("PATH", self.world.path("bin"))
+            .env("LC_ALL", "C")
+            .env("TZ", "America/Adak");
 
         let output = command.output().unwrap();
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
@@ -86,7 +109,8 @@ impl Shop {
         for (id, requests) in self.world.vendor.ledger().all() {
             let fields = self.world.vendor.last_request(&id).unwrap().fields();
             texts.extend(
-                (0..requests.accepted).map(|_| fields["messages"][0]["text"].as_str().unwrap().to_owned()),
+                (0..requests.accepted)
+                    .map(|_| fields["messages"][0]["text"].as_str().unwrap().to_owned()),
             );
         }
         texts.sort();
@@ -96,7 +120,9 @@ impl Shop {
     /// The recipients and texts of the messages that have this status, once all are ingested.
     pub fn messages(&self, status: &str) -> String {
         let arriving = "SELECT count(*) FROM outbox WHERE status IN ('PENDING', 'PUBLISHING')";
-        wait("they are ingested", || self.world.ask("outbox", arriving) == Some(0));
+        wait("they are ingested", || {
+            self.world.ask("outbox", arriving) == Some(0)
+        });
 
         let sql = format!(
             "SELECT substr(recipient, -4), payload ->> 'text' FROM inbox WHERE status = '{status}' ORDER BY 1"
@@ -109,7 +135,9 @@ impl Shop {
         wait(text, || {
             self.world.skip(Duration::from_secs(1));
             std::thread::sleep(Duration::from_millis(50));
-            std::fs::read_to_string(self.world.path("alerts")).unwrap().contains(text)
+            std::fs::read_to_string(self.world.path("alerts"))
+                .unwrap()
+                .contains(text)
         });
         self.world.write("alerts", "");
     }

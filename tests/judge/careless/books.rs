@@ -1,4 +1,5 @@
-//! What the applications and the operator have asked for, kept apart from the program, and compared with the vendors' records.
+//! What the applications and the operator have asked for, kept apart from the program, and compared
+//! with the vendors' records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,8 +24,14 @@ pub enum Fate {
 }
 
 impl Fate {
-    pub const ALL: [Self; 6] =
-        [Self::Delivered, Self::Undelivered, Self::Rejected, Self::Lost, Self::Scheduled, Self::Unverifiable];
+    pub const ALL: [Self; 6] = [
+        Self::Delivered,
+        Self::Undelivered,
+        Self::Rejected,
+        Self::Lost,
+        Self::Scheduled,
+        Self::Unverifiable,
+    ];
 }
 
 #[derive(Clone, Copy)]
@@ -91,31 +98,46 @@ struct Count {
 fn count(world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
     let mut texts = BTreeMap::<String, Count>::new();
     for (vendor, has_faults) in [(&world.vendor, true), (fallback, false)] {
-        for (id, requests) in vendor.ledger().all().into_iter().filter(|(_, requests)| requests.accepted > 0)
+        for (id, requests) in vendor
+            .ledger()
+            .all()
+            .into_iter()
+            .filter(|(_, requests)| requests.accepted > 0)
         {
             let text = match id.strip_prefix("unverifiable-") {
                 Some(number) => format!("event:{number}"),
-                None => vendor.last_request(&id).expect("a request").fields()["messages"][0]["text"]
-                    .as_str()
-                    .expect("a text")
-                    .to_owned(),
+                None => {
+                    vendor.last_request(&id).expect("a request").fields()["messages"][0]["text"]
+                        .as_str()
+                        .expect("a text")
+                        .to_owned()
+                }
             };
             // All versions of a reminder are one event.
-            let count = texts.entry(text.split(": version").next().expect("a text").to_owned()).or_default();
+            let count = texts
+                .entry(text.split(": version").next().expect("a text").to_owned())
+                .or_default();
             count.accepted += requests.accepted;
-            count.delivered +=
-                if has_faults && id.starts_with("undelivered") { 0 } else { requests.accepted };
+            count.delivered += if has_faults && id.starts_with("undelivered") {
+                0
+            } else {
+                requests.accepted
+            };
         }
     }
     texts
 }
 
 pub fn accepted(world: &World, fallback: &Sandbox, text: &str) -> u32 {
-    count(world, fallback).get(text).map_or(0, |count| count.accepted)
+    count(world, fallback)
+        .get(text)
+        .map_or(0, |count| count.accepted)
 }
 
 pub fn delivered(world: &World, fallback: &Sandbox, text: &str) -> u32 {
-    count(world, fallback).get(text).map_or(0, |count| count.delivered)
+    count(world, fallback)
+        .get(text)
+        .map_or(0, |count| count.delivered)
 }
 
 impl Books {
@@ -125,7 +147,12 @@ impl Books {
 
     pub fn add_event(&mut self, source: &'static str, fate: Fate) -> Event {
         self.numbers += 1;
-        let event = Event { number: self.numbers, scene: self.scene, source, fate };
+        let event = Event {
+            number: self.numbers,
+            scene: self.scene,
+            source,
+            fate,
+        };
         self.events.push(event.clone());
         event
     }
@@ -144,17 +171,24 @@ impl Books {
     ) {
         let text = event.text(version);
         let accepted_before = accepted(world, fallback, &text);
-        self.stops.push(Stop { scene: self.scene, text, why, accepted_before });
+        self.stops.push(Stop {
+            scene: self.scene,
+            text,
+            why,
+            accepted_before,
+        });
     }
 
     /// A dead disk takes the later decisions with it, and the later events of `outbox.db`.
     pub fn lose_all_after(&mut self, scene: u32) {
         self.stops.retain(|stop| stop.scene <= scene);
-        self.events.retain(|event| event.scene <= scene || event.source != "outbox");
+        self.events
+            .retain(|event| event.scene <= scene || event.source != "outbox");
     }
 
-    /// The events of the HELD messages that no lookup can find: their vendor cannot be asked, or they are rows of a list that may have
-    /// gone only under another id. For the others, no warning excuses a duplicate.
+    /// The events of the HELD messages that no lookup can find: their vendor cannot be asked, or
+    /// they are rows of a list that may have gone only under another id. For the others, no warning
+    /// excuses a duplicate.
     pub fn held(&self, world: &World) -> BTreeSet<String> {
         let sql = "SELECT dedup_key, '' FROM inbox WHERE status = 'HELD' AND destination = 'gateway'
                    UNION SELECT substr(payload ->> 'text', 1, instr(payload ->> 'text', ':') - 1), message_id
@@ -162,7 +196,9 @@ impl Books {
                           WHERE status = 'HELD' AND dedup_key GLOB 'batch:*' AND NOT is_traceable";
         let rows = rows_as_text(&world.open("inbox"), sql).expect("read");
         let held = rows.lines().filter_map(|row| row.rsplit_once('|'));
-        held.filter(|(_, id)| world.requests(id) == 0).map(|(event, _)| event.to_owned()).collect()
+        held.filter(|(_, id)| world.requests(id) == 0)
+            .map(|(event, _)| event.to_owned())
+            .collect()
     }
 
     pub fn excuse_duplicates(&mut self, keys: impl Iterator<Item = String>) {
@@ -170,28 +206,55 @@ impl Books {
     }
 
     pub fn violations(&self, world: &World, fallback: &Sandbox) -> Vec<String> {
-        let (texts, mut found) = (count(world, fallback), Vec::from_iter(self.noted.iter().cloned()));
+        let (texts, mut found) = (
+            count(world, fallback),
+            Vec::from_iter(self.noted.iter().cloned()),
+        );
         for (text, count) in &texts {
             if count.delivered > 1 + self.excused.get(text).copied().unwrap_or(0) {
-                found.push(format!("{text} reached its customer {} times", count.delivered));
+                found.push(format!(
+                    "{text} reached its customer {} times",
+                    count.delivered
+                ));
             }
         }
-        for Stop { scene, text, why, accepted_before } in &self.stops {
-            if texts.get(text).is_some_and(|count| count.accepted > *accepted_before) {
-                found.push(format!("{text} was sent after it was {why} in scene {scene}"));
+        for Stop {
+            scene,
+            text,
+            why,
+            accepted_before,
+        } in &self.stops
+        {
+            if texts
+                .get(text)
+                .is_some_and(|count| count.accepted > *accepted_before)
+            {
+                found.push(format!(
+                    "{text} was sent after it was {why} in scene {scene}"
+                ));
             }
         }
         for event in &self.events {
-            let status: Option<String> =
-                world.ask("inbox", &format!("SELECT status FROM inbox WHERE dedup_key = '{}'", event.key()));
+            let status: Option<String> = world.ask(
+                "inbox",
+                &format!(
+                    "SELECT status FROM inbox WHERE dedup_key = '{}'",
+                    event.key()
+                ),
+            );
             if event.fate == Fate::Named && world.requests(&event.message_id()) > 0 {
-                found.push(format!("{} has left the destination that it names", event.key()));
+                found.push(format!(
+                    "{} has left the destination that it names",
+                    event.key()
+                ));
             }
             let is_at_vendor = texts.contains_key(&event.key());
             match status.as_deref() {
-                None if !is_at_vendor => {
-                    found.push(format!("{} of {} has vanished unsent", event.key(), event.source))
-                }
+                None if !is_at_vendor => found.push(format!(
+                    "{} of {} has vanished unsent",
+                    event.key(),
+                    event.source
+                )),
                 Some("SENT") if !is_at_vendor => {
                     found.push(format!("{} is SENT, but no vendor has it", event.key()))
                 }
@@ -199,7 +262,8 @@ impl Books {
             }
         }
         let ledger = world.command(&["check", "--ledger"]);
-        // A merge can bring both requests of a duplicate that the operator has confirmed, and the ledger then counts it.
+        // A merge can bring both requests of a duplicate that the operator has confirmed, and the
+        // ledger then counts it.
         let confirmed = texts
             .iter()
             .filter(|(text, count)| count.accepted > 1 && self.excused.contains_key(*text))
@@ -210,7 +274,8 @@ impl Books {
         }));
         let is_explained = matches!(findings[..], [(count, text)] if count <= confirmed && text.contains("accepted a message more than once"));
         found.extend(
-            (!ledger.out.contains("Inbox and outboxes agree") && !is_explained).then(|| ledger.text()),
+            (!ledger.out.contains("Inbox and outboxes agree") && !is_explained)
+                .then(|| ledger.text()),
         );
         let delivered = texts.values().filter(|count| count.delivered > 0).count();
         println!(

@@ -1,12 +1,17 @@
-//! Applications correct their messages, and the operator sends each correction instead, whatever has become of its original.
+//! Applications correct their messages, and the operator sends each correction instead, whatever
+//! has become of its original.
 
 use super::Branch;
 use super::books::{self, Fate, Version};
 
 impl Branch {
-    /// A backup in between has both versions waiting, so a later restore must not bring the original back.
+    /// A backup in between has both versions waiting, so a later restore must not bring the
+    /// original back.
     pub fn replace_corrections(&mut self) {
-        let has_command = self.world.exits(0, &["release", "--help"]).contains("--replace");
+        let has_command = self
+            .world
+            .exits(0, &["release", "--help"])
+            .contains("--replace");
         if !has_command && std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
             return;
         }
@@ -17,7 +22,9 @@ impl Branch {
         let (before_sending, after_sending) = events.split_at(self.dice.usize(1..events.len()));
 
         for events in [before_sending, after_sending] {
-            events.iter().for_each(|event| self.insert(event, Version::Correction));
+            events
+                .iter()
+                .for_each(|event| self.insert(event, Version::Correction));
             if self.dice.bool() {
                 self.back_up();
             }
@@ -30,7 +37,10 @@ impl Branch {
 
                 self.stopped(event, Version::Original, "replaced");
                 if books::delivered(&self.world, &self.fallback, &event.key()) > 0 {
-                    self.books.note(vec![format!("{} was replaced although it had arrived", event.key())]);
+                    self.books.note(vec![format!(
+                        "{} was replaced although it had arrived",
+                        event.key()
+                    )]);
                 }
             }
             self.send();

@@ -1,4 +1,5 @@
-//! An application whose table the agent follows. It is restored from its own copies, whatever has happened to the agent.
+//! An application whose table the agent follows. It is restored from its own copies, whatever has
+//! happened to the agent.
 
 use rusqlite::{Connection, OpenFlags};
 
@@ -17,20 +18,39 @@ pub struct Clinic {
 
 impl Clinic {
     pub fn new(world: &World) -> Self {
-        let (schema, path) = (world.command(&["schema", "--follow"]), world.path("clinic.db"));
+        let (schema, path) = (
+            world.command(&["schema", "--follow"]),
+            world.path("clinic.db"),
+        );
         let is_followed = schema.code == 0 || std::env::var_os("ONCEWARD_UNDER_TEST").is_none();
         if is_followed {
-            Connection::open(&path).and_then(|clinic| clinic.execute_batch(&schema.out)).expect("created");
-            world.exits(0, &["source", "add", SOURCE, path.to_str().expect("UTF-8"), "--follow"]);
+            Connection::open(&path)
+                .and_then(|clinic| clinic.execute_batch(&schema.out))
+                .expect("created");
+            world.exits(
+                0,
+                &[
+                    "source",
+                    "add",
+                    SOURCE,
+                    path.to_str().expect("UTF-8"),
+                    "--follow",
+                ],
+            );
         }
-        Self { is_followed, backed_up_id: 0 }
+        Self {
+            is_followed,
+            backed_up_id: 0,
+        }
     }
 }
 
 impl Branch {
     fn last_clinic_id(&self) -> i64 {
         self.outbox(SOURCE)
-            .query_row("SELECT ifnull(max(id), 0) FROM onceward_log", [], |row| row.get(0))
+            .query_row("SELECT ifnull(max(id), 0) FROM onceward_log", [], |row| {
+                row.get(0)
+            })
             .expect("read")
     }
 
@@ -40,7 +60,8 @@ impl Branch {
         }
     }
 
-    /// While the agent is off, the table goes back to its backup, and a job inserts the lost events again, in another order.
+    /// While the agent is off, the table goes back to its backup, and a job inserts the lost events
+    /// again, in another order.
     pub fn restore_clinic(&mut self) {
         if !self.clinic.is_followed {
             return;
@@ -65,20 +86,25 @@ impl Branch {
     /// Cancels the event, or gives it a new time.
     pub fn ask_clinic(&self, event: &Event, time_ms: Option<i64>) {
         let sql = "INSERT INTO onceward_log (dedup_key, action, not_before_ms) VALUES (?1, iif(?2, 'reschedule', 'cancel'), ?2)";
-        self.outbox(SOURCE).execute(sql, (event.key(), time_ms)).expect("inserted");
+        self.outbox(SOURCE)
+            .execute(sql, (event.key(), time_ms))
+            .expect("inserted");
         self.wait_for_clinic();
     }
 
     pub fn wait_for_clinic(&self) {
         let flags = OpenFlags::SQLITE_OPEN_READ_ONLY;
-        let mirror = Connection::open_with_flags(self.world.path("state/mirrors/clinic.mirror.db"), flags)
-            .expect("opened");
+        let mirror =
+            Connection::open_with_flags(self.world.path("state/mirrors/clinic.mirror.db"), flags)
+                .expect("opened");
         mirror.busy_timeout(SOON).expect("set");
         let is_ingested = "SELECT value ->> 'last_id' = ?1 AND NOT EXISTS (SELECT 1 FROM outbox WHERE status IN ('PENDING', 'PUBLISHING'))
                                   AND NOT EXISTS (SELECT 1 FROM outbox_conflict) FROM outbox_meta WHERE key = 'log'";
         let last_id = self.last_clinic_id();
         wait("the log is ingested", || {
-            mirror.query_row(is_ingested, [last_id], |row| row.get(0)).expect("read")
+            mirror
+                .query_row(is_ingested, [last_id], |row| row.get(0))
+                .expect("read")
         });
     }
 }

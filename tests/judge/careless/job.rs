@@ -16,7 +16,10 @@ impl Branch {
     /// An earlier release has no jobs.
     fn has_jobs(&self) -> bool {
         std::env::var_os("ONCEWARD_UNDER_TEST").is_none()
-            || self.world.exits(0, &["enqueue", "--help"]).contains("--job")
+            || self
+                .world
+                .exits(0, &["enqueue", "--help"])
+                .contains("--job")
     }
 
     /// Each scene has one order. Order 0 has no number, and is never valid.
@@ -30,26 +33,57 @@ impl Branch {
         };
         let lines = String::from_iter((0..=self.books.scene).map(line));
 
-        let said =
-            self.world.exits(0, &["enqueue", "--job", "shipped", "--overdue", "1h", "--", "printf", &lines]);
+        let said = self.world.exits(
+            0,
+            &[
+                "enqueue",
+                "--job",
+                "shipped",
+                "--overdue",
+                "1h",
+                "--",
+                "printf",
+                &lines,
+            ],
+        );
         if said.contains("onceward release --job shipped") {
             self.run(&["release", "--job", "shipped"]);
         }
     }
 
-    /// The query ran before the clock was corrected, and has selected an order from before the installation.
+    /// The query ran before the clock was corrected, and has selected an order from before the
+    /// installation.
     pub fn run_job_in_2010(&mut self) {
         if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
             return;
         }
         let line = json!({"dedup_key": "ancient", "kind": "ORDER", "recipient": recipient(0), "payload": {"text": "ancient"}});
-        self.world.write("old-clock", &(-17 * 365 * 86_400_000_i64).to_string());
+        self.world
+            .write("old-clock", &(-17 * 365 * 86_400_000_i64).to_string());
 
-        let arguments = ["enqueue", "--job", "shipped", "--overdue", "1h", "--", "echo", &line.to_string()];
-        let run =
-            self.world.program(&arguments).env("ONCEWARD_CLOCK_FILE", self.world.path("old-clock")).output();
+        let arguments = [
+            "enqueue",
+            "--job",
+            "shipped",
+            "--overdue",
+            "1h",
+            "--",
+            "echo",
+            &line.to_string(),
+        ];
+        let run = self
+            .world
+            .program(&arguments)
+            .env("ONCEWARD_CLOCK_FILE", self.world.path("old-clock"))
+            .output();
         assert_eq!(run.unwrap().status.code(), Some(1));
-        assert_eq!(self.world.rows("inbox", "SELECT status FROM inbox WHERE dedup_key = 'ancient'"), "");
+        assert_eq!(
+            self.world.rows(
+                "inbox",
+                "SELECT status FROM inbox WHERE dedup_key = 'ancient'"
+            ),
+            ""
+        );
     }
 
     /// The next run still selects that order, and must not store the number again.
@@ -58,7 +92,10 @@ impl Branch {
         self.world.exits(0, &["erase", "--to", &number, "--yes"]);
         self.run_job();
         assert_eq!(
-            self.world.ask("inbox", &format!("SELECT count(*) FROM inbox WHERE recipient = '{number}'")),
+            self.world.ask(
+                "inbox",
+                &format!("SELECT count(*) FROM inbox WHERE recipient = '{number}'")
+            ),
             Some(0)
         );
 
@@ -72,8 +109,10 @@ impl Branch {
     /// The books find the duplicates.
     pub fn check_orders_of_job(&self) {
         for key in (1..=self.books.scene).filter(|_| self.has_jobs()).map(key) {
-            let status =
-                self.world.rows("inbox", &format!("SELECT status FROM inbox WHERE dedup_key = '{key}'"));
+            let status = self.world.rows(
+                "inbox",
+                &format!("SELECT status FROM inbox WHERE dedup_key = '{key}'"),
+            );
             let is_at_vendor = books::accepted(&self.world, &self.fallback, &key) > 0;
             assert!(
                 is_at_vendor || ["HELD", "ERROR", "CANCELLED"].contains(&status.as_str()),

@@ -1,7 +1,9 @@
-//! An operator who never looks at the vendor, runs what the manual and the program's output recommend, and confirms every warning.
+//! An operator who never looks at the vendor, runs what the manual and the program's output
+//! recommend, and confirms every warning.
 //!
-//! A round shuffles everyday decisions with updates of a list, backups, restores, moves, renames, failovers and kills. Afterwards the vendors' own records must show
-//! that no customer got a text twice or after it was stopped, and every event that a surviving file knew must be accounted for.
+//! A round shuffles everyday decisions with updates of a list, backups, restores, moves, renames,
+//! failovers and kills. Afterwards the vendors' own records must show that no customer got a text
+//! twice or after it was stopped, and every event that a surviving file knew must be accounted for.
 
 mod books;
 mod corrections;
@@ -21,8 +23,13 @@ use self::books::{Books, Event, Fate, Version};
 use crate::support::restic::Repository;
 use crate::support::{Agent, Done, SOON, World, load, wait};
 
-/// The first vendor's faults, by the ids that [`Fate`] gives to originals. Copies and corrections are delivered.
-const FAULTS: &[&str] = &["id=undelivered*,report=7308", "id=rejected*,code=2000", "id=lost*,reset"];
+/// The first vendor's faults, by the ids that [`Fate`] gives to originals. Copies and corrections
+/// are delivered.
+const FAULTS: &[&str] = &[
+    "id=undelivered*,report=7308",
+    "id=rejected*,code=2000",
+    "id=lost*,reset",
+];
 
 type Scene = (&'static str, fn(&mut Branch));
 
@@ -41,7 +48,10 @@ const SCENES: &[Scene] = &[
     ("handled, then resend", Branch::handle_and_resend),
     ("erase", Branch::erase),
     ("erase a household of the sheet", Branch::erase_household),
-    ("change the sheet's lead time and deadline", Branch::change_sheet_times),
+    (
+        "change the sheet's lead time and deadline",
+        Branch::change_sheet_times,
+    ),
     ("a job under an old clock", Branch::run_job_in_2010),
     ("rename", Branch::rename),
     ("backup", Branch::back_up),
@@ -83,8 +93,14 @@ pub fn round_with_offsite_copies(dice: Rng) {
 fn play(mut branch: Branch) {
     let mut scenes = SCENES.repeat(load::size(1, 2));
     branch.dice.shuffle(&mut scenes);
-    scenes.insert(branch.dice.usize(..scenes.len() / 2), ("add a source", Branch::add_shop));
-    for (name, scene) in [("backup", Branch::back_up as fn(&mut Branch))].into_iter().chain(scenes) {
+    scenes.insert(
+        branch.dice.usize(..scenes.len() / 2),
+        ("add a source", Branch::add_shop),
+    );
+    for (name, scene) in [("backup", Branch::back_up as fn(&mut Branch))]
+        .into_iter()
+        .chain(scenes)
+    {
         branch.books.scene += 1;
         println!("scene {}: {name}", branch.books.scene);
         branch.pause();
@@ -106,16 +122,20 @@ fn play(mut branch: Branch) {
 impl Branch {
     /// Solapi and its fallback can be asked for a message. `gateway` cannot.
     fn new(dice: Rng) -> Self {
-        let fallback =
-            Sandbox::start(Options { report_delay: Duration::ZERO, ..Options::default() }).expect("started");
+        let fallback = Sandbox::start(Options {
+            report_delay: Duration::ZERO,
+            ..Options::default()
+        })
+        .expect("started");
         let solapi = |name: &str, address: &str| {
             format!(
                 "[[destination]]\nname = '{name}'\ntype = 'solapi'\nurl = 'http://{address}'\napi_key = 'K'\napi_secret = 'file:password'
                  from = '0212345678'\nrate = ''\nreports = {{ poll = '1s' }}\n"
             )
         };
-        let world =
-            World::with(&(solapi("first", "VENDOR") + &solapi("second", &fallback.address().to_string())));
+        let world = World::with(
+            &(solapi("first", "VENDOR") + &solapi("second", &fallback.address().to_string())),
+        );
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
         let route = "[[route]]\nkind = 'ORDER'\ndestination = 'first'\nfallback = 'second'\nfallback_after = '1s'
                      [[route]]\nkind = 'NOTICE'\ndestination = 'gateway'\non_conflict = 'keep_first'\n[[route]]";
@@ -149,11 +169,15 @@ impl Branch {
         done
     }
 
-    /// Whatever the scenes have left for a person ends, and nothing that a vendor has counts as unsent.
+    /// Whatever the scenes have left for a person ends, and nothing that a vendor has counts as
+    /// unsent.
     fn leave_undecided(&self) {
         let world = &self.world;
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
-        world.write("onceward.toml", &format!("{settings}\n[retention]\nundecided = '2d'"));
+        world.write(
+            "onceward.toml",
+            &format!("{settings}\n[retention]\nundecided = '2d'"),
+        );
         let waiting = world.count("PENDING");
         world.write("steady", "600000");
         for days in [60, 1, 1, 1] {
@@ -173,8 +197,17 @@ impl Branch {
             "inbox",
             "SELECT message_id FROM inbox WHERE status = 'EXPIRED' AND reason LIKE '%undecided'",
         );
-        for (id, counts) in world.vendor.ledger().all().into_iter().chain(self.fallback.ledger().all()) {
-            assert!(counts.accepted == 0 || expired.lines().all(|line| line != id), "{id} was sent");
+        for (id, counts) in world
+            .vendor
+            .ledger()
+            .all()
+            .into_iter()
+            .chain(self.fallback.ledger().all())
+        {
+            assert!(
+                counts.accepted == 0 || expired.lines().all(|line| line != id),
+                "{id} was sent"
+            );
         }
     }
 
@@ -186,7 +219,8 @@ impl Branch {
         self.agent = Some(self.world.start());
     }
 
-    /// Decisions are made while nothing is in flight, so that the books can tell what went before them.
+    /// Decisions are made while nothing is in flight, so that the books can tell what went before
+    /// them.
     fn pause(&self) {
         self.world.exits(0, &["pause"]);
         wait("nothing is in flight", || self.world.count("SENDING") == 0);
@@ -210,7 +244,15 @@ impl Branch {
         self.outbox("shop")
             .execute_batch("PRAGMA journal_mode = WAL; CREATE TABLE sale (id INTEGER PRIMARY KEY)")
             .expect("created");
-        self.world.exits(0, &["source", "add", "shop", self.world.path("shop.db").to_str().expect("UTF-8")]);
+        self.world.exits(
+            0,
+            &[
+                "source",
+                "add",
+                "shop",
+                self.world.path("shop.db").to_str().expect("UTF-8"),
+            ],
+        );
         self.has_shop = true;
     }
 
@@ -225,25 +267,45 @@ impl Branch {
             self.insert(&event, Version::Original);
             if fate == Fate::Unverifiable {
                 self.insert(&event, Version::Correction);
-                self.stopped(&event, Version::Correction, "recomputed under a route that keeps the first");
-                let conflicts =
-                    format!("SELECT count(*) FROM inbox WHERE dedup_key GLOB '{}#*'", event.key());
-                assert_eq!(self.world.ask("inbox", &conflicts), Some(0), "a recomputed notice is held");
+                self.stopped(
+                    &event,
+                    Version::Correction,
+                    "recomputed under a route that keeps the first",
+                );
+                let conflicts = format!(
+                    "SELECT count(*) FROM inbox WHERE dedup_key GLOB '{}#*'",
+                    event.key()
+                );
+                assert_eq!(
+                    self.world.ask("inbox", &conflicts),
+                    Some(0),
+                    "a recomputed notice is held"
+                );
             }
         }
     }
 
-    /// Returns once the agent has the message. A source that it no longer serves is found in the end.
+    /// Returns once the agent has the message. A source that it no longer serves is found in the
+    /// end.
     fn insert(&self, event: &Event, version: Version) {
         let outbox = self.outbox(event.source);
-        let table = if event.source == followed::SOURCE { "onceward_log" } else { "outbox" };
+        let table = if event.source == followed::SOURCE {
+            "onceward_log"
+        } else {
+            "outbox"
+        };
         let sql = &format!(
             "INSERT INTO {table} (dedup_key, kind, recipient, payload, message_id, not_before_ms, destination) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"
         );
         let payload = serde_json::json!({"text": event.text(version)}).to_string();
-        let kind = if event.fate == Fate::Unverifiable { "NOTICE" } else { "ORDER" };
+        let kind = if event.fate == Fate::Unverifiable {
+            "NOTICE"
+        } else {
+            "ORDER"
+        };
         let destination = (event.fate == Fate::Named).then_some("second");
-        let not_before_ms = (event.fate == Fate::Scheduled).then(|| self.world.now_ms() + 9 * 86_400_000);
+        let not_before_ms =
+            (event.fate == Fate::Scheduled).then(|| self.world.now_ms() + 9 * 86_400_000);
         outbox
             .execute(
                 sql,
@@ -261,12 +323,17 @@ impl Branch {
         if event.source == followed::SOURCE {
             return self.wait_for_clinic();
         }
-        let is_served =
-            self.world.ask("inbox", &format!("SELECT 1 FROM source WHERE name = '{}'", event.source))
-                == Some(1);
+        let is_served = self.world.ask(
+            "inbox",
+            &format!("SELECT 1 FROM source WHERE name = '{}'", event.source),
+        ) == Some(1);
         let is_new = "SELECT 1 FROM outbox WHERE status IN ('PENDING', 'PUBLISHING') UNION ALL SELECT 1 FROM outbox_conflict";
         wait("it is ingested", || {
-            !is_served || !outbox.prepare(is_new).and_then(|mut sql| sql.exists([])).expect("read")
+            !is_served
+                || !outbox
+                    .prepare(is_new)
+                    .and_then(|mut sql| sql.exists([]))
+                    .expect("read")
         });
     }
 
@@ -274,14 +341,20 @@ impl Branch {
         self.world.exits(0, &["resume"]);
         self.wait_until_sent();
         // After a long outage, a request that the vendor refused is repeated only hours later.
-        let awaited =
-            format!("SELECT count(*) FROM awaited_report WHERE due_ms < {}", self.world.now_ms() + 3_600_000);
-        self.wait_for("the reports have come", || self.world.ask("inbox", &awaited) == Some(0));
+        let awaited = format!(
+            "SELECT count(*) FROM awaited_report WHERE due_ms < {}",
+            self.world.now_ms() + 3_600_000
+        );
+        self.wait_for("the reports have come", || {
+            self.world.ask("inbox", &awaited) == Some(0)
+        });
     }
 
     fn wait_until_sent(&self) {
         let due = "SELECT count(*) FROM inbox WHERE status = 'SENDING' OR status = 'PENDING' AND due_ms < created_at_ms + 86400000";
-        self.wait_for("all that is due has gone", || self.world.ask("inbox", due) == Some(0));
+        self.wait_for("all that is due has gone", || {
+            self.world.ask("inbox", due) == Some(0)
+        });
     }
 
     /// Nobody waits for backoffs and poll intervals.
@@ -297,7 +370,10 @@ impl Branch {
     fn kill_while_sending(&mut self) {
         let requests = self.world.vendor.ledger().totals().arrived as usize + self.dice.usize(1..4);
         self.world.exits(0, &["resume"]);
-        self.world.vendor.ledger().wait_for(requests, Duration::from_secs(2));
+        self.world
+            .vendor
+            .ledger()
+            .wait_for(requests, Duration::from_secs(2));
         self.agent.take().expect("it runs").kill();
         self.start();
     }
@@ -319,10 +395,12 @@ impl Branch {
         self.world.exits(0, &["reload"]);
     }
 
-    /// No vendor is reachable for three hours, and the operator cancels what is oldest. The fallback returns last.
+    /// No vendor is reachable for three hours, and the operator cancels what is oldest. The
+    /// fallback returns last.
     fn stay_offline(&mut self) {
         let set_offline = |this: &Self, is_offline| {
-            [&this.world.vendor, &this.fallback].map(|vendor| vendor.refuse(is_offline).expect("switched"))
+            [&this.world.vendor, &this.fallback]
+                .map(|vendor| vendor.refuse(is_offline).expect("switched"))
         };
         let named = self.books.add_event("outbox", Fate::Named);
         self.insert(&named, Version::Original);
@@ -332,7 +410,15 @@ impl Branch {
         self.world.exits(0, &["reload"]);
         self.pause();
         let event = self.pick(&[Fate::Delivered]);
-        let cancel = ["cancel", "--all", "--older-than", "1h", "--key", &event.key(), "--yes"];
+        let cancel = [
+            "cancel",
+            "--all",
+            "--older-than",
+            "1h",
+            "--key",
+            &event.key(),
+            "--yes",
+        ];
         if self.run(&cancel).out.contains("cancelled") {
             self.stopped(&event, Version::Original, "cancelled as too old");
         }
@@ -340,31 +426,48 @@ impl Branch {
         self.world.vendor.refuse(false).expect("open");
         self.world.exits(0, &["resume"]);
         let routed = "SELECT count(*) FROM inbox WHERE status = 'PENDING' AND due_ms < created_at_ms + 86400000 AND destination <> 'second'";
-        self.wait_for("the first vendor's backlog has gone", || self.world.ask("inbox", routed) == Some(0));
+        self.wait_for("the first vendor's backlog has gone", || {
+            self.world.ask("inbox", routed) == Some(0)
+        });
         self.pause();
         set_offline(self, false);
     }
 
     /// One of the events of the last few scenes.
     fn pick(&mut self, fates: &[Fate]) -> Event {
-        let recent: Vec<&Event> =
-            self.books.events().rev().filter(|event| fates.contains(&event.fate)).take(4).collect();
+        let recent: Vec<&Event> = self
+            .books
+            .events()
+            .rev()
+            .filter(|event| fates.contains(&event.fate))
+            .take(4)
+            .collect();
         recent[self.dice.usize(..recent.len())].clone()
     }
 
     fn stopped(&mut self, event: &Event, version: Version, why: &'static str) {
-        self.books.stop(event, version, why, &self.world, &self.fallback);
+        self.books
+            .stop(event, version, why, &self.world, &self.fallback);
     }
 
     fn hold_for_a_wrong_price(&mut self) {
-        let event =
-            self.books.events().rfind(|event| event.fate == Fate::Delivered).expect("just inserted").clone();
-        if self.run(&["hold", &event.key(), "--note", "wrong price"]).code == 0 {
+        let event = self
+            .books
+            .events()
+            .rfind(|event| event.fate == Fate::Delivered)
+            .expect("just inserted")
+            .clone();
+        if self
+            .run(&["hold", &event.key(), "--note", "wrong price"])
+            .code
+            == 0
+        {
             self.stopped(&event, Version::Original, "held for a wrong price");
         }
     }
 
-    /// The application reuses a key. If the first text has failed, the operator releases the second one.
+    /// The application reuses a key. If the first text has failed, the operator releases the second
+    /// one.
     fn correct(&mut self) {
         let ignored = self.pick(&[Fate::Delivered]);
         self.insert(&ignored, Version::Correction);
@@ -384,7 +487,11 @@ impl Branch {
             .ask::<String>("inbox", &conflict)
             .is_some_and(|id| self.run(&["release", &id]).code == 0)
         {
-            self.stopped(&event, Version::Original, "superseded by a released correction");
+            self.stopped(
+                &event,
+                Version::Original,
+                "superseded by a released correction",
+            );
         }
     }
 
@@ -413,9 +520,18 @@ impl Branch {
 
     fn erase(&mut self) {
         self.erase_customer_of_job();
-        let event =
-            self.books.events().rev().nth(self.dice.usize(..Fate::ALL.len())).expect("just inserted").clone();
-        if self.run(&["erase", "--to", &event.recipient(), "--yes"]).code == 0 {
+        let event = self
+            .books
+            .events()
+            .rev()
+            .nth(self.dice.usize(..Fate::ALL.len()))
+            .expect("just inserted")
+            .clone();
+        if self
+            .run(&["erase", "--to", &event.recipient(), "--yes"])
+            .code
+            == 0
+        {
             self.stopped(&event, Version::Original, "erased");
         }
     }

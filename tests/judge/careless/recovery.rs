@@ -1,4 +1,5 @@
-//! The procedures of docs/administrators/backup.md. A build without `backup --final` gets those of release 0.2.0's manual, so that it can be judged too.
+//! The procedures of docs/administrators/backup.md. A build without `backup --final` gets those of
+//! release 0.2.0's manual, so that it can be judged too.
 
 use super::books::{Fate, Version};
 use super::{Branch, followed};
@@ -20,18 +21,28 @@ enum Loss {
 
 impl Branch {
     fn new_folder(&self) -> String {
-        self.world.path(&format!("backup-{}", self.backups.len())).display().to_string()
+        self.world
+            .path(&format!("backup-{}", self.backups.len()))
+            .display()
+            .to_string()
     }
 
     fn remember(&mut self, name: Vec<String>) {
-        self.backups.push(Backup { name, scene: self.books.scene, sheet_version: self.sheet.version });
+        self.backups.push(Backup {
+            name,
+            scene: self.books.scene,
+            sheet_version: self.sheet.version,
+        });
     }
 
     pub fn back_up(&mut self) {
         let name = if self.repository.is_some() {
             let said = self.world.exits(0, &["backup", "--offsite"]);
             vec![
-                format!("--offsite={:.8}", said.split_once(" snapshot ").expect("it names one").1),
+                format!(
+                    "--offsite={:.8}",
+                    said.split_once(" snapshot ").expect("it names one").1
+                ),
                 "--yes".into(),
             ]
         } else {
@@ -58,7 +69,8 @@ impl Branch {
         self.recover(Loss::Disk, None);
     }
 
-    /// After some work on a list, restores one or two backups in any order. The first vendor may be down during the review.
+    /// After some work on a list, restores one or two backups in any order. The first vendor may be
+    /// down during the review.
     fn recover(&mut self, loss: Loss, first: Option<Backup>) {
         self.work_at_the_desk();
         if first.is_none() && self.dice.bool() {
@@ -79,18 +91,31 @@ impl Branch {
         }));
         chosen.splice(..usize::from(first.is_some()), first);
         if loss != Loss::Nothing {
-            self.books.lose_all_after(chosen.iter().map(|backup| backup.scene).max().expect("one or two"));
+            self.books.lose_all_after(
+                chosen
+                    .iter()
+                    .map(|backup| backup.scene)
+                    .max()
+                    .expect("one or two"),
+            );
         }
         for (at, backup) in chosen.iter().enumerate() {
             if at > 0 {
                 self.stop();
             }
             self.put_back(backup);
-            self.world.vendor.refuse(self.dice.u8(..4) == 0).expect("it obeys");
+            self.world
+                .vendor
+                .refuse(self.dice.u8(..4) == 0)
+                .expect("it obeys");
             self.adopt();
             self.world.vendor.refuse(false).expect("open");
         }
-        let newest = chosen.iter().map(|backup| backup.sheet_version).max().expect("one or two");
+        let newest = chosen
+            .iter()
+            .map(|backup| backup.sheet_version)
+            .max()
+            .expect("one or two");
         self.check_surviving_removals(if loss == Loss::Disk { newest } else { u32::MAX });
         self.finish_recovery();
     }
@@ -118,13 +143,23 @@ impl Branch {
 
     /// Nothing is sent during a review, whatever the backup says.
     fn put_back(&mut self, backup: &Backup) {
-        println!("  restore {:?} of scene {}, version {}", backup.name, backup.scene, backup.sheet_version);
+        println!(
+            "  restore {:?} of scene {}, version {}",
+            backup.name, backup.scene, backup.sheet_version
+        );
         self.sheet.note_restore();
-        self.world
-            .exits(0, &Vec::from_iter(["restore"].into_iter().chain(backup.name.iter().map(String::as_str))));
+        self.world.exits(
+            0,
+            &Vec::from_iter(
+                ["restore"]
+                    .into_iter()
+                    .chain(backup.name.iter().map(String::as_str)),
+            ),
+        );
         let shop = self.world.path("shop.db");
         if self.has_shop && shop.exists() {
-            self.world.exits(0, &["source", "add", "shop", shop.to_str().expect("UTF-8")]);
+            self.world
+                .exits(0, &["source", "add", "shop", shop.to_str().expect("UTF-8")]);
         }
         self.start();
         self.pause();
@@ -132,7 +167,11 @@ impl Branch {
 
     /// Follows the steps that are left.
     fn finish_recovery(&mut self) {
-        if self.run(&["status"]).out.contains("list uploads of the missing period") {
+        if self
+            .run(&["status"])
+            .out
+            .contains("list uploads of the missing period")
+        {
             self.upload_every_row();
         }
         self.upload();
@@ -145,7 +184,8 @@ impl Branch {
         self.upload();
     }
 
-    /// Messages are cancelled or postponed after the backup, and their applications' disk is mounted only after the review.
+    /// Messages are cancelled or postponed after the backup, and their applications' disk is
+    /// mounted only after the review.
     pub fn mount_late(&mut self) {
         self.add_shop();
         let event = self.books.add_event("shop", Fate::Delivered);
@@ -171,7 +211,11 @@ impl Branch {
             );
         }
         self.world.exits(0, &["cancel", &event.key()]);
-        self.stopped(&event, Version::Original, "cancelled in an outbox that was mounted late");
+        self.stopped(
+            &event,
+            Version::Original,
+            "cancelled in an outbox that was mounted late",
+        );
         self.wait_for_outbox("shop");
         self.stop();
         self.world.lose_disk();
@@ -192,20 +236,32 @@ impl Branch {
 
     pub fn rename(&mut self) {
         let settings = std::fs::read_to_string(self.world.path("onceward.toml")).expect("readable");
-        let (old, new) =
-            if settings.contains("'first'") { ("'first'", "'primary'") } else { ("'primary'", "'first'") };
+        let (old, new) = if settings.contains("'first'") {
+            ("'first'", "'primary'")
+        } else {
+            ("'primary'", "'first'")
+        };
         self.stop();
-        self.world.write("onceward.toml", &settings.replace(old, new));
+        self.world
+            .write("onceward.toml", &settings.replace(old, new));
         self.start();
     }
 
     pub fn move_to_a_new_server(&mut self) {
-        let (folder, has_final) =
-            (self.new_folder(), self.world.exits(0, &["backup", "--help"]).contains("--final"));
+        let (folder, has_final) = (
+            self.new_folder(),
+            self.world
+                .exits(0, &["backup", "--help"])
+                .contains("--final"),
+        );
         self.stop();
         self.world.exits(
             0,
-            &[&["backup", folder.as_str()][..], if has_final { &["--final"] } else { &[] }].concat(),
+            &[
+                &["backup", folder.as_str()][..],
+                if has_final { &["--final"] } else { &[] },
+            ]
+            .concat(),
         );
         self.world.lose_disk();
         self.world.exits(0, &["restore", &folder]);
@@ -222,14 +278,24 @@ impl Branch {
     fn adopt(&mut self) {
         let done = self.run(&["adopt"]);
         let is_mounted = !self.world.path("away.db").exists();
-        assert_eq!(done.code, if is_mounted { 0 } else { 75 }, "{}", done.text());
+        assert_eq!(
+            done.code,
+            if is_mounted { 0 } else { 75 },
+            "{}",
+            done.text()
+        );
         self.follow(&done.out);
     }
 
     /// Runs every `release` that the advice names.
     fn follow(&mut self, advice: &str) {
         for command in advice.split('`').skip(1).step_by(2) {
-            match command.strip_prefix("onceward ").unwrap_or(command).split(' ').collect::<Vec<_>>()[..] {
+            match command
+                .strip_prefix("onceward ")
+                .unwrap_or(command)
+                .split(' ')
+                .collect::<Vec<_>>()[..]
+            {
                 ["release"] => self.release(&["release", "--all"]),
                 ref command @ ["release", ..] => self.release(command),
                 _ => {}
@@ -244,7 +310,8 @@ impl Branch {
             self.run(&[command, &["--yes"]].concat());
             if asked.error.contains("twice") || asked.error.contains("duplicates") {
                 let still_held = self.books.held(&self.world);
-                self.books.excuse_duplicates(held.into_iter().filter(|key| !still_held.contains(key)));
+                self.books
+                    .excuse_duplicates(held.into_iter().filter(|key| !still_held.contains(key)));
             }
         }
     }

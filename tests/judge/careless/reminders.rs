@@ -27,7 +27,8 @@ pub struct Sheet {
     /// The lead time and the deadline, once they have been changed.
     times: Option<(&'static str, &'static str)>,
     numbers: u32,
-    /// The patients up to this number were known before a restore, so their reminders may be in doubt.
+    /// The patients up to this number were known before a restore, so their reminders may be in
+    /// doubt.
     restored: u32,
     in_doubt: BTreeSet<String>,
     erased_households: BTreeSet<u32>,
@@ -36,7 +37,10 @@ pub struct Sheet {
 
 impl Sheet {
     pub fn new(has_key_column: bool) -> Self {
-        Self { has_key_column, ..Self::default() }
+        Self {
+            has_key_column,
+            ..Self::default()
+        }
     }
 
     pub fn note_restore(&mut self) {
@@ -68,8 +72,9 @@ impl Patient {
     fn row(&self, version: u32) -> String {
         let name = self.name.map_or("", |name| NAMES[name][self.spelling]);
         // A patient with a name has the same chart at each visit.
-        let chart =
-            self.name.map_or(format!("V{}", self.number), |name| format!("H{}-{name}", self.household));
+        let chart = self.name.map_or(format!("V{}", self.number), |name| {
+            format!("H{}-{name}", self.household)
+        });
         format!(
             "{chart},{},{},{name},{}: version {version} for {name}.\n",
             self.phone(),
@@ -95,8 +100,8 @@ impl Branch {
         }
     }
 
-    /// Everybody gets a new text, and some patients leave, return or are respelled. Some are new, also on a known number and at a known
-    /// time. Each reminder is due at once.
+    /// Everybody gets a new text, and some patients leave, return or are respelled. Some are new,
+    /// also on a known number and at a known time. Each reminder is due at once.
     pub(super) fn edit_sheet(&mut self) {
         self.check_removals();
         self.sheet.version += 1;
@@ -113,30 +118,52 @@ impl Branch {
                 self.world.now_ms() + 23 * 3_600_000 + i64::from(number) * 1_000,
             )
             .expect("valid");
-            let relative = self.dice.choice(&self.sheet.patients).filter(|_| self.dice.u8(..3) == 0);
+            let relative = self
+                .dice
+                .choice(&self.sheet.patients)
+                .filter(|_| self.dice.u8(..3) == 0);
             let household = relative.map_or(number, |relative| relative.household);
-            let members = self.sheet.patients.iter().filter(|one| one.household == household).count();
+            let members = self
+                .sheet
+                .patients
+                .iter()
+                .filter(|one| one.household == household)
+                .count();
             let name = (!household.is_multiple_of(3) && members < NAMES.len()).then_some(members);
             let companion = relative.filter(|_| self.dice.bool());
             let visit = companion.map_or(visit, |companion| companion.visit);
-            // With a relative's name, the patient moves whenever one of the two rows leaves and the other comes.
-            let name =
-                relative.filter(|_| companion.is_none() && self.dice.bool()).map_or(name, |one| one.name);
-            self.sheet.patients.push(Patient { number, household, visit, name, spelling: 0, removed: None });
+            // With a relative's name, the patient moves whenever one of the two rows leaves and the
+            // other comes.
+            let name = relative
+                .filter(|_| companion.is_none() && self.dice.bool())
+                .map_or(name, |one| one.name);
+            self.sheet.patients.push(Patient {
+                number,
+                household,
+                visit,
+                name,
+                spelling: 0,
+                removed: None,
+            });
         }
     }
 
     /// Removes two of the three newest rows, or brings them back.
     pub(super) fn toggle_newest_rows(&mut self) {
         self.sheet.version += 1;
-        (0..self.sheet.patients.len()).rev().take(2).for_each(|at| self.toggle(at));
+        (0..self.sheet.patients.len())
+            .rev()
+            .take(2)
+            .for_each(|at| self.toggle(at));
         self.upload();
     }
 
     /// Its rows stay in the sheet.
     pub(super) fn erase_household(&mut self) {
         self.work_at_the_desk();
-        let Some(patient) = self.dice.choice(&self.sheet.patients) else { return };
+        let Some(patient) = self.dice.choice(&self.sheet.patients) else {
+            return;
+        };
         self.run(&["erase", "--to", &patient.phone(), "--yes"]);
         self.sheet.erased_households.insert(patient.household);
         self.edit_sheet();
@@ -152,13 +179,19 @@ impl Branch {
     }
 
     fn choose_times(&mut self) {
-        self.sheet.times = self.dice.choice(LEAD_TIMES).zip(self.dice.choice(DEADLINES));
+        self.sheet.times = self
+            .dice
+            .choice(LEAD_TIMES)
+            .zip(self.dice.choice(DEADLINES));
     }
 
     fn toggle(&mut self, at: usize) {
         let accepted = self.accepted(&self.sheet.patients[at]);
         let patient = &mut self.sheet.patients[at];
-        patient.removed = patient.removed.is_none().then_some((self.sheet.version, accepted));
+        patient.removed = patient
+            .removed
+            .is_none()
+            .then_some((self.sheet.version, accepted));
     }
 
     fn accepted(&self, patient: &Patient) -> u32 {
@@ -166,14 +199,22 @@ impl Branch {
     }
 
     fn reminders(&self, column: &str, condition: &str) -> BTreeSet<String> {
-        let batch = format!("dedup_key GLOB 'batch:week-{}:*' AND recipient <> ''", self.sheet.week);
-        let rows =
-            self.world.rows("inbox", &format!("SELECT {column} FROM inbox WHERE {batch} AND {condition}"));
+        let batch = format!(
+            "dedup_key GLOB 'batch:week-{}:*' AND recipient <> ''",
+            self.sheet.week
+        );
+        let rows = self.world.rows(
+            "inbox",
+            &format!("SELECT {column} FROM inbox WHERE {batch} AND {condition}"),
+        );
         rows.lines().map(str::to_owned).collect()
     }
 
     fn events(&self, condition: &str) -> BTreeSet<String> {
-        self.reminders("substr(payload ->> 'text', 1, instr(payload ->> 'text', ':') - 1)", condition)
+        self.reminders(
+            "substr(payload ->> 'text', 1, instr(payload ->> 'text', ':') - 1)",
+            condition,
+        )
     }
 
     /// Uploads the sheet with a corrected word.
@@ -192,15 +233,28 @@ impl Branch {
         self.sheet.in_doubt.extend(self.events(
             "(id IN (SELECT message FROM doubt) OR message_id IN (SELECT subject FROM fact WHERE kind = 'OVERRULED'))",
         ));
-        let Sheet { week, version, patients, .. } = &self.sheet;
+        let Sheet {
+            week,
+            version,
+            patients,
+            ..
+        } = &self.sheet;
         let listed = || patients.iter().filter(is_listed);
         if listed().next().is_none() {
             return;
         }
         let rows = String::from_iter(listed().map(|one| one.row(*version)));
-        self.world.write("week.csv", &format!("Chart,Phone,Visit,Name,Text\n{rows}"));
-        let (file, batch) = (self.world.path("week.csv").display().to_string(), format!("week-{week}"));
-        let key = if self.sheet.has_key_column { " --key-column Chart" } else { "" };
+        self.world
+            .write("week.csv", &format!("Chart,Phone,Visit,Name,Text\n{rows}"));
+        let (file, batch) = (
+            self.world.path("week.csv").display().to_string(),
+            format!("week-{week}"),
+        );
+        let key = if self.sheet.has_key_column {
+            " --key-column Chart"
+        } else {
+            ""
+        };
         let times = match self.sheet.times {
             Some((lead, deadline)) => format!("--before {lead} --expires {deadline}"),
             None => "--before 1d".into(),
@@ -208,8 +262,11 @@ impl Branch {
         let options = format!(
             "--text #{{Text}} --at-column Visit {times} --kind ORDER --update --cancel-most --yes{key}"
         );
-        let done = self
-            .run(&Vec::from_iter(["send", &file, "--batch", &batch].into_iter().chain(options.split(' '))));
+        let done = self.run(&Vec::from_iter(
+            ["send", &file, "--batch", &batch]
+                .into_iter()
+                .chain(options.split(' ')),
+        ));
         if done.code != 0 {
             assert!(done.error.contains("history is missing"), "{}", done.text());
             self.sheet = Sheet {
@@ -222,15 +279,23 @@ impl Branch {
             return;
         }
         self.wait_for_outbox("outbox");
-        let outdated =
-            format!("status IN ('PENDING', 'HELD') AND payload ->> 'text' NOT GLOB '*version {version} *'");
+        let outdated = format!(
+            "status IN ('PENDING', 'HELD') AND payload ->> 'text' NOT GLOB '*version {version} *'"
+        );
         let requested = self.events("(attempts > 0 OR status IN ('SENT', 'FAILED', 'ERROR'))");
-        let cancelled = &self.events("status = 'CANCELLED'") - &self.events("status <> 'CANCELLED'");
-        // A patient who can be taken for another may be left out if a reminder of that time may have gone, but never silently.
+        let cancelled =
+            &self.events("status = 'CANCELLED'") - &self.events("status <> 'CANCELLED'");
+        // A patient who can be taken for another may be left out if a reminder of that time may
+        // have gone, but never silently.
         let is_reported = |one: &Patient, row: u32| {
-            let is_about_row = |line: &&str| line.split([':', ',']).next() == Some(&format!("  row {row}"));
+            let is_about_row =
+                |line: &&str| line.split([':', ',']).next() == Some(&format!("  row {row}"));
             let mut lines = done.out.lines().filter(is_about_row);
-            let household = || patients.iter().filter(|other| other.household == one.household);
+            let household = || {
+                patients
+                    .iter()
+                    .filter(|other| other.household == one.household)
+            };
             let may_have_gone = |other: &Patient| {
                 other.number <= self.sheet.restored
                     || requested.contains(&other.event())
@@ -239,30 +304,46 @@ impl Branch {
             // A reminder that a restore has recovered stands for every time that fits its deadline.
             let shares_deadline =
                 |other: &Patient| other.number <= self.sheet.restored && self.sheet.times.is_some();
-            let can_be_mistaken = household()
-                .any(|other| other.visit == one.visit && may_have_gone(other) || shares_deadline(other));
+            let can_be_mistaken = household().any(|other| {
+                other.visit == one.visit && may_have_gone(other) || shares_deadline(other)
+            });
             (can_be_mistaken || self.sheet.erased_households.contains(&one.household))
-                && lines.any(|line| ["reminded", "erased", ". Call "].iter().any(|word| line.contains(word)))
+                && lines.any(|line| {
+                    ["reminded", "erased", ". Call "]
+                        .iter()
+                        .any(|word| line.contains(word))
+                })
         };
-        let unreported = listed().zip(2..).filter(|(one, row)| !is_reported(one, *row)).map(|(one, _)| one);
-        let lost = unreported.filter(|one| cancelled.contains(&one.event()) && self.accepted(one) == 0);
-        let mut found =
-            Vec::from_iter(lost.map(|one| {
-                format!("{} is in the sheet, but was cancelled unsent:\n{}", one.event(), done.out)
-            }));
+        let unreported = listed()
+            .zip(2..)
+            .filter(|(one, row)| !is_reported(one, *row))
+            .map(|(one, _)| one);
+        let lost =
+            unreported.filter(|one| cancelled.contains(&one.event()) && self.accepted(one) == 0);
+        let mut found = Vec::from_iter(lost.map(|one| {
+            format!(
+                "{} is in the sheet, but was cancelled unsent:\n{}",
+                one.event(),
+                done.out
+            )
+        }));
         found.extend(
             self.reminders("payload ->> 'text'", &outdated)
                 .iter()
                 .map(|text| format!("{text} is outdated, and waits")),
         );
         // A colleague looks at the same sheet under another name.
-        let options = "--text #{Text} --at-column Visit --before 1d --kind ORDER --batch copy --json";
-        let preview =
-            self.world.command(&Vec::from_iter(["send", &file].into_iter().chain(options.split(' '))));
+        let options =
+            "--text #{Text} --at-column Visit --before 1d --kind ORDER --batch copy --json";
+        let preview = self.world.command(&Vec::from_iter(
+            ["send", &file].into_iter().chain(options.split(' ')),
+        ));
         let preview: serde_json::Value = serde_json::from_str(&preview.out).expect("a preview");
         let waiting = self.events("status IN ('PENDING', 'HELD')").len() as u64;
         if preview["duplicates"].as_u64() < Some(waiting) {
-            found.push(format!("a copy of the sheet would repeat some of {waiting} waiting reminders"));
+            found.push(format!(
+                "a copy of the sheet would repeat some of {waiting} waiting reminders"
+            ));
         }
         self.books.note(found);
     }
@@ -273,16 +354,20 @@ impl Branch {
         let last = format!("SELECT ifnull(max(change), 0) FROM inbox WHERE source = '{source}'");
         wait("it is written back", || {
             self.outbox(source)
-                .query_row(sql, [self.world.ask::<i64>("inbox", &last)], |row| row.get(0))
+                .query_row(sql, [self.world.ask::<i64>("inbox", &last)], |row| {
+                    row.get(0)
+                })
                 .expect("read")
         });
     }
 
-    /// Call this before the sheet is uploaded again. The surviving files know the versions up to `version`.
+    /// Call this before the sheet is uploaded again. The surviving files know the versions up to
+    /// `version`.
     pub(super) fn check_surviving_removals(&mut self, version: u32) {
         let queued = self.events("status = 'PENDING'");
         let is_undone = |one: &&Patient| {
-            one.removed.is_some_and(|(removed, _)| removed <= version) && queued.contains(&one.event())
+            one.removed.is_some_and(|(removed, _)| removed <= version)
+                && queued.contains(&one.event())
         };
         let undone = self
             .sheet
@@ -294,8 +379,10 @@ impl Branch {
     }
 
     pub(super) fn check_removals(&mut self) {
-        let was_sent =
-            |one: &&Patient| one.removed.is_some_and(|(_, accepted)| self.accepted(one) > accepted);
+        let was_sent = |one: &&Patient| {
+            one.removed
+                .is_some_and(|(_, accepted)| self.accepted(one) > accepted)
+        };
         let sent = self
             .sheet
             .patients

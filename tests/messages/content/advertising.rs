@@ -17,7 +17,8 @@ fn insert_undeclared(shop: &Shop, batch: &str) -> Vec<String> {
         json!({"text": "(광고)할인"}),
         json!({"template": "sale"}),
     ];
-    let insert = |(index, payload): (usize, &Value)| shop.insert(&format!("{batch}:{index}"), payload, &[]);
+    let insert =
+        |(index, payload): (usize, &Value)| shop.insert(&format!("{batch}:{index}"), payload, &[]);
     payloads.iter().enumerate().map(insert).collect()
 }
 
@@ -26,7 +27,11 @@ fn undeclared_advertising_does_not_reach_a_customer_who_opted_out() {
     let shop = Shop::new(&format!("{MARKS}\n{SALE}"));
     shop.run(&["pause", "biz"]);
     let agent = shop.world.start();
-    let mut ids = [insert_undeclared(&shop, "old"), insert_undeclared(&shop, "queued")].concat();
+    let mut ids = [
+        insert_undeclared(&shop, "old"),
+        insert_undeclared(&shop, "queued"),
+    ]
+    .concat();
     wait("they are queued", || shop.world.count("PENDING") == 10);
     agent.stop();
     let as_migrated = "UPDATE inbox SET rendered_payload = NULL, rendered_class = NULL, message_type = NULL WHERE dedup_key GLOB 'old:*'";
@@ -34,11 +39,20 @@ fn undeclared_advertising_does_not_reach_a_customer_who_opted_out() {
 
     let _agent = shop.world.start();
     shop.run(&OPT_OUT);
-    assert_eq!(shop.run(&["queue", "--json"]).matches("\"opted_out\": true").count(), 10);
+    assert_eq!(
+        shop.run(&["queue", "--json"])
+            .matches("\"opted_out\": true")
+            .count(),
+        10
+    );
     shop.run(&["resume", "biz"]);
     ids.extend(insert_undeclared(&shop, "new"));
     let brand = json!({"senderkey": "k", "brandmessagetype": "FREE", "sendtarget": "friend"});
-    ids.push(shop.insert("brand", &json!({"type": "ut", "content": {"ut": brand}}), &[]));
+    ids.push(shop.insert(
+        "brand",
+        &json!({"type": "ut", "content": {"ut": brand}}),
+        &[],
+    ));
     for id in ids {
         assert_eq!(shop.stopped(&id, "SKIPPED"), "CONSENT");
     }
@@ -50,7 +64,11 @@ fn advertising_waits_for_its_marks_and_its_hours() {
     let shop = Shop::new(SALE);
     let agent = shop.world.start();
     let opted_out = shop.insert("a", &json!({"template": "sale"}), &[]);
-    let id = shop.insert("b", &json!({"template": "sale"}), &[("recipient", "'01000000002'")]);
+    let id = shop.insert(
+        "b",
+        &json!({"template": "sale"}),
+        &[("recipient", "'01000000002'")],
+    );
     assert_eq!(shop.stopped(&id, "PARKED"), "ADVERTISING_MARKS");
     shop.run(&OPT_OUT);
     agent.stop();
@@ -60,21 +78,34 @@ fn advertising_waits_for_its_marks_and_its_hours() {
     let _agent = shop.world.start();
     shop.run(&["release", &id, &opted_out]);
     assert_eq!(shop.stopped(&opted_out, "SKIPPED"), "CONSENT");
-    wait("it waits for the morning", || shop.column(&id, "reason").starts_with("WINDOW"));
+    wait("it waits for the morning", || {
+        shop.column(&id, "reason").starts_with("WINDOW")
+    });
     shop.world.skip(std::time::Duration::from_secs(10 * 3_600));
-    assert_eq!(shop.sent_sms(&id), "(광고)가게\n할인\n무료수신거부 080-123-4567");
+    assert_eq!(
+        shop.sent_sms(&id),
+        "(광고)가게\n할인\n무료수신거부 080-123-4567"
+    );
 }
 
 #[test]
 fn a_mark_counts_in_any_brackets_and_after_any_tag() {
     let shop = Shop::new(MARKS);
     let marked = "【Shop】(광고) (Shop)(광고) <Shop>(광고) [(주)Shop](광고) 〔광고〕 〈광고〉 《광고》 「광고」 {광고} (광고/Shop) [Shop|광고]";
-    for (starts, class) in
-        [(marked, "ADVERTISING"), ("(광고비) [옥외광고] (Shop)현수막(광고)", "TRANSACTIONAL")]
-    {
+    for (starts, class) in [
+        (marked, "ADVERTISING"),
+        ("(광고비) [옥외광고] (Shop)현수막(광고)", "TRANSACTIONAL"),
+    ] {
         for start in starts.split(' ') {
-            let preview =
-                shop.enqueue(&["--dest", "biz", "--text", &format!("{start} x"), "--dry-run"]).text();
+            let preview = shop
+                .enqueue(&[
+                    "--dest",
+                    "biz",
+                    "--text",
+                    &format!("{start} x"),
+                    "--dry-run",
+                ])
+                .text();
             assert!(preview.contains(class), "{start}: {preview}");
         }
     }
@@ -87,6 +118,10 @@ fn rescheduling_to_the_night_mentions_the_advertising_hours() {
     shop.enqueue(&["--dest", "biz", "--template", "sale", "--at", "2h"]);
     wait("it is ingested", || shop.world.count("PENDING") == 1);
     for (time, waits) in [("23:30", true), ("15:00", false)] {
-        assert_eq!(shop.run(&["reschedule", "K:1", "--at", time]).contains("advertising hours"), waits);
+        assert_eq!(
+            shop.run(&["reschedule", "K:1", "--at", time])
+                .contains("advertising hours"),
+            waits
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Neutral payloads, templates and advertising, checked by the request bodies that reach the vendor.
+//! Neutral payloads, templates and advertising, checked by the request bodies that reach the
+//! vendor.
 
 mod advertising;
 mod brand;

@@ -8,9 +8,21 @@ fn neutral_payloads_become_the_vendors_format() {
     let _agent = shop.world.start();
     let (full, long) = ("가".repeat(45), "가".repeat(45) + ".");
     for (key, payload, content) in [
-        ("SMS:1", json!({"text": full, "subject": null}), json!({"sms": {"message": full}})),
-        ("LMS:1", json!({"text": long}), json!({"lms": {"message": long, "subject": "News"}})),
-        ("LMS:2", json!({"text": "a", "subject": "b"}), json!({"lms": {"message": "a", "subject": "b"}})),
+        (
+            "SMS:1",
+            json!({"text": full, "subject": null}),
+            json!({"sms": {"message": full}}),
+        ),
+        (
+            "LMS:1",
+            json!({"text": long}),
+            json!({"lms": {"message": long, "subject": "News"}}),
+        ),
+        (
+            "LMS:2",
+            json!({"text": "a", "subject": "b"}),
+            json!({"lms": {"message": "a", "subject": "b"}}),
+        ),
         (
             "LMS:3",
             json!({"type": "lms", "content": {"lms": {"message": "#{a}"}}}),
@@ -41,9 +53,21 @@ fn neutral_payloads_become_the_vendors_format() {
 fn a_dry_run_shows_what_enqueue_sends() {
     let shop = Shop::new("[[template]]\nname = 'hello'\ntext = '#{이름}님 안녕'");
     let _agent = shop.world.start();
-    let flags = ["--dry-run", "--dest", "biz", "--template", "hello", "--var", "이름=a=b"];
+    let flags = [
+        "--dry-run",
+        "--dest",
+        "biz",
+        "--template",
+        "hello",
+        "--var",
+        "이름=a=b",
+    ];
     let preview = shop.enqueue(&flags);
-    assert!(preview.out.ends_with("SMS, 10 bytes\n  a=b님 안녕\n"), "{}", preview.text());
+    assert!(
+        preview.out.ends_with("SMS, 10 bytes\n  a=b님 안녕\n"),
+        "{}",
+        preview.text()
+    );
     for refused in [
         &flags[1..5],
         &flags[3..],
@@ -53,8 +77,14 @@ fn a_dry_run_shows_what_enqueue_sends() {
     ] {
         assert_ne!(shop.enqueue(refused).code, 0, "{refused:?}");
     }
-    assert_eq!(shop.world.ask("outbox", "SELECT count(*) FROM outbox"), Some(0));
-    assert_eq!(shop.sent_sms(shop.enqueue(&flags[1..]).out.trim()), "a=b님 안녕");
+    assert_eq!(
+        shop.world.ask("outbox", "SELECT count(*) FROM outbox"),
+        Some(0)
+    );
+    assert_eq!(
+        shop.sent_sms(shop.enqueue(&flags[1..]).out.trim()),
+        "a=b님 안녕"
+    );
 }
 
 #[test]
@@ -64,7 +94,10 @@ fn opt_outs_of_a_channel_match_the_rendered_channels() {
          [[template]]\nname = 'kakao'\nalimtalk = { template = 't', text = 'a' }",
     );
     let _agent = shop.world.start();
-    for (number, channel, allowed) in [("01000000001", "kakao", "text"), ("01000000002", "sms", "kakao")] {
+    for (number, channel, allowed) in [
+        ("01000000001", "kakao", "text"),
+        ("01000000002", "sms", "kakao"),
+    ] {
         shop.run(&["suppress", "add", number, "--channel", channel]);
         for name in ["text", "both", "kakao"] {
             let id = shop.insert(
@@ -77,7 +110,11 @@ fn opt_outs_of_a_channel_match_the_rendered_channels() {
     }
     // At an HTTP destination the same field says nothing about the channel.
     shop.world.ends(
-        &shop.insert("http", &json!({"text": "a"}), &[("destination", "'gateway'")]),
+        &shop.insert(
+            "http",
+            &json!({"text": "a"}),
+            &[("destination", "'gateway'")],
+        ),
         "SKIPPED",
         0,
     );
@@ -85,6 +122,8 @@ fn opt_outs_of_a_channel_match_the_rendered_channels() {
 
 #[test]
 fn a_misspelled_text_field_points_to_the_neutral_payload() {
-    let refusal = Shop::new("").enqueue(&["--dest", "biz", "--payload", r#"{"txt":"c"}"#]).text();
+    let refusal = Shop::new("")
+        .enqueue(&["--dest", "biz", "--payload", r#"{"txt":"c"}"#])
+        .text();
     assert!(refusal.contains(r#""text""#), "{refusal}");
 }

@@ -43,12 +43,28 @@ impl Shop {
 
     pub fn insert(&self, key: &str, payload: &Value, more: &[(&str, &str)]) -> String {
         let payload = format!("'{payload}'");
-        self.world.insert_with(key, &[&[("destination", "'biz'"), ("payload", &payload)], more].concat())
+        self.world.insert_with(
+            key,
+            &[&[("destination", "'biz'"), ("payload", &payload)], more].concat(),
+        )
     }
 
     pub fn enqueue(&self, flags: &[&str]) -> Done {
-        self.world
-            .command(&[&["enqueue", "--key", "K:1", "--kind", "K", "--to", "010-0000-0001"], flags].concat())
+        self.world.command(
+            &[
+                &[
+                    "enqueue",
+                    "--key",
+                    "K:1",
+                    "--kind",
+                    "K",
+                    "--to",
+                    "010-0000-0001",
+                ],
+                flags,
+            ]
+            .concat(),
+        )
     }
 
     #[track_caller]
@@ -60,15 +76,25 @@ impl Shop {
 
     pub fn column(&self, id: &str, column: &str) -> String {
         self.world
-            .ask("inbox", &format!("SELECT {column} FROM inbox WHERE message_id = '{id}'"))
+            .ask(
+                "inbox",
+                &format!("SELECT {column} FROM inbox WHERE message_id = '{id}'"),
+            )
             .unwrap_or_default()
     }
 
     /// Waits until the message leaves the queue, and returns the requests for it.
     #[track_caller]
     pub fn ends(&self, id: &str, status: &str) -> Vec<Value> {
-        wait("it leaves the queue", || !["", "PENDING", "SENDING"].contains(&self.world.status(id).as_str()));
-        assert_eq!(self.world.status(id), status, "{}", self.column(id, "payload"));
+        wait("it leaves the queue", || {
+            !["", "PENDING", "SENDING"].contains(&self.world.status(id).as_str())
+        });
+        assert_eq!(
+            self.world.status(id),
+            status,
+            "{}",
+            self.column(id, "payload")
+        );
         self.bodies
             .lock()
             .expect("not poisoned")
@@ -80,7 +106,10 @@ impl Shop {
 
     #[track_caller]
     pub fn sent(&self, id: &str) -> Value {
-        let [body] = self.ends(id, "SENT").try_into().expect("exactly one request");
+        let [body] = self
+            .ends(id, "SENT")
+            .try_into()
+            .expect("exactly one request");
         body
     }
 
@@ -100,8 +129,11 @@ impl Shop {
 fn serve(listener: &TcpListener, bodies: &Mutex<Vec<Value>>) {
     for socket in listener.incoming().flatten() {
         let mut connection = Connection::new(socket, SOON, SOON);
-        let Ok(head) = connection.head() else { continue };
-        let body: Value = serde_json::from_slice(connection.body(&head).expect("a body")).unwrap_or_default();
+        let Ok(head) = connection.head() else {
+            continue;
+        };
+        let body: Value =
+            serde_json::from_slice(connection.body(&head).expect("a body")).unwrap_or_default();
         let answer = match &body {
             Value::Null => json!({"accesstoken": "token"}),
             _ if body.to_string().contains(UNCLEAR) => json!({"code": 9000}),

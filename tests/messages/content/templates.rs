@@ -20,13 +20,22 @@ fn only_a_release_or_a_settlement_renders_again() {
     let later = (shop.world.now_ms() + 3_600_000).to_string();
     let [held, queued] =
         ["held", "queued"].map(|key| shop.insert(key, &order(1), &[("not_before_ms", &later)]));
-    let unknown = shop.insert("unknown", &json!({"template": "order", "variables": {"no": UNCLEAR}}), &[]);
+    let unknown = shop.insert(
+        "unknown",
+        &json!({"template": "order", "variables": {"no": UNCLEAR}}),
+        &[],
+    );
     shop.ends(&unknown, "ERROR");
     shop.run(&["hold", &held]);
     for edit in [template("New"), "[[template".to_owned()] {
         shop.configure(&edit);
         assert_ne!(shop.world.command(&["release", &held]).code, 0);
-        assert_ne!(shop.world.command(&["settle", &unknown, "--not-sent", "--note", "asked"]).code, 0);
+        assert_ne!(
+            shop.world
+                .command(&["settle", &unknown, "--not-sent", "--note", "asked"])
+                .code,
+            0
+        );
     }
     shop.configure(&(template("Old #{no}") + "[[template]]\nname = 'other'\ntext = 'a'"));
     shop.run(&["release", &held]);
@@ -39,15 +48,26 @@ fn only_a_release_or_a_settlement_renders_again() {
     shop.run(&["settle", &unknown, "--not-sent", "--note", "asked"]);
     assert_eq!(shop.sent_sms(&held), "New");
     assert_eq!(shop.sent_sms(&queued), "Old 1");
-    assert_eq!(shop.ends(&unknown, "SENT")[1]["content"]["sms"]["message"], "New");
-    assert!(shop.run(&["show", &queued, "--reveal"]).contains("\n  Old 1\n"));
+    assert_eq!(
+        shop.ends(&unknown, "SENT")[1]["content"]["sms"]["message"],
+        "New"
+    );
+    assert!(
+        shop.run(&["show", &queued, "--reveal"])
+            .contains("\n  Old 1\n")
+    );
     assert!(!shop.run(&["show", &queued, "--json"]).contains("Old 1"));
     assert_eq!(shop.column(&queued, "payload"), order(1).to_string());
 
     shop.insert("held", &order(2), &[]);
     wait("the conflict is held", || shop.world.count("HELD") == 1);
-    let conflict: String =
-        shop.world.ask("inbox", "SELECT message_id FROM inbox WHERE status = 'HELD'").expect("held");
+    let conflict: String = shop
+        .world
+        .ask(
+            "inbox",
+            "SELECT message_id FROM inbox WHERE status = 'HELD'",
+        )
+        .expect("held");
     shop.run(&["release", &conflict]);
     assert_eq!(shop.sent_sms(&conflict), "New");
 }
@@ -61,9 +81,19 @@ fn a_message_stays_parked_until_it_can_be_rendered() {
     agent.stop();
     // Without `biz`, the route leads to an HTTP destination that would send the payload as it is.
     shop.world.configure("");
-    assert!(shop.world.command(&["release", &id]).text().contains("neutral"));
+    assert!(
+        shop.world
+            .command(&["release", &id])
+            .text()
+            .contains("neutral")
+    );
     shop.configure(&template("#{nickname}"));
-    assert!(shop.world.command(&["release", &id]).text().contains("nickname"));
+    assert!(
+        shop.world
+            .command(&["release", &id])
+            .text()
+            .contains("nickname")
+    );
     assert_eq!(shop.world.status(&id), "PARKED");
 
     shop.configure(&template("Order #{no}"));

@@ -18,12 +18,23 @@ fn a_restore_invalidates_every_cursor_and_reuses_no_id() {
 
     run(&world, &["restore", &backup]);
     let _agent = world.start();
-    assert_eq!([&in_backup, &after_backup, ""].map(|query| get(&world, query).0), [410, 410, 503]);
+    assert_eq!(
+        [&in_backup, &after_backup, ""].map(|query| get(&world, query).0),
+        [410, 410, 503]
+    );
     run(&world, &["adopt"]);
     send(&world, "c");
     send(&world, "d");
-    assert_eq!([&in_backup, &after_backup, ""].map(|query| get(&world, query).0), [410, 410, 200]);
-    assert_eq!(world.command(&["events", "--follow", &format!("--{after_backup}")]).code, 1);
+    assert_eq!(
+        [&in_backup, &after_backup, ""].map(|query| get(&world, query).0),
+        [410, 410, 200]
+    );
+    assert_eq!(
+        world
+            .command(&["events", "--follow", &format!("--{after_backup}")])
+            .code,
+        1
+    );
     let after = events(&world);
     assert_eq!(summary(&after), ["a SENT", "b SENT", "c SENT", "d SENT"]);
     assert_eq!(after[0], before[0]);
@@ -63,9 +74,21 @@ fn retention_invalidates_only_cursors_that_missed_an_event() {
     age(&world, 6);
     assert_eq!(events(&world).len(), 2);
     world.set_clock_off(8 * DAY_MS);
-    wait("the agent deletes the events", || get(&world, &behind).0 == 410);
+    wait("the agent deletes the events", || {
+        get(&world, &behind).0 == 410
+    });
     assert!(text(&get(&world, &behind).1["text"]).contains("[events] keep"));
-    assert_eq!(world.ask("inbox", "SELECT count(dedup_key) FROM event"), Some(0));
+    assert_eq!(
+        world.ask("inbox", "SELECT count(dedup_key) FROM event"),
+        Some(0)
+    );
     send(&world, "c");
-    assert_eq!(summary(get(&world, &current).1["events"].as_array().expect("a list")), ["c SENT"]);
+    assert_eq!(
+        summary(
+            get(&world, &current).1["events"]
+                .as_array()
+                .expect("a list")
+        ),
+        ["c SENT"]
+    );
 }

@@ -14,7 +14,11 @@ const TRACE: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 fn each_change_is_one_event_that_never_changes() {
     let world = World::new();
     let agent = world.start();
-    world.ends(&world.insert_with("parked", &[("destination", "'nowhere'")]), "PARKED", 0);
+    world.ends(
+        &world.insert_with("parked", &[("destination", "'nowhere'")]),
+        "PARKED",
+        0,
+    );
     run(&world, &["cancel", "parked", "--note", "call 01000000001"]);
     world.faults(&["reset"]);
     let id = world.insert("unknown");
@@ -26,11 +30,20 @@ fn each_change_is_one_event_that_never_changes() {
 
     let first = get(&world, "limit=3").1;
     let second = get(&world, &format!("after={}", text(&first["cursor"]))).1;
-    assert_eq!((&first["more"], &second["more"]), (&json!(true), &json!(false)));
-    assert_eq!(summary(second["events"].as_array().expect("a list")), ["unknown PENDING", "unknown SENT"]);
+    assert_eq!(
+        (&first["more"], &second["more"]),
+        (&json!(true), &json!(false))
+    );
+    assert_eq!(
+        summary(second["events"].as_array().expect("a list")),
+        ["unknown PENDING", "unknown SENT"]
+    );
     agent.stop();
     let all = events(&world);
-    assert_eq!(summary(&before), ["parked PARKED", "parked CANCELLED", "unknown ERROR"]);
+    assert_eq!(
+        summary(&before),
+        ["parked PARKED", "parked CANCELLED", "unknown ERROR"]
+    );
     assert_eq!((all.len(), &all[..3]), (5, &before[..]));
     assert_eq!(all[1]["data"]["reason_code"], "CANCEL");
     assert!(!json!(all).to_string().contains("01000000001"));
@@ -46,7 +59,11 @@ fn a_delivery_report_is_an_event_with_the_vendors_codes_and_the_trace() {
     let payload = r#"'{"type": "sms", "content": {"sms": {"message": "Hello"}}}'"#;
     let id = world.insert_with(
         "key",
-        &[("destination", "'sms'"), ("payload", payload), ("traceparent", &format!("'{TRACE}'"))],
+        &[
+            ("destination", "'sms'"),
+            ("payload", payload),
+            ("traceparent", &format!("'{TRACE}'")),
+        ],
     );
     world.ends(&id, "SENT", 1);
     wait("the report arrives", || {
@@ -59,11 +76,21 @@ fn a_delivery_report_is_an_event_with_the_vendors_codes_and_the_trace() {
         "delivery": null, "reason_code": null, "vendor_code": "1000", "traceparent": TRACE,
         "vendor_ref": world.ask::<String>("inbox", "SELECT vendor_ref FROM inbox").expect("a reference"),
     });
-    assert_eq!((text(&all[0]["type"]), &all[0]["data"]), ("message.status", &expected));
-    for (field, value) in [("delivery", "DELIVERED"), ("reason_code", "DELIVERED"), ("vendor_code", "4100")] {
+    assert_eq!(
+        (text(&all[0]["type"]), &all[0]["data"]),
+        ("message.status", &expected)
+    );
+    for (field, value) in [
+        ("delivery", "DELIVERED"),
+        ("reason_code", "DELIVERED"),
+        ("vendor_code", "4100"),
+    ] {
         expected[field] = value.into();
     }
-    assert_eq!((text(&all[1]["type"]), &all[1]["data"]), ("message.delivery", &expected));
+    assert_eq!(
+        (text(&all[1]["type"]), &all[1]["data"]),
+        ("message.delivery", &expected)
+    );
 }
 
 #[test]
@@ -84,7 +111,11 @@ fn invalid_parameters_are_refused() {
         "afer=now",
     ] {
         let (status, refusal) = get(&world, query);
-        assert_eq!((status, refusal["field"].as_str()), (400, query.split('=').next()), "{query}");
+        assert_eq!(
+            (status, refusal["field"].as_str()),
+            (400, query.split('=').next()),
+            "{query}"
+        );
     }
 }
 
@@ -95,16 +126,25 @@ fn long_polls_leave_room_for_other_requests_and_end_at_an_event_or_a_stop() {
     // One poll more than there are slots: its refusal proves that the others are waiting.
     let while_polls_wait = |action: &dyn Fn(), expected: &[&str]| {
         std::thread::scope(|scope| {
-            let polls: Vec<_> = (0..17).map(|_| scope.spawn(|| get(&world, "after=now&wait=60s"))).collect();
-            wait("one poll is refused", || polls.iter().any(|poll| poll.is_finished()));
+            let polls: Vec<_> = (0..17)
+                .map(|_| scope.spawn(|| get(&world, "after=now&wait=60s")))
+                .collect();
+            wait("one poll is refused", || {
+                polls.iter().any(|poll| poll.is_finished())
+            });
             run(&world, &["status"]);
             action();
-            let mut responses: Vec<_> =
-                polls.into_iter().map(|poll| poll.join().expect("a response")).collect();
+            let mut responses: Vec<_> = polls
+                .into_iter()
+                .map(|poll| poll.join().expect("a response"))
+                .collect();
             responses.retain(|(status, _)| *status != 503);
             assert_eq!(responses.len(), 16);
             for (_, page) in responses {
-                assert_eq!(summary(page["events"].as_array().expect("a list")), expected);
+                assert_eq!(
+                    summary(page["events"].as_array().expect("a list")),
+                    expected
+                );
             }
         });
     };
@@ -116,7 +156,11 @@ fn long_polls_leave_room_for_other_requests_and_end_at_an_event_or_a_stop() {
 fn follow_survives_restarts_and_ends_when_its_reader_leaves() {
     let world = World::new();
     let agent = world.start();
-    let mut follow = world.program(&["events", "--follow"]).stdout(Stdio::piped()).spawn().expect("it runs");
+    let mut follow = world
+        .program(&["events", "--follow"])
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("it runs");
     let mut lines = BufReader::new(follow.stdout.take().expect("piped")).lines();
     let mut expect = |key| {
         send(&world, key);

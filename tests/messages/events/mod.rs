@@ -1,4 +1,5 @@
-//! Result events, as applications get them: from the API, from `onceward events`, and through the webhook.
+//! Result events, as applications get them: from the API, from `onceward events`, and through the
+//! webhook.
 
 mod cursors;
 mod feed;
@@ -16,12 +17,18 @@ const DAY_MS: i64 = 86_400_000;
 /// Status and body of `GET /v1/events?QUERY`.
 fn get(world: &World, query: &str) -> (u16, Value) {
     let mut stream = UnixStream::connect(world.path("socket")).expect("the agent listens");
-    write!(stream, "GET /v1/events?{query} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-        .expect("sent");
+    write!(
+        stream,
+        "GET /v1/events?{query} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    )
+    .expect("sent");
     let mut response = String::new();
     stream.read_to_string(&mut response).expect("a response");
     let (head, body) = response.split_once("\r\n\r\n").expect("a body");
-    (head[9..12].parse().expect("a status"), serde_json::from_str(body).expect("JSON"))
+    (
+        head[9..12].parse().expect("a status"),
+        serde_json::from_str(body).expect("JSON"),
+    )
 }
 
 /// Runs a command that must succeed, and returns its output.
@@ -36,10 +43,16 @@ fn run(world: &World, arguments: &[&str]) -> String {
 fn events(world: &World) -> Vec<Value> {
     let parse = |line| {
         let mut event: Value = serde_json::from_str(line).expect("JSON");
-        event.as_object_mut().and_then(|fields| fields.remove("cursor")).expect("a cursor");
+        event
+            .as_object_mut()
+            .and_then(|fields| fields.remove("cursor"))
+            .expect("a cursor");
         event
     };
-    run(world, &["events", "--json"]).lines().map(parse).collect()
+    run(world, &["events", "--json"])
+        .lines()
+        .map(parse)
+        .collect()
 }
 
 fn text(value: &Value) -> &str {
@@ -62,5 +75,7 @@ fn send(world: &World, key: &str) -> String {
 /// Moves the clock forward, and applies retention.
 fn age(world: &World, days: i64) {
     world.set_clock_off(days * DAY_MS);
-    wait("the clock is trusted", || world.command(&["purge"]).code == 0);
+    wait("the clock is trusted", || {
+        world.command(&["purge"]).code == 0
+    });
 }

@@ -22,8 +22,14 @@ struct State {
 impl Receiver {
     pub fn start(status: Option<u16>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let state = Arc::new(Mutex::new(State { status, requests: Vec::new() }));
-        let receiver = Self { address: listener.local_addr().expect("bound"), state: state.clone() };
+        let state = Arc::new(Mutex::new(State {
+            status,
+            requests: Vec::new(),
+        }));
+        let receiver = Self {
+            address: listener.local_addr().expect("bound"),
+            state: state.clone(),
+        };
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let state = state.clone();
@@ -53,11 +59,18 @@ impl Receiver {
 fn serve(stream: TcpStream, state: &Mutex<State>) {
     let mut connection = Connection::new(stream, SOON, SOON);
     while let Ok(head) = connection.head() {
-        let Ok(body) = connection.body(&head) else { return };
+        let Ok(body) = connection.body(&head) else {
+            return;
+        };
         let names = ["webhook-id", "webhook-timestamp", "webhook-signature"];
-        let headers: Value = names.into_iter().map(|name| (name, head.header(name))).collect();
+        let headers: Value = names
+            .into_iter()
+            .map(|name| (name, head.header(name)))
+            .collect();
         let mut state = state.lock().expect("no panic");
-        state.requests.push(json!({ "headers": headers, "body": String::from_utf8_lossy(body) }));
+        state
+            .requests
+            .push(json!({ "headers": headers, "body": String::from_utf8_lossy(body) }));
         if let Some(status) = state.status {
             let _ = connection.answer(&Answer::text(status, ""), true);
         }

@@ -48,11 +48,18 @@ request = json.loads(sys.argv[2])
 event = standardwebhooks.Webhook(sys.argv[1]).verify(request['body'], request['headers'])
 assert event['id'] == request['headers']['webhook-id']";
     let verify = |request: &str| {
-        Command::new("python3").args(["-c", script, SECRET, request]).output().expect("python3 runs")
+        Command::new("python3")
+            .args(["-c", script, SECRET, request])
+            .output()
+            .expect("python3 runs")
     };
     let request = receiver.requests()[0].to_string();
     let verified = verify(&request);
-    assert!(verified.status.success(), "{}", String::from_utf8_lossy(&verified.stderr));
+    assert!(
+        verified.status.success(),
+        "{}",
+        String::from_utf8_lossy(&verified.stderr)
+    );
     assert!(!verify(&request.replace("SENT", "FAILED")).status.success());
 }
 
@@ -63,9 +70,14 @@ fn a_failing_receiver_is_reported_and_later_gets_every_event_in_order() {
     let agent = world.start();
     send(&world, "a");
     send(&world, "b");
-    world.hurry("the alert", || agent.log().contains("alert: The event webhook is failing"));
+    world.hurry("the alert", || {
+        agent.log().contains("alert: The event webhook is failing")
+    });
     for command in ["status", "check"] {
-        assert!(world.command(&[command]).out.contains("status 400"), "{command}");
+        assert!(
+            world.command(&[command]).out.contains("status 400"),
+            "{command}"
+        );
     }
     let metrics = run(&world, &["metrics"]);
     assert!(
@@ -84,7 +96,10 @@ fn a_failing_receiver_is_reported_and_later_gets_every_event_in_order() {
     let mut received = receiver.events();
     received.dedup();
     assert_eq!(received, expected);
-    assert_eq!(status(&world), json!({ "pending": 0, "oldest_ms": null, "problem": null }));
+    assert_eq!(
+        status(&world),
+        json!({ "pending": 0, "oldest_ms": null, "problem": null })
+    );
 }
 
 #[test]
@@ -97,7 +112,10 @@ fn a_hanging_receiver_delays_neither_sending_nor_stopping() {
     send(&world, "b");
     agent.stop();
     // Had the agent waited for the request, it would have recorded a timeout.
-    assert_eq!((&status(&world)["pending"], &status(&world)["problem"]), (&json!(2), &Value::Null));
+    assert_eq!(
+        (&status(&world)["pending"], &status(&world)["problem"]),
+        (&json!(2), &Value::Null)
+    );
     world.skip(Duration::from_secs(600));
     assert!(status(&world)["problem"].is_string());
 }

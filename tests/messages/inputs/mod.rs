@@ -1,5 +1,6 @@
-//! Files, messages, times and secrets as people really write them, tried on the real program. Names and numbers are invented.
-//! Several fixtures in `files/` are deliberately not UTF-8, so do not save them from an editor.
+//! Files, messages, times and secrets as people really write them, tried on the real program. Names
+//! and numbers are invented. Several fixtures in `files/` are deliberately not UTF-8, so do not
+//! save them from an editor.
 
 mod lists;
 mod messages;
@@ -9,7 +10,10 @@ mod settings;
 use crate::support::{Done, World};
 
 fn fixture(name: &str) -> String {
-    format!("{}/tests/messages/inputs/files/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!(
+        "{}/tests/messages/inputs/files/{name}",
+        env!("CARGO_MANIFEST_DIR")
+    )
 }
 
 /// A world that routes everything to BizPpurio, optionally with an unused HTTP destination.
@@ -47,5 +51,8 @@ fn file(world: &World, bytes: impl AsRef<[u8]>) -> String {
 }
 
 fn utf16(text: &str) -> Vec<u8> {
-    format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
+    format!("\u{feff}{text}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect()
 }

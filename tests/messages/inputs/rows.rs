@@ -8,7 +8,13 @@ use crate::support::{World, wait};
 fn assert_nothing_can_be_released(world: &World, invalid: i64) {
     expect(world, &["drain"], 0, &[]);
     world.command(&["release", "--all", "--yes", "--now"]);
-    assert_eq!((world.count("PARKED") + world.count("HELD"), world.count("PENDING")), (invalid, 0));
+    assert_eq!(
+        (
+            world.count("PARKED") + world.count("HELD"),
+            world.count("PENDING")
+        ),
+        (invalid, 0)
+    );
 }
 
 #[test]
@@ -46,19 +52,35 @@ fn invalid_rows_are_parked_and_stay_parked() {
         world.insert(&key.to_string());
         world
             .open("outbox")
-            .execute(&format!("UPDATE outbox SET {change} WHERE dedup_key = '{key}'"), [])
+            .execute(
+                &format!("UPDATE outbox SET {change} WHERE dedup_key = '{key}'"),
+                [],
+            )
             .unwrap();
     }
     // Different content under a known key is HELD instead, with another reason.
-    world.insert_with("good", &[("payload", "'[]'"), ("not_before_ms", "203501050900")]);
+    world.insert_with(
+        "good",
+        &[("payload", "'[]'"), ("not_before_ms", "203501050900")],
+    );
     let _agent = world.start();
     wait("all rows are read", || {
         world.ask("inbox", "SELECT count(*) FROM inbox") == Some(changes.len() as i64 + 2)
     });
     assert_nothing_can_be_released(&world, changes.len() as i64 + 1);
     expect(&world, &["release", "3"], 1, &["not_before_ms"]);
-    assert!(!expect(&world, &["show", "3"], 0, &["onceward cancel"]).out.contains("onceward release"));
-    assert_eq!((world.requests(&good), world.vendor.ledger().totals().arrived), (1, 1));
+    assert!(
+        !expect(&world, &["show", "3"], 0, &["onceward cancel"])
+            .out
+            .contains("onceward release")
+    );
+    assert_eq!(
+        (
+            world.requests(&good),
+            world.vendor.ledger().totals().arrived
+        ),
+        (1, 1)
+    );
 }
 
 #[test]
@@ -72,7 +94,10 @@ fn adopting_an_outbox_does_not_make_invalid_rows_releasable() {
     insert("still in the outbox");
     world
         .open("outbox")
-        .execute("UPDATE outbox_meta SET value = 'other' WHERE key = 'served_by'", [])
+        .execute(
+            "UPDATE outbox_meta SET value = 'other' WHERE key = 'served_by'",
+            [],
+        )
         .unwrap();
     expect(&world, &["adopt"], 0, &[]);
     let _agent = world.start();
@@ -85,10 +110,15 @@ fn rows_in_postgres_follow_the_same_rules() {
     let server = Server::start();
     let world = World::with(&Server::settings(server.port));
     server.insert("order", 3);
-    server.sql("UPDATE onceward.outbox SET not_before_ms = 203501050900 WHERE dedup_key = 'order:1'");
-    server.sql("UPDATE onceward.outbox SET not_before_ms = 20350105090000 WHERE dedup_key = 'order:2'");
+    server
+        .sql("UPDATE onceward.outbox SET not_before_ms = 203501050900 WHERE dedup_key = 'order:1'");
+    server.sql(
+        "UPDATE onceward.outbox SET not_before_ms = 20350105090000 WHERE dedup_key = 'order:2'",
+    );
     let _agent = world.start();
-    wait("the due rows are read", || world.count("SENT") + world.count("PARKED") == 2);
+    wait("the due rows are read", || {
+        world.count("SENT") + world.count("PARKED") == 2
+    });
     // Fetches the row that would not be due for centuries.
     world.command(&["hold", "order:2"]);
     assert_nothing_can_be_released(&world, 2);

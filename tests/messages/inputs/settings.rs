@@ -26,7 +26,10 @@ fn a_secret_is_the_same_in_any_encoding() {
 fn settings_are_the_same_in_any_encoding() {
     let world = World::with("# 강남점 설정\nbody = '{\"store\": \"강남점\"}'");
     let path = world.path("onceward.toml");
-    let (text, expected) = (std::fs::read_to_string(&path).unwrap(), Settings::load(&path).unwrap());
+    let (text, expected) = (
+        std::fs::read_to_string(&path).unwrap(),
+        Settings::load(&path).unwrap(),
+    );
     for bytes in [
         utf16(&text),
         encoding_rs::EUC_KR.encode(&text).0.into_owned(),
@@ -43,6 +46,17 @@ fn one_settings_error_does_not_hide_another() {
     world.configure(
         "timeout = 15s\nrate = 'fast'\n[[destination]]\ntype = 'smtp'\nname = 'B'\n[alert]\ncommand = [1, 2]",
     );
-    let parts = ["not valid TOML", "].rate", "].type", "].name", "is 1,", "is 2,"];
-    assert!(!expect(&world, &["check"], 78, &parts).error.contains("].timeout"));
+    let parts = [
+        "not valid TOML",
+        "].rate",
+        "].type",
+        "].name",
+        "is 1,",
+        "is 2,",
+    ];
+    assert!(
+        !expect(&world, &["check"], 78, &parts)
+            .error
+            .contains("].timeout")
+    );
 }

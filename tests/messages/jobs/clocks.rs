@@ -38,7 +38,10 @@ fn a_clock_that_is_far_behind_queues_nothing_until_it_catches_up() {
     world.set_clock_off(-16 * YEAR_MS);
     for _ in 0..2 {
         let said = run(&world, 1, &[line("old"), line("a")]);
-        assert!(said.contains("clock") && said.contains("source remove --job shipped"), "{said}");
+        assert!(
+            said.contains("clock") && said.contains("source remove --job shipped"),
+            "{said}"
+        );
     }
     assert!(problems(&world).contains("JOB_FAILED"));
 

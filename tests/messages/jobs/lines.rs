@@ -8,21 +8,41 @@ use crate::support::{World, side_by_side, wait};
 fn a_new_job_holds_its_messages_until_a_run_has_held_one() {
     let world = World::new();
     let _agent = world.start();
-    let preview = world
-        .exits(0, &["enqueue", "--job", "shipped", "--dry-run", "--", "cat", &output(&world, &[line("a")])]);
+    let preview = world.exits(
+        0,
+        &[
+            "enqueue",
+            "--job",
+            "shipped",
+            "--dry-run",
+            "--",
+            "cat",
+            &output(&world, &[line("a")]),
+        ],
+    );
     assert!(preview.contains("about a"), "{preview}");
     assert_eq!(world.rows("inbox", "SELECT name FROM v_job"), "");
 
     run(&world, 0, &[]);
     let said = run(&world, 0, &[line("a"), line("a"), line("b")]);
     assert!(
-        said.contains("onceward release --job shipped") && said.contains("onceward cancel --job shipped"),
+        said.contains("onceward release --job shipped")
+            && said.contains("onceward cancel --job shipped"),
         "{said}"
     );
     run(&world, 0, &[line("a"), line("c")]);
     world.exits(
         0,
-        &["enqueue", "--job", "other", "--overdue", "1h", "--", "cat", &output(&world, &[line("d")])],
+        &[
+            "enqueue",
+            "--job",
+            "other",
+            "--overdue",
+            "1h",
+            "--",
+            "cat",
+            &output(&world, &[line("d")]),
+        ],
     );
     has(&world, "a=HELD b=HELD c=SENT d=HELD");
 
@@ -32,7 +52,8 @@ fn a_new_job_holds_its_messages_until_a_run_has_held_one() {
     world.exits(0, &["cancel", "--job", "other"]);
     world.exits(66, &["cancel", "--job", "typo"]);
     wait("the outbox has the results", || {
-        world.rows("outbox", "SELECT status FROM outbox ORDER BY id") == "SENT\nPUBLISHED\nSENT\nCANCELLED"
+        world.rows("outbox", "SELECT status FROM outbox ORDER BY id")
+            == "SENT\nPUBLISHED\nSENT\nCANCELLED"
     });
 }
 
@@ -55,16 +76,25 @@ fn a_killed_run_leaves_the_job_new() {
 fn overlapping_first_runs_hold_everything() {
     let world = World::new();
     let _agent = world.start();
-    let file = output(&world, &Vec::from_iter((0..600).map(|number| line(&number.to_string()))));
-    side_by_side(0..3, |_| drop(world.exits(0, &[&JOB[..], &["cat", &file]].concat())));
-    assert_eq!(world.rows("inbox", "SELECT status, count(*) FROM inbox GROUP BY 1"), "HELD|600");
+    let file = output(
+        &world,
+        &Vec::from_iter((0..600).map(|number| line(&number.to_string()))),
+    );
+    side_by_side(0..3, |_| {
+        drop(world.exits(0, &[&JOB[..], &["cat", &file]].concat()))
+    });
+    assert_eq!(
+        world.rows("inbox", "SELECT status, count(*) FROM inbox GROUP BY 1"),
+        "HELD|600"
+    );
 }
 
 #[test]
 fn a_job_obeys_opt_outs_and_test_systems_and_queues_without_an_agent() {
     let world = World::new();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    let test_system = "[agent]\nenvironment = 'test'\nallowed_recipients = ['01020000001', '01020000002']";
+    let test_system =
+        "[agent]\nenvironment = 'test'\nallowed_recipients = ['01020000001', '01020000002']";
     world.write("onceward.toml", &settings.replace("[agent]", test_system));
     established(&world).stop();
     world.exits(0, &["suppress", "add", "010-2000-0002"]);
@@ -72,7 +102,11 @@ fn a_job_obeys_opt_outs_and_test_systems_and_queues_without_an_agent() {
     run(
         &world,
         0,
-        &[line("b"), line_with("c", "recipient", "01020000002"), line_with("d", "recipient", "01020000003")],
+        &[
+            line("b"),
+            line_with("c", "recipient", "01020000002"),
+            line_with("d", "recipient", "01020000003"),
+        ],
     );
     let _agent = world.start();
     has(&world, "a=SENT b=SENT c=SKIPPED d=SKIPPED");
@@ -82,8 +116,10 @@ fn a_job_obeys_opt_outs_and_test_systems_and_queues_without_an_agent() {
 fn a_known_key_is_a_repeat_after_its_deadline_and_after_an_erasure() {
     let world = World::new();
     let _agent = established(&world);
-    let lines =
-        [line_with("b", "expires_at_ms", world.now_ms() + 600_000), line_with("a", "payload", "other")];
+    let lines = [
+        line_with("b", "expires_at_ms", world.now_ms() + 600_000),
+        line_with("a", "payload", "other"),
+    ];
     assert!(run(&world, 0, &lines).contains("1 HELD"));
     has(&world, "a=SENT b=SENT a#=HELD");
 
@@ -94,7 +130,10 @@ fn a_known_key_is_a_repeat_after_its_deadline_and_after_an_erasure() {
         run(&world, 0, &[line_with("a", "payload", "third"), line("b")])
             .contains("0 new, 2 already known, 0 rejected")
     );
-    assert_eq!(world.rows("inbox", "SELECT count(*), max(recipient) FROM inbox"), "3|");
+    assert_eq!(
+        world.rows("inbox", "SELECT count(*), max(recipient) FROM inbox"),
+        "3|"
+    );
     assert_eq!(problems(&world), "");
 }
 
@@ -102,7 +141,11 @@ fn a_known_key_is_a_repeat_after_its_deadline_and_after_an_erasure() {
 fn an_invalid_line_is_reported_once_and_keeps_its_key_free() {
     let world = World::new();
     let _agent = established(&world);
-    let mut lines = vec![line_with("b", "recipient", ()), line_with("c", "dedup_key", ()), line("d")];
+    let mut lines = vec![
+        line_with("b", "recipient", ()),
+        line_with("c", "dedup_key", ()),
+        line("d"),
+    ];
     assert!(run(&world, 0, &lines).contains("line 1: recipient"));
     assert_eq!(status(&world)["unused_input"].as_array().unwrap().len(), 2);
 
@@ -113,7 +156,11 @@ fn an_invalid_line_is_reported_once_and_keeps_its_key_free() {
 
     lines.push(line_with("c", "dedup_key", ()));
     run(&world, 0, &lines);
-    assert_eq!(problems(&world), "INPUT_UNUSED", "an equal line without a key is another event");
+    assert_eq!(
+        problems(&world),
+        "INPUT_UNUSED",
+        "an equal line without a key is another event"
+    );
     world.exits(0, &["handled", "--unused"]);
 
     run(&world, 0, &[line_with("e", "class", "NONE")]);
@@ -166,14 +213,24 @@ fn every_run_holds_in_doubt_while_a_period_is_missing() {
     let _agent = world.start();
     run(&world, 1, &[line("b")]);
     world.exits(0, &["adopt"]);
-    assert!(world.exits(1, &["adopt", "--accounted", "--yes"]).contains("the job shipped"));
+    assert!(
+        world
+            .exits(1, &["adopt", "--accounted", "--yes"])
+            .contains("the job shipped")
+    );
 
     run(&world, 0, &[line("a"), line("b")]);
     run(&world, 0, &[line("c"), line_with("e", "recipient", ())]);
     world.exits(0, &["adopt", "--accounted", "--yes"]);
     run(&world, 0, &[line("b"), line("d"), line("e")]);
     has(&world, "a=SENT b=HELD c=HELD d=SENT e=HELD");
-    assert_eq!(world.rows("inbox", "SELECT dedup_key FROM v_record WHERE in_doubt ORDER BY 1"), "b\nc\ne");
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT dedup_key FROM v_record WHERE in_doubt ORDER BY 1"
+        ),
+        "b\nc\ne"
+    );
 }
 
 #[test]
@@ -185,5 +242,9 @@ fn a_run_of_known_lines_causes_no_upload() {
     world.exits(0, &["backup", "--offsite"]);
 
     run(&world, 0, &[line("a")]);
-    assert!(world.exits(0, &["backup", "--offsite"]).contains("Nothing has changed"));
+    assert!(
+        world
+            .exits(0, &["backup", "--offsite"])
+            .contains("Nothing has changed")
+    );
 }

@@ -10,7 +10,9 @@ const HEADINGS: &str = "Name\tPhone\tTime\n";
 const KIM: &str = "Kim\t010-2000-0001\t2027-01-09 14:00\n";
 
 fn clinic() -> World {
-    let world = World::with("payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'");
+    let world = World::with(
+        "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'",
+    );
     world.set_now_ms(1_798_761_600_000);
     world
 }
@@ -25,19 +27,27 @@ fn send(world: &World, code: i32, arguments: &str, rows: &[&str]) -> String {
 
 #[track_caller]
 fn is(world: &World, status: &str) {
-    wait(status, || world.rows("inbox", "SELECT status FROM inbox") == status);
+    wait(status, || {
+        world.rows("inbox", "SELECT status FROM inbox") == status
+    });
 }
 
 #[test]
 fn an_empty_result_cancels_the_last_appointment_only_with_cancel_most() {
     let world = clinic();
     let _agent = world.start();
-    let (careful, bold) = (format!("{JOB} -- cat"), format!("{JOB} --cancel-most -- cat"));
+    let (careful, bold) = (
+        format!("{JOB} -- cat"),
+        format!("{JOB} --cancel-most -- cat"),
+    );
     send(&world, 64, "--job visits --overdue 15m -- cat", &[]);
     send(&world, 0, &careful, &[]);
 
     for empty in ["", HEADINGS] {
-        assert!(!send(&world, 0, &careful, &[HEADINGS, KIM]).contains("Kim"), "a journal gets no names");
+        assert!(
+            !send(&world, 0, &careful, &[HEADINGS, KIM]).contains("Kim"),
+            "a journal gets no names"
+        );
         is(&world, "PENDING");
         send(&world, 1, &careful, &[empty]);
         assert!(problems(&world).contains("JOB_FAILED"));
@@ -59,9 +69,17 @@ fn a_file_with_only_headings_needs_expect_rows_0() {
     assert_eq!(problems(&world), "");
     send(&world, 65, "--yes --cancel-most", &[HEADINGS]);
     send(&world, 65, "--yes --cancel-most --expect-rows 0", &[]);
-    assert_eq!(status(&world)["unused_input"][0]["dedup_key"], "batch:visits");
+    assert_eq!(
+        status(&world)["unused_input"][0]["dedup_key"],
+        "batch:visits"
+    );
 
-    send(&world, 0, "--yes --cancel-most --expect-rows 0", &[HEADINGS]);
+    send(
+        &world,
+        0,
+        "--yes --cancel-most --expect-rows 0",
+        &[HEADINGS],
+    );
     is(&world, "CANCELLED");
     assert_eq!(problems(&world), "");
 }
@@ -72,14 +90,27 @@ fn an_invalid_row_is_reported_once_wherever_it_stands() {
     let _agent = world.start();
     let (job, lee) = (format!("{JOB} -- cat"), "Lee\t010-12\t2027-01-09 15:00\n");
     send(&world, 0, &job, &[HEADINGS, KIM, lee]);
-    assert_eq!(status(&world)["unused_input"][0]["field"], "row 3, column B");
+    assert_eq!(
+        status(&world)["unused_input"][0]["field"],
+        "row 3, column B"
+    );
     world.exits(0, &["handled", "--all", "--yes"]);
     send(&world, 0, &job, &[HEADINGS, lee, KIM]);
     assert_eq!(problems(&world), "");
 
-    send(&world, 0, &job, &[HEADINGS, KIM, &lee.replace("-12", "-123")]);
+    send(
+        &world,
+        0,
+        &job,
+        &[HEADINGS, KIM, &lee.replace("-12", "-123")],
+    );
     assert_eq!(problems(&world), "INPUT_UNUSED");
-    send(&world, 0, &job, &[HEADINGS, KIM, &lee.replace("-12", "-2000-0002")]);
+    send(
+        &world,
+        0,
+        &job,
+        &[HEADINGS, KIM, &lee.replace("-12", "-2000-0002")],
+    );
     assert_eq!(problems(&world), "");
 }
 
@@ -130,17 +161,34 @@ fn a_job_that_the_backup_lacks_repeats_nothing_after_the_period_is_accounted_for
     agent.stop();
 
     world.lose_disk();
-    for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
+    for command in [
+        &["restore", &backup][..],
+        &["adopt"],
+        &["adopt", "--accounted", "--yes"],
+    ] {
         world.exits(0, command);
     }
     let _agent = world.start();
     send(&world, 0, &job, &[HEADINGS, &due]);
     is(&world, "HELD");
-    assert!(status(&world)["problems"].to_string().contains("PERIOD_MISSING"));
+    assert!(
+        status(&world)["problems"]
+            .to_string()
+            .contains("PERIOD_MISSING")
+    );
 
-    world.hurry("it is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
-    send(&world, 0, &job, &[HEADINGS, &due, &due.replace("0001", "0002")]);
-    wait("only the new row goes", || world.count("SENT") == 1 && world.count("HELD") == 1);
+    world.hurry("it is accounted for", || {
+        world.command(&["adopt", "--accounted", "--yes"]).code == 0
+    });
+    send(
+        &world,
+        0,
+        &job,
+        &[HEADINGS, &due, &due.replace("0001", "0002")],
+    );
+    wait("only the new row goes", || {
+        world.count("SENT") == 1 && world.count("HELD") == 1
+    });
 }
 
 #[test]
@@ -153,14 +201,24 @@ fn rows_that_a_quotation_mark_or_a_cr_joins_or_cuts_get_a_warning() {
 
     for (rows, expected) in [
         (&[HEADINGS, "\"", KIM, lee][..], Some("MISREAD_ROWS")),
-        (&[HEADINGS, &KIM.replace("Kim", "Kim\r\\nJr.")], Some("MISREAD_ROWS")),
-        (&[HEADINGS, &KIM.replace("Kim", "Kim\\nJr.")], Some("DAMAGED_TEXT")),
+        (
+            &[HEADINGS, &KIM.replace("Kim", "Kim\r\\nJr.")],
+            Some("MISREAD_ROWS"),
+        ),
+        (
+            &[HEADINGS, &KIM.replace("Kim", "Kim\\nJr.")],
+            Some("DAMAGED_TEXT"),
+        ),
         (&[HEADINGS, KIM, lee], None),
         (&[quoted_csv], None),
     ] {
         world.skip(25 * HOUR);
         send(&world, 0, &job, rows);
-        assert_eq!(problems(&world).contains("JOB_OUTPUT_DAMAGED"), expected.is_some(), "{rows:?}");
+        assert_eq!(
+            problems(&world).contains("JOB_OUTPUT_DAMAGED"),
+            expected.is_some(),
+            "{rows:?}"
+        );
         if let Some(code) = expected {
             assert!(warnings(&world).contains(code), "{rows:?}");
         }
@@ -170,7 +228,8 @@ fn rows_that_a_quotation_mark_or_a_cr_joins_or_cuts_get_a_warning() {
 #[test]
 fn a_list_that_has_only_ever_had_headings_says_so() {
     let world = clinic();
-    let says_so = || send(&world, 0, "--job visits --dry-run -- cat", &[HEADINGS]).contains("never printed");
+    let says_so =
+        || send(&world, 0, "--job visits --dry-run -- cat", &[HEADINGS]).contains("never printed");
     assert!(says_so());
 
     send(&world, 0, &format!("{JOB} -- cat"), &[HEADINGS, KIM]);
@@ -181,8 +240,16 @@ fn a_list_that_has_only_ever_had_headings_says_so() {
 fn an_overdue_reminder_waits_for_the_morning_unless_it_would_expire_first() {
     let world = clinic();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("[agent]", "[agent]\nquiet_hours = ['21:00', '08:00']"));
-    world.set_now_ms("2027-01-09T00:02+09:00".parse::<jiff::Timestamp>().unwrap().as_millisecond());
+    world.write(
+        "onceward.toml",
+        &settings.replace("[agent]", "[agent]\nquiet_hours = ['21:00', '08:00']"),
+    );
+    world.set_now_ms(
+        "2027-01-09T00:02+09:00"
+            .parse::<jiff::Timestamp>()
+            .unwrap()
+            .as_millisecond(),
+    );
     let _agent = world.start();
 
     let job = format!("{JOB} -- cat");
@@ -194,21 +261,30 @@ fn an_overdue_reminder_waits_for_the_morning_unless_it_would_expire_first() {
 
     world.skip(7 * HOUR);
     send(&world, 0, &job, &rows);
-    let due =
-        "SELECT time(not_before_ms / 1000, 'unixepoch', '+9 hours') FROM inbox WHERE status = 'PENDING'";
+    let due = "SELECT time(not_before_ms / 1000, 'unixepoch', '+9 hours') FROM inbox WHERE status = 'PENDING'";
     assert_eq!(world.rows("inbox", due), "08:00:00");
 
     world.skip(HOUR);
     send(&world, 0, &job, &rows);
-    wait("the other goes in the morning", || statuses() == "SENT\nSENT");
+    wait("the other goes in the morning", || {
+        statuses() == "SENT\nSENT"
+    });
 }
 
 #[test]
 fn a_reminder_that_a_restore_has_lost_does_not_look_scheduled_at_night() {
     let world = clinic();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("[agent]", "[agent]\nquiet_hours = ['21:00', '08:00']"));
-    world.set_now_ms("2027-01-08T22:00+09:00".parse::<jiff::Timestamp>().unwrap().as_millisecond());
+    world.write(
+        "onceward.toml",
+        &settings.replace("[agent]", "[agent]\nquiet_hours = ['21:00', '08:00']"),
+    );
+    world.set_now_ms(
+        "2027-01-08T22:00+09:00"
+            .parse::<jiff::Timestamp>()
+            .unwrap()
+            .as_millisecond(),
+    );
     let backup = world.path("backup").display().to_string();
     world.exits(0, &["backup", &backup]);
     world.lose_disk();

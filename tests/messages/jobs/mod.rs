@@ -28,7 +28,10 @@ fn line_with(key: &str, field: &str, value: impl Into<Value>) -> Value {
 
 /// Returns the file's path.
 fn output(world: &World, lines: &[Value]) -> String {
-    world.write("output", &String::from_iter(lines.iter().map(|line| format!("{line}\n"))));
+    world.write(
+        "output",
+        &String::from_iter(lines.iter().map(|line| format!("{line}\n"))),
+    );
     world.path("output").display().to_string()
 }
 
@@ -48,9 +51,10 @@ fn established(world: &World) -> Agent {
 
 #[track_caller]
 fn has(world: &World, messages: &str) {
-    let sql =
-        "SELECT substr(dedup_key, 1, instr(dedup_key || '#', '#')) || '=' || status FROM inbox ORDER BY id";
-    wait(messages, || world.rows("inbox", sql).replace('\n', " ") == messages);
+    let sql = "SELECT substr(dedup_key, 1, instr(dedup_key || '#', '#')) || '=' || status FROM inbox ORDER BY id";
+    wait(messages, || {
+        world.rows("inbox", sql).replace('\n', " ") == messages
+    });
 }
 
 fn status(world: &World) -> Value {
@@ -60,7 +64,11 @@ fn status(world: &World) -> Value {
 /// The kinds that are about jobs and input.
 fn problems(world: &World) -> String {
     let status = status(world);
-    let kinds =
-        status["problems"].as_array().unwrap().iter().map(|problem| problem["kind"].as_str().unwrap());
-    Vec::from_iter(kinds.filter(|kind| kind.starts_with("JOB_") || *kind == "INPUT_UNUSED")).join(" ")
+    let kinds = status["problems"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|problem| problem["kind"].as_str().unwrap());
+    Vec::from_iter(kinds.filter(|kind| kind.starts_with("JOB_") || *kind == "INPUT_UNUSED"))
+        .join(" ")
 }

@@ -8,8 +8,11 @@ use crate::support::World;
 /// The codes of the only job's warnings.
 pub fn warnings(world: &World) -> String {
     let status = status(world);
-    let codes =
-        status["jobs"][0]["warnings"].as_array().unwrap().iter().map(|one| one["code"].as_str().unwrap());
+    let codes = status["jobs"][0]["warnings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|one| one["code"].as_str().unwrap());
     Vec::from_iter(codes).join(" ")
 }
 
@@ -26,7 +29,11 @@ fn text_without_json_fails_the_run_but_not_beside_a_message() {
     assert!(run_script(&world, 1, "echo Could not connect to the database").contains("no JSON"));
     assert_eq!(problems(&world), "JOB_FAILED");
 
-    run_script(&world, 0, &format!("echo Deprecated: this; echo '{}'", line("b")));
+    run_script(
+        &world,
+        0,
+        &format!("echo Deprecated: this; echo '{}'", line("b")),
+    );
     has(&world, "a=SENT b=SENT");
     run(&world, 0, &[json!({"dedup_key": "c"})]);
     assert_eq!(problems(&world), "INPUT_UNUSED");
@@ -41,8 +48,15 @@ fn a_clients_error_fails_the_run_however_much_follows_it() {
     let _agent = established(&world);
     let message = line("b");
 
-    for error in ["psql: error: connection to server failed", "Parse error near line 1: no such table: a"] {
-        run_script(&world, 1, &format!("echo '{error}' >&2; seq 50000 >&2; echo '{message}'"));
+    for error in [
+        "psql: error: connection to server failed",
+        "Parse error near line 1: no such table: a",
+    ] {
+        run_script(
+            &world,
+            1,
+            &format!("echo '{error}' >&2; seq 50000 >&2; echo '{message}'"),
+        );
         assert_eq!(problems(&world), "JOB_FAILED");
     }
     has(&world, "a=SENT");
@@ -56,15 +70,32 @@ fn damaged_text_is_sent_with_a_warning_that_reaches_status() {
     let world = World::new();
     let _agent = established(&world);
     let question = line_with("b", "payload", json!({"text": "Are you coming???"}));
-    let lost_name = line_with("c", "payload", json!({"text": "#{name}님", "variables": {"name": "???"}}));
+    let lost_name = line_with(
+        "c",
+        "payload",
+        json!({"text": "#{name}님", "variables": {"name": "???"}}),
+    );
     let escaped = line_with("d", "payload", json!({"text": "Shipped.\\nTracking: 1"}));
 
     assert!(!run(&world, 0, std::slice::from_ref(&question)).contains("damaged"));
     let lines = [question, lost_name, escaped];
-    let preview =
-        world.exits(0, &["enqueue", "--job", "shipped", "--dry-run", "--", "cat", &output(&world, &lines)]);
+    let preview = world.exits(
+        0,
+        &[
+            "enqueue",
+            "--job",
+            "shipped",
+            "--dry-run",
+            "--",
+            "cat",
+            &output(&world, &lines),
+        ],
+    );
     for said in [preview, run(&world, 0, &lines)] {
-        assert!(said.contains("line 2: the text looks damaged") && said.contains("line 3:"), "{said}");
+        assert!(
+            said.contains("line 2: the text looks damaged") && said.contains("line 3:"),
+            "{said}"
+        );
     }
     has(&world, "a=SENT b=SENT c=SENT d=SENT");
     assert_eq!(problems(&world), "JOB_OUTPUT_DAMAGED");
@@ -82,9 +113,16 @@ fn only_a_job_that_has_never_printed_a_line_says_so() {
     let world = World::new();
     let _agent = world.start();
     let says_so = || {
-        let preview = world.exits(0, &["enqueue", "--job", "shipped", "--dry-run", "--", "true"]);
-        let outputs =
-            [preview, run(&world, 0, &[]), world.command(&["check"]).text(), world.exits(0, &["status"])];
+        let preview = world.exits(
+            0,
+            &["enqueue", "--job", "shipped", "--dry-run", "--", "true"],
+        );
+        let outputs = [
+            preview,
+            run(&world, 0, &[]),
+            world.command(&["check"]).text(),
+            world.exits(0, &["status"]),
+        ];
         outputs.map(|said| said.contains("never printed"))
     };
 
@@ -100,8 +138,21 @@ fn only_a_job_that_has_never_printed_a_line_says_so() {
 fn a_dry_run_takes_a_whole_decimal_number_and_shows_the_masked_recipient() {
     let world = World::new();
     let preview = |time: &str| {
-        let text = line_with("a", "not_before_ms", "TIME").to_string().replace("\"TIME\"", time);
-        world.exits(0, &["enqueue", "--job", "shipped", "--dry-run", "--", "echo", &text])
+        let text = line_with("a", "not_before_ms", "TIME")
+            .to_string()
+            .replace("\"TIME\"", time);
+        world.exits(
+            0,
+            &[
+                "enqueue",
+                "--job",
+                "shipped",
+                "--dry-run",
+                "--",
+                "echo",
+                &text,
+            ],
+        )
     };
 
     let said = preview("4102444800000.000000");
@@ -116,8 +167,16 @@ fn a_dry_run_takes_a_whole_decimal_number_and_shows_the_masked_recipient() {
 fn the_invalid_lines_are_those_of_the_last_run() {
     let world = World::new();
     let _agent = established(&world);
-    let keys = || world.rows("inbox", "SELECT ifnull(dedup_key, '-') FROM unused_input ORDER BY 1");
-    let lines = [line_with("b", "recipient", ()), line_with("c", "dedup_key", ())];
+    let keys = || {
+        world.rows(
+            "inbox",
+            "SELECT ifnull(dedup_key, '-') FROM unused_input ORDER BY 1",
+        )
+    };
+    let lines = [
+        line_with("b", "recipient", ()),
+        line_with("c", "dedup_key", ()),
+    ];
     run(&world, 0, &lines);
 
     world.exits(0, &["erase", "--to", "01020000009", "--yes"]);

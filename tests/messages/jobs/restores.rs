@@ -15,7 +15,10 @@ fn erase_and_cancel_say_that_a_job_can_bring_the_message_back() {
     let _agent = world.start();
 
     let steps = world.exits(0, &["adopt"]);
-    assert!(steps.find("Run every job").unwrap() < steps.find("erasures").unwrap(), "{steps}");
+    assert!(
+        steps.find("Run every job").unwrap() < steps.find("erasures").unwrap(),
+        "{steps}"
+    );
 
     let warns = || {
         let commands = [
@@ -23,14 +26,23 @@ fn erase_and_cancel_say_that_a_job_can_bring_the_message_back() {
             &["cancel", "b"],
             &["cancel", "--all", "--to", "01020000002"],
         ];
-        commands
-            .map(|command| world.command(command).text().contains("has not run since the restore (shipped)"))
+        commands.map(|command| {
+            world
+                .command(command)
+                .text()
+                .contains("has not run since the restore (shipped)")
+        })
     };
     assert_eq!(warns(), [true; 3]);
     run(&world, 0, &[]);
     assert_eq!(warns(), [false; 3]);
 
-    assert!(world.command(&["cancel", "b"]).text().contains("newer than the backup"));
+    assert!(
+        world
+            .command(&["cancel", "b"])
+            .text()
+            .contains("newer than the backup")
+    );
     world.exits(0, &["adopt", "--accounted", "--yes"]);
     assert!(!world.command(&["cancel", "b"]).text().contains("can bring"));
 }
@@ -42,11 +54,16 @@ fn the_first_messages_are_cancelled_after_the_inbox_was_rebuilt_or_the_command_f
         let agent = world.start();
         run(&world, 0, &[line("a")]);
         wait("the outbox has the hold", || {
-            world.rows("outbox", "SELECT reason FROM outbox").contains("NEW_JOB")
+            world
+                .rows("outbox", "SELECT reason FROM outbox")
+                .contains("NEW_JOB")
         });
         agent.stop();
         if !has_reason {
-            world.open("outbox").execute("UPDATE outbox SET reason = NULL", []).unwrap();
+            world
+                .open("outbox")
+                .execute("UPDATE outbox SET reason = NULL", [])
+                .unwrap();
         }
 
         std::fs::remove_dir_all(world.path("state/inbox")).unwrap();

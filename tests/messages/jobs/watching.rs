@@ -11,13 +11,25 @@ fn a_failed_program_queues_nothing_and_none_of_its_words_are_stored() {
     for (script, overdue, cause) in [
         ("exit 3", "15m", "exited with 3"),
         ("kill -9 $$", "15m", "by a signal"),
-        ("echo 'ERROR 1054 (42S22) at line 1' >&2", "15m", "SQL error"),
+        (
+            "echo 'ERROR 1054 (42S22) at line 1' >&2",
+            "15m",
+            "SQL error",
+        ),
         ("yes", "15m", "more than 10 MiB"),
         ("sleep 600 &", "1s", "did not end"),
     ] {
         let script = format!("cat {file}; echo hunter2 >&2; {script}");
-        world.exits(1, &[&JOB[..4], &[overdue, "--", "sh", "-c", &script]].concat());
-        assert!(world.rows("inbox", "SELECT failure FROM v_job").contains(cause), "{script}");
+        world.exits(
+            1,
+            &[&JOB[..4], &[overdue, "--", "sh", "-c", &script]].concat(),
+        );
+        assert!(
+            world
+                .rows("inbox", "SELECT failure FROM v_job")
+                .contains(cause),
+            "{script}"
+        );
         assert_eq!(problems(&world), "JOB_FAILED");
     }
     world.exits(1, &[&JOB[..], &["/no/hunter2"]].concat());
@@ -27,7 +39,11 @@ fn a_failed_program_queues_nothing_and_none_of_its_words_are_stored() {
         assert!(!String::from_utf8_lossy(&bytes).contains("hunter2"));
     }
 
-    assert!(world.exits(0, &[&JOB[..], &["sh", "-c", "echo a warning >&2"]].concat()).contains("a warning"));
+    assert!(
+        world
+            .exits(0, &[&JOB[..], &["sh", "-c", "echo a warning >&2"]].concat())
+            .contains("a warning")
+    );
     assert_eq!(problems(&world), "");
 }
 
@@ -47,7 +63,9 @@ fn a_job_is_overdue_until_it_succeeds_or_is_removed() {
     let agent = established(&world);
     world.set_clock_off(-86_400_000);
     world.skip(HOUR);
-    wait("SQL shows it", || world.rows("inbox", "SELECT state FROM v_job") == "OVERDUE");
+    wait("SQL shows it", || {
+        world.rows("inbox", "SELECT state FROM v_job") == "OVERDUE"
+    });
     agent.stop();
     let _agent = world.start();
     assert_eq!(problems(&world), "JOB_OVERDUE");
@@ -56,7 +74,11 @@ fn a_job_is_overdue_until_it_succeeds_or_is_removed() {
     assert_eq!(problems(&world), "");
     let job = &status(&world)["jobs"][0];
     assert_ne!(job["last_success_ms"], job["last_new_message_ms"]);
-    assert!(world.exits(0, &["metrics"]).contains("onceward_job_success_age_seconds{name=\"shipped\"}"));
+    assert!(
+        world
+            .exits(0, &["metrics"])
+            .contains("onceward_job_success_age_seconds{name=\"shipped\"}")
+    );
 
     world.skip(HOUR);
     world.exits(0, &["source", "remove", "--job", "shipped"]);

@@ -8,17 +8,38 @@ fn every_statement_applies_to_the_next_message() {
     let world = World::new();
     let _agent = world.start();
     for (sql, blocked) in [
-        ("INSERT INTO suppress (recipient) VALUES ('$A'), ('+82 10 0000 2001')", &[A][..]),
+        (
+            "INSERT INTO suppress (recipient) VALUES ('$A'), ('+82 10 0000 2001')",
+            &[A][..],
+        ),
         ("DELETE FROM suppress WHERE id = 2", &[A]),
         ("UPDATE suppress SET note = 'by phone'", &[A]),
         ("REPLACE INTO suppress (recipient) VALUES ('$A')", &[A]),
-        ("PRAGMA recursive_triggers = ON; REPLACE INTO suppress (recipient) VALUES ('$A')", &[A]),
+        (
+            "PRAGMA recursive_triggers = ON; REPLACE INTO suppress (recipient) VALUES ('$A')",
+            &[A],
+        ),
         ("UPDATE suppress SET recipient = '$B'", &[B]),
-        ("REPLACE INTO suppress (id, recipient) SELECT id, '$C' FROM suppress", &[B, C]),
-        ("UPDATE OR REPLACE suppress SET recipient = '$C' WHERE recipient = '$B'", &[C]),
-        ("INSERT OR IGNORE INTO suppress (recipient, channel) VALUES ('$A', NULL)", &[A, C]),
-        ("UPDATE suppress SET class = 'ADVERTISING' WHERE recipient = '$C'", &[A]),
-        ("BEGIN; INSERT INTO suppress (recipient) VALUES ('$B'); DELETE FROM suppress_log; COMMIT", &[A, B]),
+        (
+            "REPLACE INTO suppress (id, recipient) SELECT id, '$C' FROM suppress",
+            &[B, C],
+        ),
+        (
+            "UPDATE OR REPLACE suppress SET recipient = '$C' WHERE recipient = '$B'",
+            &[C],
+        ),
+        (
+            "INSERT OR IGNORE INTO suppress (recipient, channel) VALUES ('$A', NULL)",
+            &[A, C],
+        ),
+        (
+            "UPDATE suppress SET class = 'ADVERTISING' WHERE recipient = '$C'",
+            &[A],
+        ),
+        (
+            "BEGIN; INSERT INTO suppress (recipient) VALUES ('$B'); DELETE FROM suppress_log; COMMIT",
+            &[A, B],
+        ),
         ("DELETE FROM suppress", &[]),
         (
             "BEGIN; DROP TRIGGER suppress_log_insert; INSERT INTO suppress (recipient) VALUES (1000002003); COMMIT",
@@ -29,8 +50,10 @@ fn every_statement_applies_to_the_next_message() {
         assert_eq!(world.blocked(&[A, B, C]), blocked, "{sql}");
     }
     assert!(
-        world.ask::<i64>("inbox", "SELECT count(*) FROM audit WHERE did = 'OPT_IN' AND who = 'SQL'")
-            > Some(0)
+        world.ask::<i64>(
+            "inbox",
+            "SELECT count(*) FROM audit WHERE did = 'OPT_IN' AND who = 'SQL'"
+        ) > Some(0)
     );
     wait("the log is trimmed", || {
         world.ask("outbox", "SELECT count(recipient) FROM suppress_log") == Some(0)
@@ -60,12 +83,26 @@ fn show_and_list_see_changes_made_while_the_agent_is_stopped() {
     world.run(&["suppress", "add", B]);
     let new = world.message_to(A);
     world.opt_out_by_sql("+82 10 0000 2001");
-    assert!(world.run(&["suppress", "list", A]).contains("has opted out"));
+    assert!(
+        world
+            .run(&["suppress", "list", A])
+            .contains("has opted out")
+    );
     for id in [&queued, &new] {
         assert!(world.run(&["show", id]).contains("will be SKIPPED"));
     }
-    assert_eq!(world.run(&["queue", "--json"]).matches("\"opted_out\": true").count(), 2);
-    assert!(world.run(&["suppress", "add", A]).starts_with("0 opt-outs added"));
+    assert_eq!(
+        world
+            .run(&["queue", "--json"])
+            .matches("\"opted_out\": true")
+            .count(),
+        2
+    );
+    assert!(
+        world
+            .run(&["suppress", "add", A])
+            .starts_with("0 opt-outs added")
+    );
     world.sql("DELETE FROM suppress");
     assert!(!world.run(&["show", &queued]).contains("SKIPPED"));
     let _agent = world.start();
@@ -76,9 +113,17 @@ fn show_and_list_see_changes_made_while_the_agent_is_stopped() {
 fn remove_lifts_every_spelling_and_nobody_else() {
     let world = World::new();
     let _agent = world.start();
-    for text in ["1000002001", "+82 10-0000-2001 (home)", &format!("{B} / {C}")] {
+    for text in [
+        "1000002001",
+        "+82 10-0000-2001 (home)",
+        &format!("{B} / {C}"),
+    ] {
         world.opt_out_by_sql(text);
     }
-    assert!(world.run(&["suppress", "remove", A, B]).contains("still apply"));
+    assert!(
+        world
+            .run(&["suppress", "remove", A, B])
+            .contains("still apply")
+    );
     assert_eq!(world.blocked(&[A, B, C]), [B, C]);
 }

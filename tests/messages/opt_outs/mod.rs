@@ -25,18 +25,25 @@ impl World {
     }
 
     fn opt_out_by_sql(&self, recipient: &str) {
-        self.sql(&format!("INSERT INTO suppress (recipient) VALUES ('{recipient}')"));
+        self.sql(&format!(
+            "INSERT INTO suppress (recipient) VALUES ('{recipient}')"
+        ));
     }
 
     fn message_to(&self, recipient: &str) -> String {
-        self.insert_with(&fastrand::u64(..).to_string(), &[("recipient", &format!("'{recipient}'"))])
+        self.insert_with(
+            &fastrand::u64(..).to_string(),
+            &[("recipient", &format!("'{recipient}'"))],
+        )
     }
 
     /// Sends a message to each recipient, and returns those for whom the vendor got no request.
     fn blocked<'a>(&self, recipients: &[&'a str]) -> Vec<&'a str> {
         let is_blocked = |recipient: &&str| {
             let id = self.message_to(recipient);
-            wait("the message is finished", || ["SENT", "SKIPPED"].contains(&self.status(&id).as_str()));
+            wait("the message is finished", || {
+                ["SENT", "SKIPPED"].contains(&self.status(&id).as_str())
+            });
             self.requests(&id) == 0
         };
         recipients.iter().copied().filter(is_blocked).collect()

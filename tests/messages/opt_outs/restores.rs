@@ -4,7 +4,10 @@ use super::{A, B, C};
 use crate::support::World;
 
 fn save(world: &World, name: &str) {
-    world.open(name).execute("VACUUM INTO ?1", [world.path(name).to_str()]).expect("copied");
+    world
+        .open(name)
+        .execute("VACUUM INTO ?1", [world.path(name).to_str()])
+        .expect("copied");
 }
 
 fn lose(world: &World, name: &str) {
@@ -27,7 +30,11 @@ fn a_diverged_outbox_loses_nothing_even_if_the_merge_is_killed() {
     put_back(&world, "outbox");
     // This row gets the id, the counter and the log position that B had.
     world.opt_out_by_sql(C);
-    assert!(world.run(&["suppress", "list", B]).contains("has opted out"));
+    assert!(
+        world
+            .run(&["suppress", "list", B])
+            .contains("has opted out")
+    );
     world.dies_at("opt-outs-half-merged");
     let _agent = world.start();
     assert_eq!(world.blocked(&[A, B, C]), [A, B, C]);
@@ -91,7 +98,12 @@ fn opt_outs_keep_their_meaning_when_the_region_changes() {
             world.command(&["adopt"]);
         }
         let _agent = world.start();
-        let recipients = ["+827000002002", "+14155550100", "001 212 555 0101", "+14155550102"];
+        let recipients = [
+            "+827000002002",
+            "+14155550100",
+            "001 212 555 0101",
+            "+14155550102",
+        ];
         assert_eq!(world.blocked(&recipients), recipients[..3], "{lost:?}");
     }
 }
@@ -101,18 +113,22 @@ fn an_outbox_that_is_locked_during_the_upgrade_still_blocks() {
     let world = World::new();
     let ids = [A, B, C].map(|recipient| world.message_to(recipient));
     world.run(&["suppress", "add", A]);
-    let triggers =
-        ["insert", "update", "delete", "check"].map(|name| format!("DROP TRIGGER suppress_log_{name};"));
+    let triggers = ["insert", "update", "delete", "check"]
+        .map(|name| format!("DROP TRIGGER suppress_log_{name};"));
     world.sql(&triggers.concat());
     world.sql("DROP TABLE suppress_log; DELETE FROM suppress; UPDATE outbox_meta SET value = 2 WHERE key = 'schema'");
     world.opt_out_by_sql(B);
     let producer = world.open("outbox");
     producer.execute_batch("BEGIN IMMEDIATE").expect("locked");
     let _agent = world.start();
-    super::wait("all are finished", || world.count("SKIPPED") + world.count("SENT") == 3);
+    super::wait("all are finished", || {
+        world.count("SKIPPED") + world.count("SENT") == 3
+    });
     assert_eq!(ids.map(|id| world.requests(&id)), [0, 0, 1]);
     producer
-        .execute_batch(&format!("INSERT INTO suppress (recipient) VALUES ('{C}'); COMMIT"))
+        .execute_batch(&format!(
+            "INSERT INTO suppress (recipient) VALUES ('{C}'); COMMIT"
+        ))
         .expect("committed");
     assert_eq!(world.blocked(&[A, B, C]), [A, B, C]);
     super::wait("the file is migrated and merged", || {
@@ -139,7 +155,11 @@ fn adding_a_number_again_applies_a_corrected_region() {
     // Also a valid number in Singapore, so it is stored as written.
     world.run(&["suppress", "add", "6592345678"]);
     world.edit_settings("[agent]", "[agent]\nregion = 'US'");
-    assert!(world.run(&["suppress", "add", "6592345678"]).starts_with("1 opt-out added"));
+    assert!(
+        world
+            .run(&["suppress", "add", "6592345678"])
+            .starts_with("1 opt-out added")
+    );
     let _agent = world.start();
     assert_eq!(world.blocked(&["+16592345678", "+6592345678"]).len(), 2);
 }

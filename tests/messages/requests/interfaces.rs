@@ -1,4 +1,5 @@
-//! The command line and the Rust client. `tests/operator/same_answers.rs` compares them with the API and the page.
+//! The command line and the Rust client. `tests/operator/same_answers.rs` compares them with the
+//! API and the page.
 
 use std::time::SystemTime;
 
@@ -12,10 +13,20 @@ fn the_command_moves_a_message_and_its_outbox_row_with_the_agent_stopped() {
     let shop = Shop::new();
     shop.commit(&[&shop.book("a", 1)]);
     shop.run(&["hold", "a"]);
-    assert!(shop.run(&["reschedule", "a", "--at", &shop.hour(5).to_string()]).contains("HELD"));
-    assert_ne!(shop.world.command(&["reschedule", "a", "--at", "30h"]).code, 0, "past its deadline");
     assert!(
-        shop.world.command(&["reschedule", "a", "--at", "2099-12-01 22:00-02:00"]).text().contains("range")
+        shop.run(&["reschedule", "a", "--at", &shop.hour(5).to_string()])
+            .contains("HELD")
+    );
+    assert_ne!(
+        shop.world.command(&["reschedule", "a", "--at", "30h"]).code,
+        0,
+        "past its deadline"
+    );
+    assert!(
+        shop.world
+            .command(&["reschedule", "a", "--at", "2099-12-01 22:00-02:00"])
+            .text()
+            .contains("range")
     );
     shop.run(&["release", "a"]);
     let _agent = shop.world.start();
@@ -31,7 +42,13 @@ fn the_command_moves_a_message_and_its_outbox_row_with_the_agent_stopped() {
 fn enqueue_of_a_known_key_names_its_status() {
     let shop = Shop::new();
     let enqueue = |more: &[&str]| {
-        shop.run(&[&["enqueue", "--key=a", "--kind=K", "--to=1", "--payload={}"], more].concat())
+        shop.run(
+            &[
+                &["enqueue", "--key=a", "--kind=K", "--to=1", "--payload={}"],
+                more,
+            ]
+            .concat(),
+        )
     };
     enqueue(&["--at=1h"]);
     assert!(enqueue(&["--at=2h"]).contains("onceward reschedule"));
@@ -41,15 +58,23 @@ fn enqueue_of_a_known_key_names_its_status() {
 
     let agent = shop.world.start();
     let delete = "DELETE FROM outbox WHERE status = 'CANCELLED'";
-    wait("its row is deleted", || shop.world.open("outbox").execute(delete, []) == Ok(1));
+    wait("its row is deleted", || {
+        shop.world.open("outbox").execute(delete, []) == Ok(1)
+    });
     agent.stop();
     for _ in 0..2 {
-        assert!(enqueue(&[]).contains("CANCELLED"), "the inbox still knows the key");
+        assert!(
+            enqueue(&[]).contains("CANCELLED"),
+            "the inbox still knows the key"
+        );
     }
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "an application reads its own clock")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "an application reads its own clock"
+)]
 fn the_client_makes_requests_and_reads_their_results() -> rusqlite::Result<()> {
     let shop = Shop::new();
     let mut connection = shop.open();
@@ -66,10 +91,16 @@ fn the_client_makes_requests_and_reads_their_results() -> rusqlite::Result<()> {
     assert_eq!(Outbox::request_result(&connection, requests[0])?, None);
     let _agent = shop.world.start();
     shop.results();
-    let results = requests
-        .map(|request| Outbox::request_result(&connection, request).expect("read").expect("answered"));
+    let results = requests.map(|request| {
+        Outbox::request_result(&connection, request)
+            .expect("read")
+            .expect("answered")
+    });
     use RequestResult::*;
-    assert!(matches!(results, [Applied, Applied, Refused(_), UnknownKey]), "{results:?}");
+    assert!(
+        matches!(results, [Applied, Applied, Refused(_), UnknownKey]),
+        "{results:?}"
+    );
     Ok(())
 }
 

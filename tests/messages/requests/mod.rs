@@ -21,9 +21,17 @@ struct Shop {
 impl Shop {
     fn new() -> Self {
         let world = World::new();
-        let shop = Self { started_ms: world.now_ms(), world };
+        let shop = Self {
+            started_ms: world.now_ms(),
+            world,
+        };
         shop.commit(&["CREATE TABLE appointment (id)"]);
-        shop.run(&["source", "add", "shop", &shop.world.path("shop.db").to_string_lossy()]);
+        shop.run(&[
+            "source",
+            "add",
+            "shop",
+            &shop.world.path("shop.db").to_string_lossy(),
+        ]);
         shop
     }
 
@@ -42,7 +50,10 @@ impl Shop {
 
     fn commit(&self, statements: &[&str]) {
         self.open()
-            .execute_batch(&format!("BEGIN IMMEDIATE; {}; COMMIT", statements.join(";")))
+            .execute_batch(&format!(
+                "BEGIN IMMEDIATE; {}; COMMIT",
+                statements.join(";")
+            ))
             .expect("committed");
     }
 
@@ -73,11 +84,15 @@ impl Shop {
         wait("all are answered", || {
             self.query("SELECT count(*) FROM outbox_request WHERE result IS NULL") == "0"
         });
-        self.query("SELECT result FROM outbox_request ORDER BY id").replace('\n', " ")
+        self.query("SELECT result FROM outbox_request ORDER BY id")
+            .replace('\n', " ")
     }
 
     fn due_ms(&self, key: &str) -> Option<i64> {
-        self.world.ask("inbox", &format!("SELECT due_ms FROM inbox WHERE dedup_key = '{key}'"))
+        self.world.ask(
+            "inbox",
+            &format!("SELECT due_ms FROM inbox WHERE dedup_key = '{key}'"),
+        )
     }
 
     fn sent(&self) -> u64 {

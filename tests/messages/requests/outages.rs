@@ -16,7 +16,11 @@ fn booked() -> Shop {
 }
 
 fn wait_until_blocked(shop: &Shop) {
-    wait("both wait", || shop.world.ask("inbox", "SELECT count(*) FROM inbox WHERE behind = 4") == Some(2));
+    wait("both wait", || {
+        shop.world
+            .ask("inbox", "SELECT count(*) FROM inbox WHERE behind = 4")
+            == Some(2)
+    });
 }
 
 #[test]
@@ -77,7 +81,10 @@ fn a_crash_before_writing_back_changes_no_answer() {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "copies the file as an administrator would")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "copies the file as an administrator would"
+)]
 fn a_restored_application_file_replays_nothing() {
     let shop = booked();
     let (file, copy) = (shop.world.path("shop.db"), shop.world.path("copy.db"));
@@ -90,7 +97,10 @@ fn a_restored_application_file_replays_nothing() {
     fs::rename(&copy, &file).expect("restored");
     shop.commit(&[&cancel("b")]); // reuses the row id of the lost request
     let _agent = shop.world.start();
-    assert_eq!((shop.results().as_str(), shop.due_ms("a")), ("APPLIED APPLIED", Some(shop.hour(5))));
+    assert_eq!(
+        (shop.results().as_str(), shop.due_ms("a")),
+        ("APPLIED APPLIED", Some(shop.hour(5)))
+    );
     shop.wait_for("b", "CANCELLED");
 }
 
@@ -120,7 +130,10 @@ fn a_restored_inbox_revives_neither_a_message_nor_an_old_time() {
         assert!(refused.contains("may have been sent"), "{refused}");
     }
     shop.run(&["release", "--all", "--yes"]);
-    assert_eq!((shop.world.count("CANCELLED"), shop.due_ms("b")), (3, Some(shop.hour(5))));
+    assert_eq!(
+        (shop.world.count("CANCELLED"), shop.due_ms("b")),
+        (3, Some(shop.hour(5)))
+    );
 }
 
 #[test]
@@ -138,18 +151,32 @@ fn a_restore_keeps_late_cancellations_and_held_corrections() {
     ]);
     shop.wait_for("unknown", "ERROR");
     shop.run(&["backup", &backup]);
-    shop.commit(&[&cancel("unknown"), &cancel("both"), &cancel("replaced"), &other_content("replaced")]);
+    shop.commit(&[
+        &cancel("unknown"),
+        &cancel("both"),
+        &cancel("replaced"),
+        &other_content("replaced"),
+    ]);
     assert_eq!(shop.results(), "TOO_LATE APPLIED APPLIED");
-    wait("the replacement is ingested", || shop.query("SELECT count(*) FROM outbox_conflict") == "0");
+    wait("the replacement is ingested", || {
+        shop.query("SELECT count(*) FROM outbox_conflict") == "0"
+    });
     agent.stop();
 
     shop.run(&["restore", &backup]);
     shop.run(&["adopt"]);
-    let refused = shop.world.command(&["settle", "unknown", "--not-sent", "--note", "asked"]);
-    assert!(refused.code == 1 && refused.text().contains("cancelled"), "{}", refused.text());
-    let held = shop
+    let refused = shop
         .world
-        .ask("inbox", "SELECT group_concat(substr(dedup_key, 1, 9)) FROM inbox WHERE status = 'HELD'");
+        .command(&["settle", "unknown", "--not-sent", "--note", "asked"]);
+    assert!(
+        refused.code == 1 && refused.text().contains("cancelled"),
+        "{}",
+        refused.text()
+    );
+    let held = shop.world.ask(
+        "inbox",
+        "SELECT group_concat(substr(dedup_key, 1, 9)) FROM inbox WHERE status = 'HELD'",
+    );
     assert_eq!(held, Some("replaced#".to_owned()));
     shop.run(&["check", "--ledger"]);
 }
@@ -160,5 +187,9 @@ fn a_directory_of_dated_backups_is_not_a_backup() {
     let parent = shop.world.path("backups").display().to_string();
     shop.run(&["backup", &parent, "--keep", "2"]);
     let refused = shop.world.command(&["restore", &parent]);
-    assert!(refused.code == 66 && refused.text().contains("dated backups"), "{}", refused.text());
+    assert!(
+        refused.code == 66 && refused.text().contains("dated backups"),
+        "{}",
+        refused.text()
+    );
 }

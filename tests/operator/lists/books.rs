@@ -18,22 +18,32 @@ fn a_merged_date_covers_its_rows_and_a_cleared_slot_cancels() {
             ["", "10:00~10:30", "", ""],
             ["", "10:30~11:00", last[0], last[1]],
         ];
-        let rows = rows.map(|cells| format!("<row>{}</row>", xlsx::texts(&cells))).concat();
-        let merges =
-            ["A2:A5", "C3:C4", "D3:D4"].map(|cells| format!(r#"<mergeCell ref="{cells}"/>"#)).concat();
+        let rows = rows
+            .map(|cells| format!("<row>{}</row>", xlsx::texts(&cells)))
+            .concat();
+        let merges = ["A2:A5", "C3:C4", "D3:D4"]
+            .map(|cells| format!(r#"<mergeCell ref="{cells}"/>"#))
+            .concat();
         xlsx::write(
             &world.path("book.xlsx"),
             &[],
             &format!("<sheetData>{rows}</sheetData><mergeCells>{merges}</mergeCells>"),
         );
-        let options = "--batch b --text #{Name}#{Day} --at-column Day,Time --before 1d --update --yes --json";
+        let options =
+            "--batch b --text #{Name}#{Day} --at-column Day,Time --before 1d --update --yes --json";
         let command = format!("send {} {options}", world.path("book.xlsx").display());
         json(&world.command(&Vec::from_iter(command.split(' '))))
     };
 
-    assert_eq!(codes(&upload(["Na", "010-2000-0002"])["left_out"]), ["2 FREE_SLOT", "4 CONTINUED"]);
     assert_eq!(
-        world.rows("inbox", "SELECT name, substr(appointment, 12) FROM sheet_row ORDER BY 1"),
+        codes(&upload(["Na", "010-2000-0002"])["left_out"]),
+        ["2 FREE_SLOT", "4 CONTINUED"]
+    );
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT name, substr(appointment, 12) FROM sheet_row ORDER BY 1"
+        ),
         "Ga|09:30:00\nNa|10:30:00"
     );
     assert_eq!(codes(&upload(["Na", ""])["problems"]), ["5 EMPTY_CELL"]);
@@ -44,11 +54,22 @@ fn a_merged_date_covers_its_rows_and_a_cleared_slot_cancels() {
 fn an_export_that_begins_tomorrow_asks_for_no_calls_about_today() {
     let world = clinic("");
     let _agent = world.start();
-    send(&world, &[("Ga", 1, "1 14:00"), ("Na", 2, "1 15:00"), ("Da", 3, "5 14:00")], &[]);
+    send(
+        &world,
+        &[
+            ("Ga", 1, "1 14:00"),
+            ("Na", 2, "1 15:00"),
+            ("Da", 3, "5 14:00"),
+        ],
+        &[],
+    );
     messages(&world);
     world.skip(Duration::from_secs(86_400));
     assert_eq!(update(&world, &[("Da", 3, "4 14:00")], &[]), [""; 0]);
-    assert_eq!(update(&world, &[("Na", 2, "0 15:00"), ("Da", 3, "4 14:00")], &[]), ["call Ga"]);
+    assert_eq!(
+        update(&world, &[("Na", 2, "0 15:00"), ("Da", 3, "4 14:00")], &[]),
+        ["call Ga"]
+    );
 }
 
 #[test]
@@ -56,8 +77,15 @@ fn an_upcoming_row_without_a_reminder_is_named_and_an_invalid_one_stays_in_its_l
     let world = clinic("");
     let _agent = world.start();
     world.exits(0, &["suppress", "add", "010-2000-0002"]);
-    let mut visits = [("Ga", 1, "4 14:00"), ("Na", 2, "4 15:00"), ("Dasom", 0, "4 16:00")];
-    assert_eq!(codes(&send(&world, &visits, &["--skip-invalid"])["unreminded"]), ["3 BLOCKED"]);
+    let mut visits = [
+        ("Ga", 1, "4 14:00"),
+        ("Na", 2, "4 15:00"),
+        ("Dasom", 0, "4 16:00"),
+    ];
+    assert_eq!(
+        codes(&send(&world, &visits, &["--skip-invalid"])["unreminded"]),
+        ["3 BLOCKED"]
+    );
     assert!(world.exits(0, &["batch", "week"]).contains("Dasom"));
 
     world.exits(0, &["cancel", &key_of(&world, "Ga")]);
@@ -72,7 +100,10 @@ fn an_upcoming_row_without_a_reminder_is_named_and_an_invalid_one_stays_in_its_l
 fn a_time_that_may_be_misread_gets_a_warning() {
     let world = clinic("");
     let preview = |cells: &str, flags: &[&str]| {
-        let csv = format!("Name,Phone,Visit,Part\nGa,010-2000-0001,{}{cells}\n", day(&world, 4));
+        let csv = format!(
+            "Name,Phone,Visit,Part\nGa,010-2000-0001,{}{cells}\n",
+            day(&world, 4)
+        );
         run(&world, &csv, &[flags, &["--json"]].concat())
     };
     for (cells, before, code) in [
@@ -80,24 +111,42 @@ fn a_time_that_may_be_misread_gets_a_warning() {
         (",08:30", "0d", "UNREAD_TIME"),
         (" 7:30,PM", "1d", "UNREAD_TIME"),
     ] {
-        assert_eq!(codes(&json(&preview(cells, &["--before", before]))["warnings"]), [code]);
+        assert_eq!(
+            codes(&json(&preview(cells, &["--before", before]))["warnings"]),
+            [code]
+        );
     }
     says(&preview(" soon,x", &[]), 65, "Write it as 2027-01-05 14:30");
 }
 
 #[test]
 fn a_status_that_has_changed_gets_a_warning_whatever_its_words() {
-    for (heading, old, new) in [("Status", "Booked", "Postponed"), ("Code", "10", "90"), ("Off", "", "✓")] {
+    for (heading, old, new) in [
+        ("Status", "Booked", "Postponed"),
+        ("Code", "10", "90"),
+        ("Off", "", "✓"),
+    ] {
         let world = clinic("");
         let warnings = |values: [&str; 3], flags: &[&str]| {
             let row = |index: usize| {
-                format!("P{index},010-2000-000{index},{} 14:00,{}\n", day(&world, 4), values[index])
+                format!(
+                    "P{index},010-2000-000{index},{} 14:00,{}\n",
+                    day(&world, 4),
+                    values[index]
+                )
             };
-            let csv = format!("Name,Phone,Visit,{heading}\n{}", [0, 1, 2].map(row).concat());
+            let csv = format!(
+                "Name,Phone,Visit,{heading}\n{}",
+                [0, 1, 2].map(row).concat()
+            );
             codes(&json(&run(&world, &csv, &[flags, &["--json"]].concat()))["warnings"])
         };
         assert_eq!(warnings([old, old, new], &["--yes"]), [""; 0]);
         assert_eq!(warnings([old, old, new], &["--update"]), [""; 0]);
-        assert_eq!(warnings([old, new, new], &["--update"]), ["STATUS_CHANGED"], "{heading}");
+        assert_eq!(
+            warnings([old, new, new], &["--update"]),
+            ["STATUS_CHANGED"],
+            "{heading}"
+        );
     }
 }

@@ -26,10 +26,24 @@ fn lose(world: &World, database: &str) {
 fn an_upload_continues_after_a_crash() {
     let (world, csv) = (clinic(""), patients(0..210));
     let mut agent = world.start_with(&[("KILL_AT", "list-after-chunk")]);
-    says(&upload(&world, &csv, &["--yes", "--at", "2h"]), 69, "did not respond");
+    says(
+        &upload(&world, &csv, &["--yes", "--at", "2h"]),
+        69,
+        "did not respond",
+    );
     agent.wait_for_end();
-    says(&upload(&world, &csv, &["--yes", "--at", "2h"]), 0, "200 already queued, 10 new");
-    assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox GROUP BY not_before_ms"), Some(210));
+    says(
+        &upload(&world, &csv, &["--yes", "--at", "2h"]),
+        0,
+        "200 already queued, 10 new",
+    );
+    assert_eq!(
+        world.ask(
+            "outbox",
+            "SELECT count(*) FROM outbox GROUP BY not_before_ms"
+        ),
+        Some(210)
+    );
 }
 
 #[test]
@@ -37,7 +51,11 @@ fn either_database_is_enough() {
     for database in ["inbox", "outbox"] {
         let world = after_first_upload();
         lose(&world, database);
-        says(&upload(&world, &patients(0..4), &["--yes"]), 0, "3 already sent, 1 new");
+        says(
+            &upload(&world, &patients(0..4), &["--yes"]),
+            0,
+            "3 already sent, 1 new",
+        );
     }
 }
 
@@ -49,17 +67,25 @@ fn only_a_backup_without_the_batchs_secret_closes_it() {
         says(&world.command(&["backup", &folder(name)]), 0, "");
         send(&world, &patients(0..count), &[]);
     }
-    for (name, code, text) in
-        [("none", 1, "history is missing"), ("some", 0, "1 on hold, 2 new"), ("all", 0, "2 on hold, 1 new")]
-    {
+    for (name, code, text) in [
+        ("none", 1, "history is missing"),
+        ("some", 0, "1 on hold, 2 new"),
+        ("all", 0, "2 on hold, 1 new"),
+    ] {
         lose_databases(&world);
         says(&world.command(&["restore", &folder(name)]), 0, "");
         says(&world.command(&["adopt"]), 0, "");
         says(&upload(&world, &patients(0..3), &["--yes"]), code, text);
     }
-    assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["RESTORED"]);
+    assert_eq!(
+        codes(&send(&world, &patients(0..4), &[])["warnings"]),
+        ["RESTORED"]
+    );
     world.exits(0, &["adopt", "--accounted", "--yes"]);
-    assert_eq!(codes(&send(&world, &patients(0..5), &[])["warnings"]), ["ON_HOLD"]);
+    assert_eq!(
+        codes(&send(&world, &patients(0..5), &[])["warnings"]),
+        ["ON_HOLD"]
+    );
 }
 
 #[test]
@@ -70,7 +96,11 @@ fn a_restore_over_intact_files_keeps_the_batch_open() {
     for command in [&["restore", &backup][..], &["adopt"]] {
         says(&world.command(command), 0, "");
     }
-    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "2 on hold, 1 new");
+    says(
+        &upload(&world, &patients(0..3), &["--yes"]),
+        0,
+        "2 on hold, 1 new",
+    );
 }
 
 /// The witness directory stays.
@@ -91,7 +121,11 @@ fn assert_new_rows_are_held_after_restore(world: &World, backup: &str) {
     for command in [&["restore", backup][..], &["adopt"]] {
         says(&world.command(command), 0, "");
     }
-    says(&upload(world, &patients(0..4), &["--yes"]), 0, "put on hold");
+    says(
+        &upload(world, &patients(0..4), &["--yes"]),
+        0,
+        "put on hold",
+    );
     world.exits(0, &["resume"]);
     assert_eq!(world.count("PENDING"), 0);
     assert_eq!(
@@ -111,9 +145,17 @@ fn a_batch_from_another_machine_holds_new_rows_and_one_with_two_secrets_is_close
 
     let with_same_name = clinic("");
     send(&with_same_name, &patients(0..1), &[]);
-    for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
+    for command in [
+        &["restore", &backup][..],
+        &["adopt"],
+        &["adopt", "--accounted", "--yes"],
+    ] {
         says(&with_same_name.command(command), 0, "");
-        says(&upload(&with_same_name, &patients(0..4), &["--yes"]), 1, "history is missing");
+        says(
+            &upload(&with_same_name, &patients(0..4), &["--yes"]),
+            1,
+            "history is missing",
+        );
     }
 }
 
@@ -131,20 +173,32 @@ fn a_batch_that_the_backup_lacks_is_held_if_it_is_uploaded_before_adopt() {
     let (old, new) = (clinic(""), clinic(""));
     says(&new.command(&["restore", &back_up(&old, "backup")]), 0, "");
     let _agent = new.start();
-    assert_eq!(codes(&send(&new, &patients(0..3), &[])["warnings"]), ["RESTORED"]);
+    assert_eq!(
+        codes(&send(&new, &patients(0..3), &[])["warnings"]),
+        ["RESTORED"]
+    );
     says(&new.command(&["adopt"]), 0, "3 messages are on hold");
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "copies the file as an administrator would")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "copies the file as an administrator would"
+)]
 fn a_backup_whose_outbox_is_from_before_the_upload_holds_new_rows() {
     let world = clinic("");
     back_up(&world, "before");
     send(&world, &patients(0..3), &[]);
     let backup = back_up(&world, "after");
-    std::fs::copy(world.path("before/outbox.db"), world.path("after/outbox.db")).expect("copied");
+    std::fs::copy(
+        world.path("before/outbox.db"),
+        world.path("after/outbox.db"),
+    )
+    .expect("copied");
     let inbox = rusqlite::Connection::open(world.path("after/inbox.db")).expect("opened");
-    inbox.execute("DELETE FROM inbox WHERE id > 1", []).expect("only one row was ingested by then");
+    inbox
+        .execute("DELETE FROM inbox WHERE id > 1", [])
+        .expect("only one row was ingested by then");
     drop(inbox);
     lose_databases(&world);
     assert_new_rows_are_held_after_restore(&world, &backup);
@@ -154,7 +208,11 @@ fn a_backup_whose_outbox_is_from_before_the_upload_holds_new_rows() {
 fn a_restore_after_an_unfinished_upload_holds_new_rows() {
     let world = clinic("");
     let mut agent = world.start_with(&[("KILL_AT", "list-after-chunk")]);
-    says(&upload(&world, &patients(0..3), &["--yes", "--at", "2h"]), 69, "did not respond");
+    says(
+        &upload(&world, &patients(0..3), &["--yes", "--at", "2h"]),
+        69,
+        "did not respond",
+    );
     agent.wait_for_end();
     assert_new_rows_are_held_after_restore(&world, &back_up(&world, "backup"));
 }
@@ -162,27 +220,58 @@ fn a_restore_after_an_unfinished_upload_holds_new_rows() {
 #[test]
 fn erased_and_wiped_rows_stay_known_until_the_batch_is_too_old() {
     let (world, day) = (after_first_upload(), Duration::from_secs(86_400));
-    says(&world.command(&["erase", "--to", "010-2000-0001", "--yes"]), 0, "");
-    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "3 already sent, 0 new");
+    says(
+        &world.command(&["erase", "--to", "010-2000-0001", "--yes"]),
+        0,
+        "",
+    );
+    says(
+        &upload(&world, &patients(0..3), &["--yes"]),
+        0,
+        "3 already sent, 0 new",
+    );
     for days in [1, 40] {
         world.skip(day * days);
         says(&world.command(&["purge"]), 0, "");
     }
-    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE recipient = ''"), Some(3));
-    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "3 already sent, 0 new");
+    assert_eq!(
+        world.ask("inbox", "SELECT count(*) FROM inbox WHERE recipient = ''"),
+        Some(3)
+    );
+    says(
+        &upload(&world, &patients(0..3), &["--yes"]),
+        0,
+        "3 already sent, 0 new",
+    );
     world.skip(day * 400);
-    says(&upload(&world, &patients(0..3), &["--yes"]), 1, "older than");
+    says(
+        &upload(&world, &patients(0..3), &["--yes"]),
+        1,
+        "older than",
+    );
 }
 
 #[test]
 fn a_changed_region_does_not_reinterpret_numbers() {
     let world = after_first_upload();
     edit_settings(&world, "[agent]", "[agent]\nregion = 'CN'");
-    assert_eq!(codes(&send(&world, &patients(0..1), &[])["problems"]), ["2 REGION_CHANGED"]);
-    says(&upload(&world, &patients(0..3).replace(",010", ",+82-10"), &["--yes"]), 0, "3 already sent, 0 new");
+    assert_eq!(
+        codes(&send(&world, &patients(0..1), &[])["problems"]),
+        ["2 REGION_CHANGED"]
+    );
+    says(
+        &upload(
+            &world,
+            &patients(0..3).replace(",010", ",+82-10"),
+            &["--yes"],
+        ),
+        0,
+        "3 already sent, 0 new",
+    );
 }
 
-/// The expected key is from Python's `hmac`. If this fails, an upgrade would send stored batches again.
+/// The expected key is from Python's `hmac`. If this fails, an upgrade would send stored batches
+/// again.
 #[test]
 fn the_stored_format_and_the_derivation_of_keys_never_change() {
     let world = clinic("");
@@ -192,9 +281,15 @@ fn the_stored_format_and_the_derivation_of_keys_never_change() {
     });
     world
         .open("outbox")
-        .execute("INSERT INTO outbox_meta VALUES ('batch:flu', ?1)", [definition.to_string()])
+        .execute(
+            "INSERT INTO outbox_meta VALUES ('batch:flu', ?1)",
+            [definition.to_string()],
+        )
         .expect("stored");
-    world.write("state-witness/batch-92f75a33d5898073e05d74e0e7a5be53", "2\n");
+    world.write(
+        "state-witness/batch-92f75a33d5898073e05d74e0e7a5be53",
+        "2\n",
+    );
     send(&world, "Name,Phone\n0Ａ  b,010-2000-0001", &[]);
     assert_eq!(
         world.ask("outbox", "SELECT dedup_key FROM outbox"),
@@ -208,12 +303,22 @@ fn a_message_that_is_cancelled_after_a_restore_is_never_called_unsent() {
     send(&world, &patients(0..1), &[]);
     let folder = back_up(&world, "backup");
     lose_databases(&world);
-    for command in [&["restore", &folder][..], &["adopt"], &["cancel", "--batch", "flu"]] {
+    for command in [
+        &["restore", &folder][..],
+        &["adopt"],
+        &["cancel", "--batch", "flu"],
+    ] {
         says(&world.command(command), 0, "");
     }
-    says(&upload(&world, &patients(0..1), &["--dry-run"]), 0, "1 possibly sent");
+    says(
+        &upload(&world, &patients(0..1), &["--dry-run"]),
+        0,
+        "1 possibly sent",
+    );
     says(&world.command(&["report"]), 0, "may be missing");
-    let id: String = world.ask("inbox", "SELECT message_id FROM inbox").expect("a message");
+    let id: String = world
+        .ask("inbox", "SELECT message_id FROM inbox")
+        .expect("a message");
     for command in ["resend", "release"] {
         says(&world.command(&[command, &id]), 1, "may have been sent");
     }

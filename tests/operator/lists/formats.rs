@@ -59,9 +59,15 @@ const GROUPS: &[&str] = &[
     r"[<=9999999]###\-####;\(0##\)\ ####\-####",
     r"[<=99999999]####\-####;0##\-####\-####",
 ];
-/// 5 January 2027 at 09:30, 14:05:09 and 00:00; 31 December 2027 at 12:00; 29 February 2028 at 23:59.
-const MOMENTS: &[f64] =
-    &[46_392.395_833_333_336, 46_392.586_909_722_22, 46_392.0, 46_752.5, 46_812.999_305_555_56];
+/// 5 January 2027 at 09:30, 14:05:09 and 00:00; 31 December 2027 at 12:00; 29 February 2028 at
+/// 23:59.
+const MOMENTS: &[f64] = &[
+    46_392.395_833_333_336,
+    46_392.586_909_722_22,
+    46_392.0,
+    46_752.5,
+    46_812.999_305_555_56,
+];
 const TIMES: &[&str] = &[
     "yyyy-mm-dd",
     "yyyy.mm.dd",
@@ -117,7 +123,10 @@ fn write_book(world: &World, cases: &[(f64, &str)]) -> String {
     let mut formats: Vec<&str> = cases.iter().map(|(_, code)| *code).collect();
     formats.dedup();
     let row = |(index, (value, code)): (usize, &(f64, &str))| {
-        let style = 2 + formats.iter().position(|known| known == code).expect("listed");
+        let style = 2 + formats
+            .iter()
+            .position(|known| known == code)
+            .expect("listed");
         format!(
             "<row>{}{}</row>",
             xlsx::text(&format!("010-2000-{index:04}"), 0),
@@ -125,7 +134,10 @@ fn write_book(world: &World, cases: &[(f64, &str)]) -> String {
         )
     };
     let rows: String = cases.iter().enumerate().map(row).collect();
-    let body = format!("<sheetData><row>{}</row>{rows}</sheetData>", xlsx::texts(&["Phone", "Value"]));
+    let body = format!(
+        "<sheetData><row>{}</row>{rows}</sheetData>",
+        xlsx::texts(&["Phone", "Value"])
+    );
     xlsx::write(&world.path("book.xlsx"), &formats, &body);
     world.path("book.xlsx").display().to_string()
 }
@@ -134,17 +146,28 @@ fn write_book(world: &World, cases: &[(f64, &str)]) -> String {
 #[ignore = "needs LibreOffice"]
 fn supported_formats_come_out_as_in_libreoffice() {
     let pairs = |values: &'static [f64], codes: &'static [&str]| {
-        codes.iter().flat_map(move |code| values.iter().map(|value| (*value, *code)))
+        codes
+            .iter()
+            .flat_map(move |code| values.iter().map(|value| (*value, *code)))
     };
     // That format shows nothing for less than a half, which is an empty cell.
-    let cases = pairs(AMOUNTS, NUMBERS).filter(|(value, code)| *code != "#,###" || value.abs() >= 0.5);
-    // For these, LibreOffice rounds the binary product down, and Excel the decimal number up. We follow Excel.
+    let cases =
+        pairs(AMOUNTS, NUMBERS).filter(|(value, code)| *code != "#,###" || value.abs() >= 0.5);
+    // For these, LibreOffice rounds the binary product down, and Excel the decimal number up. We
+    // follow Excel.
     let cases = cases.filter(|(value, code)| *code != "0%" || ![0.285, 1.005].contains(value));
-    let cases = Vec::from_iter(cases.chain(pairs(DIGITS, GROUPS)).chain(pairs(MOMENTS, TIMES)));
+    let cases = Vec::from_iter(
+        cases
+            .chain(pairs(DIGITS, GROUPS))
+            .chain(pairs(MOMENTS, TIMES)),
+    );
     let world = clinic("");
     let book = write_book(&world, &cases);
     let converted = Command::new("soffice")
-        .arg(format!("-env:UserInstallation=file://{}", world.path("profile").display()))
+        .arg(format!(
+            "-env:UserInstallation=file://{}",
+            world.path("profile").display()
+        ))
         .args([
             "--headless",
             "--convert-to",
@@ -156,8 +179,16 @@ fn supported_formats_come_out_as_in_libreoffice() {
         .expect("soffice runs");
     let expected =
         std::fs::read_to_string(world.path("book.csv")).unwrap_or_else(|_| panic!("{converted:?}"));
-    let report =
-        json(&world.command(&["send", &book, "--batch", "b", "--text", "= #{Value}", "--yes", "--json"]));
+    let report = json(&world.command(&[
+        "send",
+        &book,
+        "--batch",
+        "b",
+        "--text",
+        "= #{Value}",
+        "--yes",
+        "--json",
+    ]));
     assert_eq!(report["queued"], cases.len(), "{}", report["problems"]);
     let ours = rows_as_text(
         &world.open("outbox"),
@@ -165,16 +196,25 @@ fn supported_formats_come_out_as_in_libreoffice() {
     )
     .expect("read");
     // Padding depends on the width of the column.
-    let words = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ").replace("₩ ", "₩");
-    let theirs = Vec::from_iter(
-        expected
-            .lines()
-            .skip(1)
-            .map(|line| words(line.split_once('\t').expect("two cells").1.trim_matches('"'))),
-    );
+    let words = |text: &str| {
+        Vec::from_iter(text.split_whitespace())
+            .join(" ")
+            .replace("₩ ", "₩")
+    };
+    let theirs = Vec::from_iter(expected.lines().skip(1).map(|line| {
+        words(
+            line.split_once('\t')
+                .expect("two cells")
+                .1
+                .trim_matches('"'),
+        )
+    }));
     assert_eq!(theirs.len(), cases.len());
     let compared = cases.iter().zip(ours.lines().map(words).zip(theirs));
-    assert_eq!(Vec::from_iter(compared.filter(|(_, (ours, theirs))| ours != theirs)), []);
+    assert_eq!(
+        Vec::from_iter(compared.filter(|(_, (ours, theirs))| ours != theirs)),
+        []
+    );
 }
 
 /// LibreOffice writes this weekday as a Chinese character.
@@ -182,15 +222,21 @@ fn supported_formats_come_out_as_in_libreoffice() {
 fn the_short_korean_weekday_is_as_in_excel() {
     let world = clinic("");
     let book = write_book(&world, &[(46_392.0, r"[$-412]mm\/dd\(aaa\)")]);
-    let report = json(&world.command(&["send", &book, "--batch", "b", "--text", "#{Value}", "--json"]));
+    let report = json(&world.command(&[
+        "send", &book, "--batch", "b", "--text", "#{Value}", "--json",
+    ]));
     assert_eq!(report["samples"][0]["texts"][0]["text"], "01/05(화)");
 }
 
 #[test]
 fn other_formats_are_refused_only_in_cells_that_are_used() {
     let world = clinic("");
-    let book = write_book(&world, &Vec::from_iter(REFUSED.iter().map(|code| (46_392.4, *code))));
-    let preview = |text| json(&world.command(&["send", &book, "--batch", "b", "--text", text, "--json"]));
+    let book = write_book(
+        &world,
+        &Vec::from_iter(REFUSED.iter().map(|code| (46_392.4, *code))),
+    );
+    let preview =
+        |text| json(&world.command(&["send", &book, "--batch", "b", "--text", text, "--json"]));
     assert_eq!(
         codes(&preview("#{Value}")["problems"]),
         Vec::from_iter((0..REFUSED.len()).map(|at| format!("{} UNSUPPORTED_FORMAT", at + 2)))

@@ -44,18 +44,28 @@ fn a_reminder_in_doubt_that_has_moved_still_counts_for_its_first_time() {
         update(&world, &[OTHER], &[]);
         for _ in 0..2 {
             let report = send(&world, &[OTHER, ("Jon", 1, "1 10:00")], &["--update"]);
-            assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"], "{event}");
+            assert_eq!(
+                codes(&report["left_out"]),
+                ["3 ALREADY_REMINDED"],
+                "{event}"
+            );
         }
-        let copy = send(&world, &[("John", 1, "1 10:00")], &["--batch", "copy", "--before", "1 day"]);
+        let copy = send(
+            &world,
+            &[("John", 1, "1 10:00")],
+            &["--batch", "copy", "--before", "1 day"],
+        );
         assert_eq!(codes(&copy["left_out"]), ["2 IN_OTHER_BATCH"], "{event}");
     }
 }
 
 #[test]
 fn a_customer_whose_held_reminder_has_passed_to_another_name_returns_on_hold() {
-    for (name, time, flags) in
-        [("Jon", "4 10:00", &["--update"][..]), ("John", "1 12:00", &["--update"]), ("Jon", "4 10:00", &[])]
-    {
+    for (name, time, flags) in [
+        ("Jon", "4 10:00", &["--update"][..]),
+        ("John", "1 12:00", &["--update"]),
+        ("Jon", "4 10:00", &[]),
+    ] {
         let (world, beatrice) = (clinic(""), ("Beatrice", 1, "4 10:00"));
         let _agent = world.start();
         send(&world, &[("Jon", 1, "4 10:00")], &[]);
@@ -64,17 +74,32 @@ fn a_customer_whose_held_reminder_has_passed_to_another_name_returns_on_hold() {
         let report = send(&world, &[beatrice, (name, 1, time)], flags);
         assert_eq!(
             messages(&world),
-            ["Beatrice 10:00 HELD".to_owned(), format!("{name} {} HELD", &time[2..])]
+            [
+                "Beatrice 10:00 HELD".to_owned(),
+                format!("{name} {} HELD", &time[2..])
+            ]
         );
         assert_eq!(report["held"], 1);
-        assert!(codes(&report["warnings"]).contains(&"HELD_AGAIN".to_owned()), "{report}");
+        assert!(
+            codes(&report["warnings"]).contains(&"HELD_AGAIN".to_owned()),
+            "{report}"
+        );
 
-        // A release is for one message. That moves if it still waits, and a further one is held again.
+        // A release is for one message. That moves if it still waits, and a further one is held
+        // again.
         world.exits(0, &["release", &key_of(&world, name)]);
         messages(&world);
         update(&world, &[beatrice, (name, 1, "5 15:00")], &[]);
-        let status = if time.starts_with("4 ") { "PENDING" } else { "HELD" };
-        assert!(messages(&world).contains(&format!("{name} 15:00 {status}")), "{:?}", messages(&world));
+        let status = if time.starts_with("4 ") {
+            "PENDING"
+        } else {
+            "HELD"
+        };
+        assert!(
+            messages(&world).contains(&format!("{name} 15:00 {status}")),
+            "{:?}",
+            messages(&world)
+        );
     }
 }
 
@@ -97,8 +122,15 @@ fn the_reminded_name_counts_although_the_text_does_not_quote_it_and_is_erased() 
     messages(&world);
     send(&world, &[OTHER, beatrice], &flags);
     let report = send(&world, &[OTHER, beatrice, john], &flags);
-    assert!(codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()), "{report}");
-    let is_stored = || world.rows("inbox", "SELECT * FROM sheet_row").contains("Jon");
+    assert!(
+        codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()),
+        "{report}"
+    );
+    let is_stored = || {
+        world
+            .rows("inbox", "SELECT * FROM sheet_row")
+            .contains("Jon")
+    };
     assert!(is_stored());
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     assert!(!is_stored());
@@ -108,27 +140,56 @@ fn the_reminded_name_counts_although_the_text_does_not_quote_it_and_is_erased() 
 fn a_respelled_customer_gets_a_call_when_her_reminded_companion_leaves() {
     let world = clinic("");
     let _agent = world.start();
-    let [jon, katherine, catherine] = ["Jon", "Katherine", "Catherine"].map(|name| (name, 1, "1 14:00"));
+    let [jon, katherine, catherine] =
+        ["Jon", "Katherine", "Catherine"].map(|name| (name, 1, "1 14:00"));
     send(&world, &[jon], &[]);
     messages(&world);
     world.exits(0, &["pause"]);
     update(&world, &[jon, katherine], &[]);
-    assert_eq!(update(&world, &[catherine], &[]), ["call Catherine", "remove Katherine"]);
+    assert_eq!(
+        update(&world, &[catherine], &[]),
+        ["call Catherine", "remove Katherine"]
+    );
 }
 
 #[test]
 fn a_hold_follows_its_visit_and_every_name_that_may_be_its_customers() {
-    let (first, held, moved) = (("Jon", 1, "4 09:00"), ("Jon", 1, "6 10:00"), ("Jon", 1, "6 11:00"));
+    let (first, held, moved) = (
+        ("Jon", 1, "4 09:00"),
+        ("Jon", 1, "6 10:00"),
+        ("Jon", 1, "6 11:00"),
+    );
     let joan = ("Joan", 1, held.2);
     let cases: [(&[&[Visit<'_>]], &str); 8] = [
-        (&[&[first, held], &[first], &[("Jon", 1, "4 12:00"), moved]], "Jon 12:00 HELD"),
-        (&[&[first, held], &[("Beatrice", 1, held.2), moved]], "Jon 11:00 HELD"),
-        (&[&[first, held], &[moved, ("Jon", 1, "8 12:00")]], "Jon 12:00 HELD"),
-        (&[&[held, ("Joan", 1, "7 09:00")], &[("Joan", 1, "7 12:00")]], "Joan 12:00 PENDING"),
+        (
+            &[&[first, held], &[first], &[("Jon", 1, "4 12:00"), moved]],
+            "Jon 12:00 HELD",
+        ),
+        (
+            &[&[first, held], &[("Beatrice", 1, held.2), moved]],
+            "Jon 11:00 HELD",
+        ),
+        (
+            &[&[first, held], &[moved, ("Jon", 1, "8 12:00")]],
+            "Jon 12:00 HELD",
+        ),
+        (
+            &[&[held, ("Joan", 1, "7 09:00")], &[("Joan", 1, "7 12:00")]],
+            "Joan 12:00 PENDING",
+        ),
         (&[&[first, held], &[moved]], "Jon 11:00 HELD"),
-        (&[&[first, held], &[("Jon", 1, "7 11:00")]], "Jon 11:00 HELD"),
-        (&[&[first, held], &[("Jon", 1, "7 09:00"), moved]], "Jon 11:00 HELD"),
-        (&[&[joan], &[joan, ("John", 1, "1 12:00")]], "John 12:00 HELD"),
+        (
+            &[&[first, held], &[("Jon", 1, "7 11:00")]],
+            "Jon 11:00 HELD",
+        ),
+        (
+            &[&[first, held], &[("Jon", 1, "7 09:00"), moved]],
+            "Jon 11:00 HELD",
+        ),
+        (
+            &[&[joan], &[joan, ("John", 1, "1 12:00")]],
+            "John 12:00 HELD",
+        ),
     ];
     for (uploads, expected) in cases {
         let world = clinic("");
@@ -138,7 +199,10 @@ fn a_hold_follows_its_visit_and_every_name_that_may_be_its_customers() {
         for visits in uploads {
             update(&world, visits, &[]);
         }
-        assert!(messages(&world).contains(&expected.to_owned()), "{uploads:?}");
+        assert!(
+            messages(&world).contains(&expected.to_owned()),
+            "{uploads:?}"
+        );
     }
 }
 
@@ -148,13 +212,22 @@ fn a_hold_survives_in_a_sheet_without_names_and_the_preview_shows_it() {
         let world = clinic("");
         let _agent = world.start();
         let flags = [flags, &["--text", "#{Who}: #{Visit}", "--update", "--yes"]].concat();
-        let upload =
-            |visits: &[Visit<'_>]| run(&world, &sheet(&world, visits).replace("Name", "Who"), &flags);
+        let upload = |visits: &[Visit<'_>]| {
+            run(
+                &world,
+                &sheet(&world, visits).replace("Name", "Who"),
+                &flags,
+            )
+        };
         let beatrice = ("Beatrice", 1, "4 10:00");
         upload(&[("Jon", 1, "4 10:00")]);
         world.exits(0, &["hold", "--batch", "week"]);
         says(&upload(&[beatrice]), 0, "new text; on hold as batch:week:");
-        says(&upload(&[beatrice, ("Jon", 1, "1 12:00")]), 0, "new; on hold as batch:week:");
+        says(
+            &upload(&[beatrice, ("Jon", 1, "1 12:00")]),
+            0,
+            "new; on hold as batch:week:",
+        );
         assert_eq!(messages(&world), ["Beatrice 10:00 HELD", "Jon 12:00 HELD"]);
     }
 }
@@ -163,7 +236,11 @@ fn a_hold_survives_in_a_sheet_without_names_and_the_preview_shows_it() {
 fn a_hold_that_was_released_for_its_customer_does_not_come_back() {
     let world = clinic("");
     let _agent = world.start();
-    let [jon, moved, beatrice] = [("Jon", 1, "4 10:00"), ("Jon", 1, "4 11:00"), ("Beatrice", 1, "4 11:00")];
+    let [jon, moved, beatrice] = [
+        ("Jon", 1, "4 10:00"),
+        ("Jon", 1, "4 11:00"),
+        ("Beatrice", 1, "4 11:00"),
+    ];
     send(&world, &[jon], &[]);
     world.exits(0, &["hold", &key_of(&world, "Jon")]);
     update(&world, &[moved], &[]);
@@ -171,7 +248,10 @@ fn a_hold_that_was_released_for_its_customer_does_not_come_back() {
     for visits in [&[moved, jon][..], &[beatrice], &[beatrice, jon]] {
         update(&world, visits, &[]);
     }
-    assert_eq!(messages(&world), ["Beatrice 11:00 PENDING", "Jon 10:00 PENDING"]);
+    assert_eq!(
+        messages(&world),
+        ["Beatrice 11:00 PENDING", "Jon 10:00 PENDING"]
+    );
 }
 
 #[test]
@@ -183,10 +263,16 @@ fn a_removed_reminder_holds_its_customers_others_until_one_is_released() {
     world.exits(0, &["hold", &removed]);
     update(&world, &[OTHER], &[]);
     update(&world, &[OTHER, ("Jon", 1, "5 11:00")], &[]);
-    assert_eq!(messages(&world)[1..], ["Jon 10:00 CANCELLED", "Jon 11:00 HELD"]);
+    assert_eq!(
+        messages(&world)[1..],
+        ["Jon 10:00 CANCELLED", "Jon 11:00 HELD"]
+    );
     world.exits(0, &["release", &id_with(&world, "11:00")]);
     update(&world, &[OTHER, ("Jon", 1, "5 12:00")], &[]);
-    assert_eq!(messages(&world)[1..], ["Jon 10:00 CANCELLED", "Jon 12:00 PENDING"]);
+    assert_eq!(
+        messages(&world)[1..],
+        ["Jon 10:00 CANCELLED", "Jon 12:00 PENDING"]
+    );
 }
 
 #[test]
@@ -205,8 +291,13 @@ fn fifty_customers_of_one_number_are_neither_reminded_twice_nor_released() {
     for (time, status) in [("1 10:00", "SENT"), ("4 10:00", "HELD")] {
         let (world, mut dice) = (clinic(""), fastrand::Rng::with_seed(1));
         let _agent = world.start();
-        let names = Vec::from_iter((0..50).map(|_| String::from_iter((0..10).map(|_| dice.lowercase()))));
-        send(&world, &Vec::from_iter(names.iter().map(|name| (&name[1..], 1, time))), &[]);
+        let names =
+            Vec::from_iter((0..50).map(|_| String::from_iter((0..10).map(|_| dice.lowercase()))));
+        send(
+            &world,
+            &Vec::from_iter(names.iter().map(|name| (&name[1..], 1, time))),
+            &[],
+        );
         messages(&world);
         let new_time = if status == "HELD" {
             world.exits(0, &["hold", "--batch", "week"]);
@@ -216,21 +307,43 @@ fn fifty_customers_of_one_number_are_neither_reminded_twice_nor_released() {
         };
         assert_eq!(world.count(status), 50);
         update(&world, &[OTHER], &[]);
-        update(&world, &Vec::from_iter(names.iter().map(|name| (name.as_str(), 1, new_time))), &[]);
+        update(
+            &world,
+            &Vec::from_iter(names.iter().map(|name| (name.as_str(), 1, new_time))),
+            &[],
+        );
         messages(&world);
-        assert_eq!((world.count(status), world.count("PENDING")), (50, 0), "{status}");
+        assert_eq!(
+            (world.count(status), world.count("PENDING")),
+            (50, 0),
+            "{status}"
+        );
     }
 }
 
 fn id_with(world: &World, text: &str) -> String {
     messages(world);
-    world.rows("inbox", &format!("SELECT message_id FROM inbox WHERE instr(payload, '{text}')"))
+    world.rows(
+        "inbox",
+        &format!("SELECT message_id FROM inbox WHERE instr(payload, '{text}')"),
+    )
 }
 
 /// Uploads a sheet whose names are in a column that is not known as theirs.
 fn update_nameless(world: &World, visits: &[Visit<'_>]) -> Value {
-    let flags = ["--text", "#{Who}: #{Visit}", "--update", "--cancel-most", "--yes", "--json"];
-    json(&run(world, &sheet(world, visits).replace("Name", "Who"), &flags))
+    let flags = [
+        "--text",
+        "#{Who}: #{Visit}",
+        "--update",
+        "--cancel-most",
+        "--yes",
+        "--json",
+    ];
+    json(&run(
+        world,
+        &sheet(world, visits).replace("Name", "Who"),
+        &flags,
+    ))
 }
 
 #[test]
@@ -247,7 +360,10 @@ fn a_nameless_companion_cannot_take_the_doubt_from_a_customer() {
         let _agent = world.start();
         let report = update_nameless(&world, visits);
         assert_eq!(messages(&world), ["Jon 10:00 CANCELLED"]);
-        assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"][..visits.len()]);
+        assert_eq!(
+            codes(&report["left_out"]),
+            ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"][..visits.len()]
+        );
 
         update_nameless(&world, &[beatrice, jon]);
         assert_eq!(messages(&world), ["Beatrice 10:00 SENT", "Jon 10:00 HELD"]);
@@ -258,8 +374,14 @@ fn a_nameless_companion_cannot_take_the_doubt_from_a_customer() {
 fn nameless_customers_who_may_have_changed_places_are_both_held() {
     let [jon, beatrice] = [("Jon", 1, "4 10:00"), ("Beatrice", 1, "4 11:00")];
     for (visits, expected) in [
-        ([("Jon", 1, beatrice.2), ("Beatrice", 1, jon.2)], ["Beatrice 10:00 HELD", "Jon 11:00 HELD"]),
-        ([jon, ("Beatrice", 1, "4 12:00")], ["Beatrice 12:00 PENDING", "Jon 10:00 HELD"]),
+        (
+            [("Jon", 1, beatrice.2), ("Beatrice", 1, jon.2)],
+            ["Beatrice 10:00 HELD", "Jon 11:00 HELD"],
+        ),
+        (
+            [jon, ("Beatrice", 1, "4 12:00")],
+            ["Beatrice 12:00 PENDING", "Jon 10:00 HELD"],
+        ),
     ] {
         let world = clinic("");
         let _agent = world.start();
@@ -286,8 +408,14 @@ fn many_other_reminders_of_a_number_do_not_hide_one_that_has_gone() {
     upload("Ga", &["Jon", "Katherine"]);
     let report = upload("Na", &["Catherine", "John"]);
     world.exits(0, &["resume"]);
-    assert_eq!(messages(&world)[times.len()..], ["Jon 14:00 SENT", "Katherine 14:00 CANCELLED"]);
-    assert_eq!(codes(&report["left_out"])[times.len()..], ["52 ALREADY_REMINDED", "53 ALREADY_REMINDED"]);
+    assert_eq!(
+        messages(&world)[times.len()..],
+        ["Jon 14:00 SENT", "Katherine 14:00 CANCELLED"]
+    );
+    assert_eq!(
+        codes(&report["left_out"])[times.len()..],
+        ["52 ALREADY_REMINDED", "53 ALREADY_REMINDED"]
+    );
 }
 
 #[test]
@@ -299,7 +427,11 @@ fn the_preview_shows_that_a_missing_period_holds_a_new_row() {
     world.lose_disk();
     restore(&world, &backup);
     let csv = sheet(&world, &[OTHER, ("Jon", 1, "1 10:00")]);
-    says(&run(&world, &csv, &["--update", "--yes"]), 0, "new; on hold");
+    says(
+        &run(&world, &csv, &["--update", "--yes"]),
+        0,
+        "new; on hold",
+    );
     let _agent = world.start();
     assert_eq!(messages(&world), ["Ga 14:00 HELD", "Jon 10:00 HELD"]);
 }
@@ -313,8 +445,13 @@ fn a_respelled_name_undoes_neither_a_hold_nor_a_cancellation_in_a_shared_outbox(
         world.set_clock_off(0); // as the database's
         let _agent = world.start();
         let csv = sheet(&world, &[("Jon", 1, "4 10:00")]);
-        wait("the list is queued", || run(&world, &csv, &["--yes"]).code == 0);
-        world.exits(0, &[action, &server.sql("SELECT dedup_key FROM onceward.outbox")]);
+        wait("the list is queued", || {
+            run(&world, &csv, &["--yes"]).code == 0
+        });
+        world.exits(
+            0,
+            &[action, &server.sql("SELECT dedup_key FROM onceward.outbox")],
+        );
         let report = send(&world, &[("John", 1, "4 10:00")], &[]);
         assert_eq!(codes(&report["left_out"]), ["2 CHANGED"], "{action}");
         assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "1");
@@ -334,8 +471,16 @@ fn a_doubt_outlasts_the_heading_of_the_names() {
 #[test]
 fn a_nameless_customer_stays_on_hold_in_a_companions_place() {
     for (short, long) in [("Ann", "Anna"), ("Ann", "Mary Ann"), ("김민", "김민수")] {
-        let (held, other, moved) = ((short, 1, "4 10:00"), (long, 1, "4 11:00"), (short, 1, "4 11:00"));
-        for uploads in [&[&[moved, (long, 1, held.2)][..]][..], &[&[other], &[moved]], &[&[moved]]] {
+        let (held, other, moved) = (
+            (short, 1, "4 10:00"),
+            (long, 1, "4 11:00"),
+            (short, 1, "4 11:00"),
+        );
+        for uploads in [
+            &[&[moved, (long, 1, held.2)][..]][..],
+            &[&[other], &[moved]],
+            &[&[moved]],
+        ] {
             let world = clinic("");
             let _agent = world.start();
             update_nameless(&world, &[held]);
@@ -345,7 +490,10 @@ fn a_nameless_customer_stays_on_hold_in_a_companions_place() {
             for visits in uploads {
                 update_nameless(&world, visits);
             }
-            assert!(messages(&world).contains(&format!("{short} 11:00 HELD")), "{uploads:?}");
+            assert!(
+                messages(&world).contains(&format!("{short} 11:00 HELD")),
+                "{uploads:?}"
+            );
         }
     }
 }
@@ -356,15 +504,29 @@ fn if_a_text_quotes_only_the_time_a_hold_follows_its_key_cell_and_no_new_wording
     let _agent = world.start();
     let upload = |text, visits: &[Visit<'_>]| {
         let flags = ["--text", text, "--key-column", "Who", "--update", "--yes"];
-        run(&world, &sheet(&world, visits).replace("Name", "Who"), &flags);
+        run(
+            &world,
+            &sheet(&world, visits).replace("Name", "Who"),
+            &flags,
+        );
         messages(&world)
     };
-    let visits = [("Jon", 1, "4 10:00"), ("Jon", 1, "5 12:00"), ("Beatrice", 1, "4 11:00")];
+    let visits = [
+        ("Jon", 1, "4 10:00"),
+        ("Jon", 1, "5 12:00"),
+        ("Beatrice", 1, "4 11:00"),
+    ];
     upload("At: #{Visit}", &visits);
     world.exits(0, &["hold", &id_with(&world, "10:00")]);
-    assert_eq!(upload("On: #{Visit}", &visits), ["On 10:00 HELD", "On 11:00 PENDING", "On 12:00 PENDING"]);
+    assert_eq!(
+        upload("On: #{Visit}", &visits),
+        ["On 10:00 HELD", "On 11:00 PENDING", "On 12:00 PENDING"]
+    );
     let exchanged = [("Jon", 1, "4 11:00"), visits[1], ("Beatrice", 1, "4 10:00")];
-    assert_eq!(upload("On: #{Visit}", &exchanged), ["On 10:00 HELD", "On 11:00 HELD", "On 12:00 PENDING"]);
+    assert_eq!(
+        upload("On: #{Visit}", &exchanged),
+        ["On 10:00 HELD", "On 11:00 HELD", "On 12:00 PENDING"]
+    );
 }
 
 #[test]
@@ -377,7 +539,10 @@ fn a_removed_reminder_in_doubt_does_not_return_to_a_customer_who_got_another() {
         let _agent = world.start();
         world.exits(0, &["release", "--restored", "--yes"]);
         let before = messages(&world);
-        assert_eq!(before, ["Ga 14:00 PENDING", "Jon 10:00 CANCELLED", "Jonn 10:00 SENT"]);
+        assert_eq!(
+            before,
+            ["Ga 14:00 PENDING", "Jon 10:00 CANCELLED", "Jonn 10:00 SENT"]
+        );
         update(&world, &[OTHER], &[]);
         let report = send(&world, &[OTHER, (name, 1, jon.2)], &["--update"]);
         assert_eq!(messages(&world), before);

@@ -13,9 +13,17 @@ fn a_list_of_reminders_outlives_its_keys() {
     let world = clinic("[retention]\nbodies = '1d'\nkeys = '8d'");
     let _agent = world.start();
     for day in 1..=18 {
-        let report = send(&world, &[("Ga", 1, "1 14:00"), ("Ga", 1, "2 14:00")], &["--update"]);
+        let report = send(
+            &world,
+            &[("Ga", 1, "1 14:00"), ("Ga", 1, "2 14:00")],
+            &["--update"],
+        );
         assert_eq!(
-            [&report["held"], &report["changed"], &report["update"]["to_call"]],
+            [
+                &report["held"],
+                &report["changed"],
+                &report["update"]["to_call"]
+            ],
             [0, 0, 0],
             "{day}: {report}"
         );
@@ -27,38 +35,60 @@ fn a_list_of_reminders_outlives_its_keys() {
     }
     for table in ["inbox", "mark", "sheet_row"] {
         assert!(
-            world.ask::<u32>("inbox", &format!("SELECT count(*) FROM {table}")).expect("a count") < 15,
+            world
+                .ask::<u32>("inbox", &format!("SELECT count(*) FROM {table}"))
+                .expect("a count")
+                < 15,
             "{table}"
         );
     }
 
     let long_overdue = sheet(&world, &[("Na", 2, "1 14:00")]);
-    says(&run(&world, &long_overdue, &["--before", "20d", "--yes"]), 1, "older than [retention] keys");
+    says(
+        &run(&world, &long_overdue, &["--before", "20d", "--yes"]),
+        1,
+        "older than [retention] keys",
+    );
 }
 
 #[test]
 fn an_update_that_would_exceed_the_memory_limit_is_refused() {
     let world = clinic("");
     let agent = world.start();
-    let limit = Rlimit { current: Some(4 << 20), maximum: None };
+    let limit = Rlimit {
+        current: Some(4 << 20),
+        maximum: None,
+    };
     prlimit(Pid::from_raw(agent.pid() as i32), Resource::Rss, limit).expect("it is our child");
 
     let visits = Vec::from_iter((1..2_000).map(|number| ("Ga", number, "4 14:00")));
     update(&world, &visits[..1], &[]);
-    says(&run(&world, &sheet(&world, &visits), &["--update", "--yes"]), 65, "the limit is 4 MiB");
+    says(
+        &run(&world, &sheet(&world, &visits), &["--update", "--yes"]),
+        65,
+        "the limit is 4 MiB",
+    );
     assert_eq!(messages(&world), ["Ga 14:00 PENDING"]);
 }
 
 #[test]
 fn only_a_confirmed_upload_of_its_own_list_delays_a_hold() {
-    for (point, batch, held) in [("previewed", "week", 1), ("planned", "other", 1), ("planned", "week", 2)] {
+    for (point, batch, held) in [
+        ("previewed", "week", 1),
+        ("planned", "other", 1),
+        ("planned", "week", 2),
+    ] {
         let world = clinic("");
         send(&world, &[("Ga", 1, "4 14:00")], &[]);
-        let _agent =
-            world.start_with(&[("WAIT_AT", &format!("list-{point}:{}", world.path("go").display()))]);
+        let _agent = world.start_with(&[(
+            "WAIT_AT",
+            &format!("list-{point}:{}", world.path("go").display()),
+        )]);
         std::thread::scope(|scope| {
             scope.spawn(|| send(&world, &[("Na", 2, "4 15:00")], &["--batch", batch]));
-            wait("the upload has stopped", || world.path("go.reached").exists());
+            wait("the upload has stopped", || {
+                world.path("go.reached").exists()
+            });
 
             let hold = scope.spawn(|| world.exits(0, &["hold", "--batch", "week"]));
             if held == 1 {

@@ -12,8 +12,7 @@ const LOOKUP: &str =
     "lookup = { url = 'http://VENDOR/messages/{message_id}', accepted = { status = [200] } }";
 const BY_NAME: &[&str] = &["--key-column", "Name"];
 const OTHER: Visit<'_> = ("Ga", 2, "4 14:00");
-const UNTRACEABLE: &str =
-    "SELECT substr(payload ->> 'text', 1, 3) FROM doubt JOIN inbox ON id = message WHERE NOT is_traceable";
+const UNTRACEABLE: &str = "SELECT substr(payload ->> 'text', 1, 3) FROM doubt JOIN inbox ON id = message WHERE NOT is_traceable";
 
 fn clinic_with_lookups() -> World {
     let world = clinic("");
@@ -39,7 +38,8 @@ fn book(world: &World, time: &str) -> Vec<String> {
     messages(world).split_off(1)
 }
 
-/// Returns Jon's messages. The exit code depends on whether the agent's lookup or the command's comes first.
+/// Returns Jon's messages. The exit code depends on whether the agent's lookup or the command's
+/// comes first.
 fn release(world: &World) -> Vec<String> {
     let done = world.command(&["release", "--restored", "--yes"]);
     assert_eq!(world.count("HELD"), 0, "{}", done.text());
@@ -59,9 +59,19 @@ fn a_lost_reminder_is_found_for_its_own_appointment_and_not_for_a_new_booking() 
             remind_and_lose_disk(&world, || ());
             let _agent = world.start();
             let booked = book(&world, time);
-            assert!(sent == 1 || booked.contains(&"Jon 12:00 HELD".to_owned()), "{booked:?}");
-            assert_eq!(release(&world).last(), Some(&format!("Jon {} SENT", &time[2..])));
-            assert_eq!(world.vendor.ledger().totals().accepted, sent, "{flags:?} {time}");
+            assert!(
+                sent == 1 || booked.contains(&"Jon 12:00 HELD".to_owned()),
+                "{booked:?}"
+            );
+            assert_eq!(
+                release(&world).last(),
+                Some(&format!("Jon {} SENT", &time[2..]))
+            );
+            assert_eq!(
+                world.vendor.ledger().totals().accepted,
+                sent,
+                "{flags:?} {time}"
+            );
         }
     }
 }
@@ -100,7 +110,10 @@ fn a_released_reminder_that_moves_while_a_period_is_missing_is_held_again() {
     assert_eq!(release(&world), ["Jon 09:00 PENDING"]);
     let report = send(&world, &[OTHER, ("Jon", 1, "1 10:00")], &["--update"]);
     assert_eq!(report["held"], 1);
-    assert!(codes(&report["warnings"]).contains(&"RESTORED".to_owned()), "{report}");
+    assert!(
+        codes(&report["warnings"]).contains(&"RESTORED".to_owned()),
+        "{report}"
+    );
     assert_eq!(messages(&world)[1..], ["Jon 10:00 HELD"]);
     assert_eq!(world.rows("inbox", UNTRACEABLE), "Jon");
 }
@@ -118,7 +131,10 @@ fn a_customer_is_to_be_called_if_a_reminder_moves_before_a_lookup_finds_it() {
     assert_eq!(release(&world), ["Jon 12:00 SENT"]);
     for time in ["1 12:00", "2 14:00"] {
         book(&world, time);
-        assert_eq!(world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"), "1");
+        assert_eq!(
+            world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"),
+            "1"
+        );
     }
 }
 
@@ -134,7 +150,10 @@ fn a_customer_is_to_be_called_if_a_lookup_finds_a_reminder_before_it_is_due() {
     }
     world.exits(0, &["adopt", "--accounted", "--yes"]);
     book(&world, "4 15:00");
-    assert_eq!(world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"), "1");
+    assert_eq!(
+        world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"),
+        "1"
+    );
     assert_eq!(world.vendor.ledger().totals().accepted, 1);
 }
 
@@ -178,28 +197,50 @@ fn a_row_that_a_repeated_upload_leaves_out_counts_as_reminded() {
         let _agent = world.start();
         release(&world);
         if lost.len() > 1 {
-            let preview = run(&world, &sheet(&world, lost), &[&flags[..], &["--update"]].concat());
-            assert!(preview.code == 1 && preview.error.contains("add --yes"), "{}", preview.text());
+            let preview = run(
+                &world,
+                &sheet(&world, lost),
+                &[&flags[..], &["--update"]].concat(),
+            );
+            assert!(
+                preview.code == 1 && preview.error.contains("add --yes"),
+                "{}",
+                preview.text()
+            );
         }
         update(&world, lost, &flags);
         world.exits(0, &["adopt", "--accounted", "--yes"]);
         update(&world, &[jon], &[]);
         let report = send(&world, &[jon, beatrice], &["--update"]);
-        assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"], "{lost:?}");
+        assert_eq!(
+            codes(&report["left_out"]),
+            ["3 ALREADY_REMINDED"],
+            "{lost:?}"
+        );
         assert_eq!(messages(&world), ["Jon 10:00 SENT"]);
         world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
         assert_eq!(world.rows("inbox", "SELECT * FROM sheet_row"), "");
     }
 }
 
-/// Tomorrow's reminders expire tonight. The update to `lost` is sent, is lost, and is repeated after midnight. With `was_removed`,
-/// its last row is one that returns.
+/// Tomorrow's reminders expire tonight. The update to `lost` is sent, is lost, and is repeated
+/// after midnight. With `was_removed`, its last row is one that returns.
 fn repeat_after_the_deadline(first: &[Visit<'_>], lost: &[Visit<'_>], was_removed: bool) {
     let world = clinic_with_lookups();
     let [first, lost] = [first, lost].map(|visits| sheet(&world, visits));
-    let upload = |csv: &str, flags: &[&str]| json(&run(&world, csv, &[flags, &["--yes", "--json"]].concat()));
-    let reworded = ["--update", "--cancel-most", "--text", "#{Name}: come on #{Visit}"];
-    upload(if was_removed { &lost } else { &first }, &["--expires", "sending-day"]);
+    let upload = |csv: &str, flags: &[&str]| {
+        json(&run(&world, csv, &[flags, &["--yes", "--json"]].concat()))
+    };
+    let reworded = [
+        "--update",
+        "--cancel-most",
+        "--text",
+        "#{Name}: come on #{Visit}",
+    ];
+    upload(
+        if was_removed { &lost } else { &first },
+        &["--expires", "sending-day"],
+    );
     upload(&first, &["--update", "--cancel-most"]);
     back_up(&world, "backup");
     upload(&lost, &reworded);
@@ -213,7 +254,9 @@ fn repeat_after_the_deadline(first: &[Visit<'_>], lost: &[Visit<'_>], was_remove
     release(&world);
     world.skip(Duration::from_secs(20 * 3_600));
     upload(&lost, &reworded);
-    wait("the period is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
+    wait("the period is accounted for", || {
+        world.command(&["adopt", "--accounted", "--yes"]).code == 0
+    });
     let extended = ["--update", "--cancel-most", "--expires", "none"];
     upload(&first, &extended);
     let last_row = lost.lines().last().expect("a row");
@@ -253,7 +296,9 @@ fn an_erased_reminder_stands_for_the_rows_that_a_repeated_upload_left_out() {
     release(&world);
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     update(&world, &[john, beatrice, carl], &[]);
-    wait("the period is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
+    wait("the period is accounted for", || {
+        world.command(&["adopt", "--accounted", "--yes"]).code == 0
+    });
     assert_eq!(
         update(&world, &[jon, OTHER, ("Carl", 1, "4 12:00")], &[]),
         ["call Carl", "update Carl", "add Ga"]
@@ -261,9 +306,16 @@ fn an_erased_reminder_stands_for_the_rows_that_a_repeated_upload_left_out() {
     let csv = sheet(&world, &[jon, OTHER, ("Carl", 1, "4 12:00"), carl]);
     for (hours, expires) in [(0, "sending-day"), (0, "none"), (0, "none"), (20, "none")] {
         world.skip(Duration::from_secs(hours * 3_600));
-        let report = json(&run(&world, &csv, &["--update", "--expires", expires, "--yes", "--json"]));
+        let report = json(&run(
+            &world,
+            &csv,
+            &["--update", "--expires", expires, "--yes", "--json"],
+        ));
         assert_eq!(report["new"], 0, "{hours} {expires}");
-        assert!(codes(&report["left_out"]).contains(&"5 ALREADY_REMINDED".to_owned()), "{report}");
+        assert!(
+            codes(&report["left_out"]).contains(&"5 ALREADY_REMINDED".to_owned()),
+            "{report}"
+        );
     }
 }
 
@@ -276,7 +328,10 @@ fn a_row_that_is_held_past_its_deadline_says_so_and_can_be_settled() {
     restore(&world, "backup");
     let _agent = world.start();
     let report = send(&world, &visits, &["--update"]);
-    assert!(codes(&report["warnings"]).contains(&"PAST_DEADLINE".to_owned()), "{report}");
+    assert!(
+        codes(&report["warnings"]).contains(&"PAST_DEADLINE".to_owned()),
+        "{report}"
+    );
     let key = key_of(&world, "Jon");
     update(&world, &visits, &["--text", "#{Name}: come on #{Visit}"]);
     assert_eq!(messages(&world)[1..], ["Jon 19:00 HELD"]);
@@ -303,7 +358,10 @@ fn a_repeated_row_is_not_in_doubt_if_an_outbox_has_kept_its_reminder() {
 
 #[test]
 fn a_repeated_upload_stores_no_erased_name() {
-    let (world, visits) = (clinic_with_lookups(), [("Jon", 1, "1 10:00"), ("Beatrice", 1, "4 11:00")]);
+    let (world, visits) = (
+        clinic_with_lookups(),
+        [("Jon", 1, "1 10:00"), ("Beatrice", 1, "4 11:00")],
+    );
     let agent = world.start();
     send(&world, &visits[..1], &[]);
     messages(&world);
@@ -315,15 +373,26 @@ fn a_repeated_upload_stores_no_erased_name() {
     world.lose_disk();
     restore(&world, "backup");
     update(&world, &visits, &[]);
-    let report = send(&world, &[visits[0], visits[1], ("John", 1, "1 10:00")], &["--update"]);
+    let report = send(
+        &world,
+        &[visits[0], visits[1], ("John", 1, "1 10:00")],
+        &["--update"],
+    );
     assert!(report["new_doubts"].as_u64() > Some(0), "{report}");
     let stored = world.rows("inbox", "SELECT * FROM sheet_row");
-    assert!(stored.contains("Beatrice") && !stored.contains("Jon"), "{stored}");
+    assert!(
+        stored.contains("Beatrice") && !stored.contains("Jon"),
+        "{stored}"
+    );
 }
 
 #[test]
 fn a_repeated_upload_stores_no_erased_name_after_the_deadline_has_changed() {
-    let (world, jon, beatrice) = (clinic(""), ("Jon", 1, "1 18:00"), ("Beatrice", 1, "4 11:00"));
+    let (world, jon, beatrice) = (
+        clinic(""),
+        ("Jon", 1, "1 18:00"),
+        ("Beatrice", 1, "4 11:00"),
+    );
     let agent = world.start();
     send(&world, &[jon], &["--expires", "sending-day"]);
     messages(&world);
@@ -333,10 +402,17 @@ fn a_repeated_upload_stores_no_erased_name_after_the_deadline_has_changed() {
     back_up(&world, "backup");
     world.lose_disk();
     restore(&world, "backup");
-    let report = send(&world, &[jon, beatrice, ("Al", 1, "1 09:00")], &["--update"]);
+    let report = send(
+        &world,
+        &[jon, beatrice, ("Al", 1, "1 09:00")],
+        &["--update"],
+    );
     assert_eq!(report["new_doubts"], 1, "{report}");
     let stored = world.rows("inbox", "SELECT * FROM sheet_row");
-    assert!(stored.contains("Beatrice") && !stored.contains("Jon"), "{stored}");
+    assert!(
+        stored.contains("Beatrice") && !stored.contains("Jon"),
+        "{stored}"
+    );
 }
 
 #[test]
@@ -347,7 +423,10 @@ fn the_time_from_which_a_reminder_moved_in_doubt_is_not_reminded_after_an_erasur
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     let report = send(&world, &[OTHER, moved, first], &["--update"]);
     assert_eq!(report["new"], 0);
-    assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED", "4 ALREADY_REMINDED"]);
+    assert_eq!(
+        codes(&report["left_out"]),
+        ["3 ALREADY_REMINDED", "4 ALREADY_REMINDED"]
+    );
 }
 
 #[test]
@@ -360,7 +439,14 @@ fn a_preview_stays_valid_when_a_reminder_in_doubt_is_settled() {
     let preview = json(&run(&world, &csv, &flags));
     world.exits(0, &["settle", &key_of(&world, "Jon"), "--sent"]);
     let code = preview["confirmation"].as_str().expect("a code");
-    let report = json(&run(&world, &csv, &[&flags[..], &["--confirm", code]].concat()));
+    let report = json(&run(
+        &world,
+        &csv,
+        &[&flags[..], &["--confirm", code]].concat(),
+    ));
     assert_eq!(report["queued"], 0, "{report}");
-    assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"]);
+    assert_eq!(
+        codes(&report["left_out"]),
+        ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"]
+    );
 }

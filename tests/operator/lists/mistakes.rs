@@ -2,24 +2,51 @@
 
 use super::{clinic, codes, edit_settings, json, patients, says, send, upload, wait_until_sent};
 
-const DITTO: &str = "Name,Phone,Memo\nA,010-2000-0001,flu\nB,010-2000-0002,\"\nC,010-2000-0003,\"\n";
+const DITTO: &str =
+    "Name,Phone,Memo\nA,010-2000-0001,flu\nB,010-2000-0002,\"\nC,010-2000-0003,\"\n";
 
 #[test]
 fn no_row_vanishes_or_gets_the_cells_of_another() {
     let world = clinic("");
     for (csv, problems) in [
         (DITTO, &["3 JOINED_ROWS"][..]),
-        ("Name,Memo,Phone\nA,\",010-2000-0001\nB,\",010-2000-0002\n", &["2 JOINED_ROWS"]),
-        ("Name,Phone,Memo\nA,010-2000-0001,\"if away, call\n010-2000-0002\"\n", &[]),
-        ("Name,Phone,Amount,Memo\nA,010-2000-0001,12,000,\nB,010-2000-0002,500,\n", &["2 EXTRA_CELLS"]),
+        (
+            "Name,Memo,Phone\nA,\",010-2000-0001\nB,\",010-2000-0002\n",
+            &["2 JOINED_ROWS"],
+        ),
+        (
+            "Name,Phone,Memo\nA,010-2000-0001,\"if away, call\n010-2000-0002\"\n",
+            &[],
+        ),
+        (
+            "Name,Phone,Amount,Memo\nA,010-2000-0001,12,000,\nB,010-2000-0002,500,\n",
+            &["2 EXTRA_CELLS"],
+        ),
         ("Name,Phone,,\nA,010-2000-0001,,\n", &[]),
-        ("Name,Phone,Doc\nA,010-2000-0001,X\n\nDoc,Phone,Name\nY,010-2000-0002,B\n", &["4 OTHER_HEADINGS"]),
-        ("Name,Phone\nA,010-2000-0001\nName,Phone\nB,010-2000-0002\n", &[]),
-        ("Name,Phone\nA,\nB,no phone\nC,010-2000-0003\n", &["2 EMPTY_CELL", "3 INVALID_NUMBER"]),
+        (
+            "Name,Phone,Doc\nA,010-2000-0001,X\n\nDoc,Phone,Name\nY,010-2000-0002,B\n",
+            &["4 OTHER_HEADINGS"],
+        ),
+        (
+            "Name,Phone\nA,010-2000-0001\nName,Phone\nB,010-2000-0002\n",
+            &[],
+        ),
+        (
+            "Name,Phone\nA,\nB,no phone\nC,010-2000-0003\n",
+            &["2 EMPTY_CELL", "3 INVALID_NUMBER"],
+        ),
     ] {
-        assert_eq!(codes(&json(&upload(&world, csv, &["--json"]))["problems"]), problems, "{csv}");
+        assert_eq!(
+            codes(&json(&upload(&world, csv, &["--json"]))["problems"]),
+            problems,
+            "{csv}"
+        );
     }
-    let with_title = json(&upload(&world, &format!("May\n{}", patients(0..1)), &["--json"]));
+    let with_title = json(&upload(
+        &world,
+        &format!("May\n{}", patients(0..1)),
+        &["--json"],
+    ));
     assert_eq!(codes(&with_title["left_out"]), ["1 NOT_A_CUSTOMER"]);
 }
 
@@ -28,7 +55,11 @@ fn an_import_of_opt_outs_reports_joined_rows() {
     let world = clinic("");
     world.write("stop.csv", DITTO);
     says(
-        &world.command(&["suppress", "import", &world.path("stop.csv").display().to_string()]),
+        &world.command(&[
+            "suppress",
+            "import",
+            &world.path("stop.csv").display().to_string(),
+        ]),
         65,
         "quotation mark",
     );
@@ -42,8 +73,17 @@ fn the_preview_warns_about_a_text_that_was_just_sent_and_a_misspelled_placeholde
     wait_until_sent(&world, 2);
     let file = world.path("list.csv").display().to_string();
     let warnings = |at| {
-        let preview =
-            world.command(&["send", &file, "--batch", "b", "--template", "reminder", "--at", at, "--json"]);
+        let preview = world.command(&[
+            "send",
+            &file,
+            "--batch",
+            "b",
+            "--template",
+            "reminder",
+            "--at",
+            at,
+            "--json",
+        ]);
         codes(&json(&preview)["warnings"])
     };
     assert_eq!(warnings("now"), ["OVERLAP", "LIMIT_SAME_TEXT"]);
@@ -59,11 +99,18 @@ fn a_later_upload_keeps_the_class_kind_and_destination_of_the_batch() {
         "[[destination]]\nname = 'ads'\ntype = 'http'\nurl = 'http://VENDOR/send'\npayload = 'neutral'\nbody = '{{ text }}'
          advertising = { name = 'Clinic', opt_out_number = '080-123-4567' }",
     );
-    send(&world, &patients(0..1), &["--advertising", "--kind", "PROMO", "--dest", "ads"]);
-    says(&world.command(&["suppress", "add", "01020000001", "--class", "ADVERTISING"]), 0, "");
+    send(
+        &world,
+        &patients(0..1),
+        &["--advertising", "--kind", "PROMO", "--dest", "ads"],
+    );
+    says(
+        &world.command(&["suppress", "add", "01020000001", "--class", "ADVERTISING"]),
+        0,
+        "",
+    );
     assert_eq!(send(&world, &patients(0..3), &[])["opted_out"], 1);
-    let alike =
-        "SELECT count(*) FROM outbox WHERE (class, kind, destination) = ('ADVERTISING', 'PROMO', 'ads')";
+    let alike = "SELECT count(*) FROM outbox WHERE (class, kind, destination) = ('ADVERTISING', 'PROMO', 'ads')";
     assert_eq!(world.ask("outbox", alike), Some(3));
 }
 
@@ -76,6 +123,17 @@ fn the_preview_predicts_limits_before_the_clock_is_trusted() {
     wait_until_sent(&world, 2);
     world.write("list.csv", &patients(0..4));
     let file = world.path("list.csv").display().to_string();
-    let preview = world.command(&["send", &file, "--batch", "b", "--template", "reminder", "--json"]);
-    assert_eq!(codes(&json(&preview)["warnings"]), ["OVERLAP", "LIMIT_TOTAL", "LIMIT_SAME_TEXT"]);
+    let preview = world.command(&[
+        "send",
+        &file,
+        "--batch",
+        "b",
+        "--template",
+        "reminder",
+        "--json",
+    ]);
+    assert_eq!(
+        codes(&json(&preview)["warnings"]),
+        ["OVERLAP", "LIMIT_TOTAL", "LIMIT_SAME_TEXT"]
+    );
 }

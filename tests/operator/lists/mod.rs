@@ -46,19 +46,32 @@ fn clinic(more_settings: &str) -> World {
 /// For tests with dates in 2036.
 fn clinic_on_26_december_2035() -> World {
     let world = clinic("");
-    world.set_now_ms("2035-12-26T10:00+09:00".parse::<jiff::Timestamp>().expect("a time").as_millisecond());
+    world.set_now_ms(
+        "2035-12-26T10:00+09:00"
+            .parse::<jiff::Timestamp>()
+            .expect("a time")
+            .as_millisecond(),
+    );
     world
 }
 
 fn patients(numbers: Range<u32>) -> String {
-    numbers.fold("Name,Phone\n".to_owned(), |csv, number| csv + &format!("P{number},010-2000-{number:04}\n"))
+    numbers.fold("Name,Phone\n".to_owned(), |csv, number| {
+        csv + &format!("P{number},010-2000-{number:04}\n")
+    })
 }
 
 /// Uploads a file to the batch `flu`.
 fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
     world.write("list.csv", csv);
     let file = world.path("list.csv").display().to_string();
-    world.command(&[&["send", &file, "--batch", "flu", "--template", "reminder"], flags].concat())
+    world.command(
+        &[
+            &["send", &file, "--batch", "flu", "--template", "reminder"],
+            flags,
+        ]
+        .concat(),
+    )
 }
 
 #[track_caller]
@@ -73,7 +86,12 @@ fn send(world: &World, csv: &str, flags: &[&str]) -> Value {
 
 #[track_caller]
 fn says(done: &Done, code: i32, text: &str) {
-    assert!(done.code == code && done.text().contains(text), "{}: {}", done.code, done.text());
+    assert!(
+        done.code == code && done.text().contains(text),
+        "{}: {}",
+        done.code,
+        done.text()
+    );
 }
 
 /// Such as `["3 EMPTY_CELL"]`, or only the codes of remarks without a row.
@@ -82,13 +100,21 @@ fn codes(remarks: &Value) -> Vec<String> {
         let row = remark["row"].as_u64().map(|row| format!("{row} "));
         row.unwrap_or_default() + remark["code"].as_str().expect("a code")
     };
-    remarks.as_array().expect("a list").iter().map(describe).collect()
+    remarks
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(describe)
+        .collect()
 }
 
 #[track_caller]
 fn wait_until_sent(world: &World, count: u32) {
     wait("the list is sent", || {
-        world.ask("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == Some(count)
+        world.ask(
+            "outbox",
+            "SELECT count(*) FROM outbox WHERE status = 'SENT'",
+        ) == Some(count)
     });
     assert_eq!(world.vendor.ledger().totals().accepted, u64::from(count));
 }

@@ -19,15 +19,33 @@ fn an_update_that_changes_no_message_saves_its_options() {
         let upload = |visits: &[Visit<'_>], flags: &[&str]| {
             world.write("week.csv", &sheet(&world, visits));
             let file = world.path("week.csv").display().to_string();
-            let update = ["send", &file, "--batch", "week", "--text", "#{Name}: #{Visit}", "--update"];
+            let update = [
+                "send",
+                &file,
+                "--batch",
+                "week",
+                "--text",
+                "#{Name}: #{Visit}",
+                "--update",
+            ];
             world.command(&[&update[..], flags].concat())
         };
         assert_eq!(upload(&[JON], &[]).code, 0);
         assert_eq!(json(&upload(&[JON], &["--json"]))["has_new_options"], false);
-        says(&upload(&[JON], flags), 0, "To remember the new options, add --yes");
-        assert_eq!(json(&upload(&[JON], &[flags, &["--yes", "--json"]].concat()))["has_new_options"], true);
+        says(
+            &upload(&[JON], flags),
+            0,
+            "To remember the new options, add --yes",
+        );
+        assert_eq!(
+            json(&upload(&[JON], &[flags, &["--yes", "--json"]].concat()))["has_new_options"],
+            true
+        );
         assert_eq!(upload(&[JON], flags).code, 0);
-        assert_eq!(json(&upload(&[JON], &[flags, &["--json"]].concat()))["has_new_options"], false);
+        assert_eq!(
+            json(&upload(&[JON], &[flags, &["--json"]].concat()))["has_new_options"],
+            false
+        );
         upload(&[JON, ("Bea", 2, time)], &["--yes"]);
         assert_eq!(messages(&world), [expected, "Jon 18:00 SENT"]);
     }
@@ -37,9 +55,22 @@ fn an_update_that_changes_no_message_saves_its_options() {
 fn options_that_mean_the_same_are_not_new() {
     let world = clinic("");
     send(&world, &[JON], &[]);
-    let same = ["--update", "--expires", "none", "--before", "1 day", "--at", "09:00", "--at-column", "D"];
+    let same = [
+        "--update",
+        "--expires",
+        "none",
+        "--before",
+        "1 day",
+        "--at",
+        "09:00",
+        "--at-column",
+        "D",
+    ];
     assert_eq!(send(&world, &[JON], &same)["has_new_options"], false);
-    assert_eq!(send(&world, &[JON], &["--before", "2d"])["has_new_options"], false);
+    assert_eq!(
+        send(&world, &[JON], &["--before", "2d"])["has_new_options"],
+        false
+    );
 }
 
 #[test]
@@ -50,13 +81,24 @@ fn times_at_which_nothing_could_be_sent_are_not_saved() {
     wait_until_sent(&world, 1);
     let stored = || world.rows("inbox", "SELECT value FROM meta WHERE key GLOB 'batch:*'");
     let before = stored();
-    for times in [&["--expires", "2026-01-01 10:00"][..], &["--at", "tomorrow 09:00", "--expires", "2h"]] {
+    for times in [
+        &["--expires", "2026-01-01 10:00"][..],
+        &["--at", "tomorrow 09:00", "--expires", "2h"],
+    ] {
         let flags = [times, &["--update", "--yes"]].concat();
-        says(&upload(&world, &patients(0..1), &flags), 0, "the new options are not saved");
+        says(
+            &upload(&world, &patients(0..1), &flags),
+            0,
+            "the new options are not saved",
+        );
         assert_eq!(stored(), before);
     }
     says(
-        &upload(&world, &patients(0..1), &["--update", "--expires", "2d", "--yes"]),
+        &upload(
+            &world,
+            &patients(0..1),
+            &["--update", "--expires", "2d", "--yes"],
+        ),
         0,
         "Saved the new options",
     );
@@ -70,17 +112,39 @@ fn a_deadline_that_passes_before_its_confirmation_is_reported() {
     let _agent = world.start();
     upload(&world, &patients(0..1), &["--yes"]);
     wait_until_sent(&world, 1);
-    let preview = json(&upload(&world, &patients(0..1), &["--update", "--expires", "1h", "--json"]));
+    let preview = json(&upload(
+        &world,
+        &patients(0..1),
+        &["--update", "--expires", "1h", "--json"],
+    ));
     world.skip(std::time::Duration::from_secs(7_200));
-    let confirm =
-        ["--update", "--expires", "1h", "--confirm", preview["confirmation"].as_str().expect("a code")];
-    says(&upload(&world, &patients(0..1), &confirm), 0, "the new options are not saved");
+    let confirm = [
+        "--update",
+        "--expires",
+        "1h",
+        "--confirm",
+        preview["confirmation"].as_str().expect("a code"),
+    ];
+    says(
+        &upload(&world, &patients(0..1), &confirm),
+        0,
+        "the new options are not saved",
+    );
 }
 
 #[test]
 fn a_past_deadline_that_is_saved_with_other_changes_is_reported() {
     let world = clinic("");
     send(&world, &[JON], &[]);
-    let report = send(&world, &[JON], &["--update", "--cancel-most", "--expires", "2026-01-01 10:00"]);
-    assert!(report["warnings"].to_string().contains("Later rows need a new one"), "{report}");
+    let report = send(
+        &world,
+        &[JON],
+        &["--update", "--cancel-most", "--expires", "2026-01-01 10:00"],
+    );
+    assert!(
+        report["warnings"]
+            .to_string()
+            .contains("Later rows need a new one"),
+        "{report}"
+    );
 }

@@ -9,8 +9,16 @@ use crate::postgres::Server;
 use crate::support::{Done, World, rows_as_text, wait};
 
 const HOUR: Duration = Duration::from_secs(3_600);
-const OPTIONS: [&str; 8] =
-    ["--key-column", "Booking", "--at-column", "Visit", "--before", "1d", "--at", "11:00"];
+const OPTIONS: [&str; 8] = [
+    "--key-column",
+    "Booking",
+    "--at-column",
+    "Visit",
+    "--before",
+    "1d",
+    "--at",
+    "11:00",
+];
 
 /// The date in Seoul, a number of days from now.
 pub(super) fn day(world: &World, days: i64) -> String {
@@ -23,35 +31,75 @@ pub(super) fn day(world: &World, days: i64) -> String {
 /// Each row is a patient's number and the day of the visit.
 pub(super) fn sheet(world: &World, rows: &[(u32, i64)]) -> String {
     let line = |(number, days): &(u32, i64)| {
-        format!("B{number},Patient{number},010-2000-{number:04},{} 14:30,ok\n", day(world, *days))
+        format!(
+            "B{number},Patient{number},010-2000-{number:04},{} 14:30,ok\n",
+            day(world, *days)
+        )
     };
-    format!("Booking,Name,Phone,Visit,Status\n{}", rows.iter().map(line).collect::<String>())
+    format!(
+        "Booking,Name,Phone,Visit,Status\n{}",
+        rows.iter().map(line).collect::<String>()
+    )
 }
 
 pub(super) fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
     world.write("week.csv", csv);
     let file = world.path("week.csv").display().to_string();
-    world.command(&[&["send", &file, "--batch", "week", "--text", "#{Name}: #{Visit}"], flags].concat())
+    world.command(
+        &[
+            &[
+                "send",
+                &file,
+                "--batch",
+                "week",
+                "--text",
+                "#{Name}: #{Visit}",
+            ],
+            flags,
+        ]
+        .concat(),
+    )
 }
 
 pub(super) fn begin(world: &World, rows: &[(u32, i64)]) {
-    let done = upload(world, &sheet(world, rows), &[&OPTIONS[..], &["--yes"]].concat());
+    let done = upload(
+        world,
+        &sheet(world, rows),
+        &[&OPTIONS[..], &["--yes"]].concat(),
+    );
     // While a period is missing, every row is held, and none has a day.
     let all_held = format!("To be held     {}\n", rows.len());
-    says(&done, 0, if done.out.contains(&all_held) { "Added" } else { "Messages per day" });
+    says(
+        &done,
+        0,
+        if done.out.contains(&all_held) {
+            "Added"
+        } else {
+            "Messages per day"
+        },
+    );
 }
 
 /// The time options come from the batch.
 #[track_caller]
 pub(super) fn update(world: &World, rows: &[(u32, i64)]) -> Value {
-    json(&upload(world, &sheet(world, rows), &["--update", "--yes", "--json"]))
+    json(&upload(
+        world,
+        &sheet(world, rows),
+        &["--update", "--yes", "--json"],
+    ))
 }
 
 /// Such as `remove Patient2`.
 pub(super) fn changes(report: &Value) -> Vec<String> {
     let describe =
         |change: &Value| format!("{} {}", change["action"], change["row"]["name"]).replace('"', "");
-    report["update"]["changes"].as_array().expect("an update").iter().map(describe).collect()
+    report["update"]["changes"]
+        .as_array()
+        .expect("an update")
+        .iter()
+        .map(describe)
+        .collect()
 }
 
 /// The page's test compares the requests themselves.
@@ -66,14 +114,19 @@ fn texts_at_the_vendor(world: &World) -> Vec<String> {
 }
 
 fn key_of(world: &World, name: &str) -> String {
-    world.ask("inbox", &format!("SELECT dedup_key FROM sheet_row WHERE name = '{name}'")).expect("stored")
+    world
+        .ask(
+            "inbox",
+            &format!("SELECT dedup_key FROM sheet_row WHERE name = '{name}'"),
+        )
+        .expect("stored")
 }
 
 pub(super) fn wait_for_write_back(world: &World) {
-    let state =
-        "SELECT dedup_key, payload, coalesce(not_before_ms, 0), expires_at_ms, status = 'CANCELLED' FROM";
-    let of =
-        |table: &str| rows_as_text(&world.open(table), &format!("{state} {table} ORDER BY 1")).expect("read");
+    let state = "SELECT dedup_key, payload, coalesce(not_before_ms, 0), expires_at_ms, status = 'CANCELLED' FROM";
+    let of = |table: &str| {
+        rows_as_text(&world.open(table), &format!("{state} {table} ORDER BY 1")).expect("read")
+    };
     wait("the outbox has the changes", || of("inbox") == of("outbox"));
 }
 
@@ -108,27 +161,62 @@ fn each_row_gets_its_time_from_one_column_or_two() {
     .into_iter()
     .enumerate()
     {
-        world.write("one.csv", &format!("Phone,Day,Time\n010-2000-0001,{cells}\n"));
-        let (file, batch) = (world.path("one.csv").display().to_string(), format!("b{index}"));
+        world.write(
+            "one.csv",
+            &format!("Phone,Day,Time\n010-2000-0001,{cells}\n"),
+        );
+        let (file, batch) = (
+            world.path("one.csv").display().to_string(),
+            format!("b{index}"),
+        );
         world.exits(
             0,
-            &[&["send", &file, "--batch", &batch, "--text", &batch, "--at-column", "Day", "--yes"], flags]
-                .concat(),
+            &[
+                &[
+                    "send",
+                    &file,
+                    "--batch",
+                    &batch,
+                    "--text",
+                    &batch,
+                    "--at-column",
+                    "Day",
+                    "--yes",
+                ],
+                flags,
+            ]
+            .concat(),
         );
-        let stored =
-            rows_as_text(&world.open("outbox"), &format!("{local} FROM outbox ORDER BY id DESC LIMIT 1"))
-                .expect("read");
-        assert_eq!(stored.trim().replace("NULL", ""), expected, "{cells} {flags:?}");
+        let stored = rows_as_text(
+            &world.open("outbox"),
+            &format!("{local} FROM outbox ORDER BY id DESC LIMIT 1"),
+        )
+        .expect("read");
+        assert_eq!(
+            stored.trim().replace("NULL", ""),
+            expected,
+            "{cells} {flags:?}"
+        );
     }
 
     let csv = sheet(&world, &[(1, -1), (2, 0), (3, 1), (4, 3), (5, 3)]);
     let report = json(&upload(&world, &csv, &[&OPTIONS[..], &["--json"]].concat()));
     assert_eq!(
         (codes(&report["left_out"]), codes(&report["warnings"])),
-        (vec!["2 TOO_LATE".to_owned()], vec!["SENT_AT_ONCE".to_owned()])
+        (
+            vec!["2 TOO_LATE".to_owned()],
+            vec!["SENT_AT_ONCE".to_owned()]
+        )
     );
     assert_eq!(report["days"], json!({today: 2, day(&world, 2): 2}));
-    for visit in ["tomorrow 10:00", "1/5", "10:00", "46392", "2027-02-30", "2036-01-02 (월) 10:00"] {
+    for visit in [
+        "tomorrow 10:00",
+        "1/5",
+        "10:00",
+        "46392",
+        "2027-02-30",
+        "2036-01-02 (월) 10:00",
+    ] {
         let csv = format!("Booking,Name,Phone,Visit\nB1,A,010-2000-0001,{visit}\n");
         assert_eq!(
             codes(&json(&upload(&world, &csv, &[&OPTIONS[..], &["--json"]].concat()))["problems"]),
@@ -153,8 +241,17 @@ fn a_workbooks_date_has_its_year_even_if_the_sheet_shows_none() {
     );
     xlsx::write(&world.path("book.xlsx"), &["m/d", "h.mm"], &body);
     let file = world.path("book.xlsx").display().to_string();
-    let flags =
-        ["--batch", "b", "--text", "#{Day} #{Time}", "--at-column", "Day,Time", "--before", "1d", "--json"];
+    let flags = [
+        "--batch",
+        "b",
+        "--text",
+        "#{Day} #{Time}",
+        "--at-column",
+        "Day,Time",
+        "--before",
+        "1d",
+        "--json",
+    ];
     let report = json(&world.command(&[&["send", &file][..], &flags].concat()));
     assert_eq!(
         (&report["days"], &report["samples"][0]["texts"][0]["text"]),
@@ -168,18 +265,33 @@ fn the_batch_follows_the_sheet_whether_the_agent_runs_or_not() {
         let world = clinic("");
         let mut agent = runs.then(|| world.start());
         begin(&world, &[(1, 2), (2, 2), (3, 2), (4, 2), (5, 2)]);
-        let (keys, second) = (key_of(&world, "Patient1"), [(6, 2), (1, 3), (3, 2), (4, 2), (5, 2)]);
+        let (keys, second) = (
+            key_of(&world, "Patient1"),
+            [(6, 2), (1, 3), (3, 2), (4, 2), (5, 2)],
+        );
         assert_eq!(
             codes(&json(&upload(&world, &sheet(&world, &second), &["--json"]))["left_out"]),
             ["3 CHANGED"]
         );
-        assert_eq!(changes(&update(&world, &second)), ["remove Patient2", "update Patient1", "add Patient6"]);
-        assert_eq!((changes(&update(&world, &second)), key_of(&world, "Patient1")), (vec![], keys));
+        assert_eq!(
+            changes(&update(&world, &second)),
+            ["remove Patient2", "update Patient1", "add Patient6"]
+        );
+        assert_eq!(
+            (
+                changes(&update(&world, &second)),
+                key_of(&world, "Patient1")
+            ),
+            (vec![], keys)
+        );
         assert_eq!(
             changes(&update(&world, &[(6, 2), (1, 3), (2, 2), (4, 2), (5, 2)])),
             ["remove Patient3", "return Patient2"]
         );
-        assert_eq!(changes(&update(&world, &[(6, 2), (1, 3), (2, 4), (4, 2), (5, 2)])), ["update Patient2"]);
+        assert_eq!(
+            changes(&update(&world, &[(6, 2), (1, 3), (2, 4), (4, 2), (5, 2)])),
+            ["update Patient2"]
+        );
 
         let expected = [(1, 3), (2, 4), (4, 2), (5, 2), (6, 2)]
             .map(|(number, days)| format!("Patient{number}: {} 14:30", day(&world, days)));
@@ -187,14 +299,29 @@ fn the_batch_follows_the_sheet_whether_the_agent_runs_or_not() {
         wait_for_write_back(&world);
         for (hours, sent) in [(26, 3), (24, 4), (24, 5)] {
             world.skip(hours * HOUR);
-            wait("the day's reminders are sent", || world.count("SENT") == sent);
+            wait("the day's reminders are sent", || {
+                world.count("SENT") == sent
+            });
         }
-        assert_eq!((texts_at_the_vendor(&world), world.count("HELD")), (expected.to_vec(), 0));
+        assert_eq!(
+            (texts_at_the_vendor(&world), world.count("HELD")),
+            (expected.to_vec(), 0)
+        );
         let results = world.command(&["queue", "--batch", "week", "--csv"]).out;
         let ends = Vec::from_iter(
-            results.lines().map(|line| line.splitn(16, ',').last().expect("cells").replace('"', "")),
+            results
+                .lines()
+                .map(|line| line.splitn(16, ',').last().expect("cells").replace('"', "")),
         );
-        assert_eq!(ends[..4], ["Row,Key cell,Name", "2,B6,Patient6", "3,B1,Patient1", "4,B2,Patient2"]);
+        assert_eq!(
+            ends[..4],
+            [
+                "Row,Key cell,Name",
+                "2,B6,Patient6",
+                "3,B1,Patient1",
+                "4,B2,Patient2"
+            ]
+        );
         assert!(ends[6].ends_with(",B3,Patient3"), "{results}");
     }
 }
@@ -214,11 +341,22 @@ fn a_row_that_may_have_been_sent_is_listed_and_its_text_never_sent_again() {
     let mut listed = changes(&report);
     listed.sort();
     let named = |action: &str, numbers: &[u32]| {
-        Vec::from_iter(numbers.iter().map(|number| format!("{action} Patient{number}")))
+        Vec::from_iter(
+            numbers
+                .iter()
+                .map(|number| format!("{action} Patient{number}")),
+        )
     };
-    assert_eq!(listed, [named("add", &[1, 2, 3, 5]), named("call", &[1, 2, 3, 4, 5])].concat());
+    assert_eq!(
+        listed,
+        [named("add", &[1, 2, 3, 5]), named("call", &[1, 2, 3, 4, 5])].concat()
+    );
     world.faults(&[]);
-    says(&world.command(&["resend", "--batch", "week", "--yes"]), 0, "skipped");
+    says(
+        &world.command(&["resend", "--batch", "week", "--yes"]),
+        0,
+        "skipped",
+    );
     world.skip(48 * HOUR);
     wait("the new times are sent", || world.count("SENT") == 7);
     world.skip(24 * HOUR);
@@ -228,7 +366,10 @@ fn a_row_that_may_have_been_sent_is_listed_and_its_text_never_sent_again() {
 
 #[test]
 fn only_rows_that_an_update_removed_return() {
-    let (world, all) = (clinic(""), Vec::from_iter((1..=9).map(|number| (number, 3))));
+    let (world, all) = (
+        clinic(""),
+        Vec::from_iter((1..=9).map(|number| (number, 3))),
+    );
     let _agent = world.start();
     begin(&world, &all);
     wait("all are ingested", || world.count("PENDING") == 9);
@@ -238,21 +379,45 @@ fn only_rows_that_an_update_removed_return() {
     world.exits(0, &["erase", "--to", "010-2000-0002", "--yes"]);
     world.exits(0, &["cancel", &key_of(&world, "Patient3")]);
     assert_eq!(changes(&update(&world, &all)), ["return Patient4"]);
-    assert_eq!(["CANCELLED", "HELD", "PENDING"].map(|status| world.count(status)), [3, 1, 5]);
+    assert_eq!(
+        ["CANCELLED", "HELD", "PENDING"].map(|status| world.count(status)),
+        [3, 1, 5]
+    );
     for file in ["inbox", "outbox"].map(|name| world.database(name)) {
-        let bytes = [std::fs::read(&file), std::fs::read(file.with_extension("db-wal"))]
-            .map(Result::unwrap_or_default)
-            .concat();
-        assert!(!String::from_utf8_lossy(&bytes).contains("Patient2"), "{file:?}");
+        let bytes = [
+            std::fs::read(&file),
+            std::fs::read(file.with_extension("db-wal")),
+        ]
+        .map(Result::unwrap_or_default)
+        .concat();
+        assert!(
+            !String::from_utf8_lossy(&bytes).contains("Patient2"),
+            "{file:?}"
+        );
     }
 
     let excluded = sheet(&world, &all).replace("ok\nB6", "no\nB6");
-    let report = json(&upload(&world, &excluded, &["--update", "--where", "Status=ok", "--json"]));
-    assert_eq!((changes(&report), codes(&report["warnings"])), (vec![], vec!["STAYS_QUEUED".to_owned()]));
-    says(&upload(&world, &sheet(&world, &all[8..]), &["--update", "--yes"]), 1, "--cancel-most");
+    let report = json(&upload(
+        &world,
+        &excluded,
+        &["--update", "--where", "Status=ok", "--json"],
+    ));
+    assert_eq!(
+        (changes(&report), codes(&report["warnings"])),
+        (vec![], vec!["STAYS_QUEUED".to_owned()])
+    );
+    says(
+        &upload(&world, &sheet(&world, &all[8..]), &["--update", "--yes"]),
+        1,
+        "--cancel-most",
+    );
     assert_eq!(world.count("PENDING"), 5);
     says(
-        &upload(&world, &sheet(&world, &all[8..]), &["--update", "--yes", "--cancel-most"]),
+        &upload(
+            &world,
+            &sheet(&world, &all[8..]),
+            &["--update", "--yes", "--cancel-most"],
+        ),
         0,
         "cancelled 5",
     );
@@ -271,17 +436,35 @@ fn a_confirmation_survives_its_own_crash_but_not_another_upload() {
     };
     let stale = code();
     update(&world, &[(1, 2), (2, 2), (3, 2), (5, 2)]);
-    says(&upload(&world, &csv, &["--update", "--confirm", &stale]), 1, "changed since the preview");
+    says(
+        &upload(&world, &csv, &["--update", "--confirm", &stale]),
+        1,
+        "changed since the preview",
+    );
 
     let mut agent = world.start_with(&[("KILL_AT", "list-after-update")]);
     let code = code();
-    assert_ne!(upload(&world, &csv, &["--update", "--confirm", &code]).code, 0);
+    assert_ne!(
+        upload(&world, &csv, &["--update", "--confirm", &code]).code,
+        0
+    );
     agent.wait_for_end();
     let _agent = world.start();
-    says(&upload(&world, &csv, &["--update", "--confirm", &code]), 0, "Updated 1");
-    says(&upload(&world, &csv, &["--update", "--confirm", &code]), 0, "Added 0 rows");
+    says(
+        &upload(&world, &csv, &["--update", "--confirm", &code]),
+        0,
+        "Updated 1",
+    );
+    says(
+        &upload(&world, &csv, &["--update", "--confirm", &code]),
+        0,
+        "Added 0 rows",
+    );
     wait_for_write_back(&world);
-    assert_eq!(["CANCELLED", "HELD", "PENDING"].map(|status| world.count(status)), [2, 0, 3]);
+    assert_eq!(
+        ["CANCELLED", "HELD", "PENDING"].map(|status| world.count(status)),
+        [2, 0, 3]
+    );
 }
 
 #[test]
@@ -304,11 +487,16 @@ fn an_update_survives_a_restore_and_the_loss_of_the_inbox() {
         }
         world.exits(0, &["restore", &backup]);
         world.command(&["adopt"]);
-        let waiting = "SELECT payload ->> 'text' FROM inbox WHERE status IN ('PENDING', 'HELD') ORDER BY 1";
+        let waiting =
+            "SELECT payload ->> 'text' FROM inbox WHERE status IN ('PENDING', 'HELD') ORDER BY 1";
         let expected = [(1, 3), (2, 3), (4, 2)]
             .map(|(number, days)| format!("Patient{number}: {} 14:30", day(&world, days)));
         assert_eq!(
-            Vec::from_iter(rows_as_text(&world.open("inbox"), waiting).expect("read").lines()),
+            Vec::from_iter(
+                rows_as_text(&world.open("inbox"), waiting)
+                    .expect("read")
+                    .lines()
+            ),
             expected,
             "{loses_inbox}"
         );
@@ -329,12 +517,17 @@ fn a_bulk_cancel_also_keeps_removed_rows_from_returning() {
 fn a_reminder_that_an_update_makes_overdue_is_not_too_old() {
     let world = clinic("");
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
-    world.write("onceward.toml", &settings.replace("kind = '*'", "kind = '*'\nmax_age = '2h'"));
+    world.write(
+        "onceward.toml",
+        &settings.replace("kind = '*'", "kind = '*'\nmax_age = '2h'"),
+    );
     let _agent = world.start();
     begin(&world, &[(1, 5)]);
     world.skip(6 * HOUR);
     assert_eq!(changes(&update(&world, &[(1, 1)])), ["update Patient1"]);
-    wait("it ends", || world.count("PENDING") + world.count("SENDING") == 0);
+    wait("it ends", || {
+        world.count("PENDING") + world.count("SENDING") == 0
+    });
     assert_eq!(world.count("SENT"), 1);
 }
 
@@ -345,8 +538,17 @@ fn a_past_appointment_neither_blocks_a_new_booking_nor_is_called_about() {
     begin(&world, &[(1, 0), (2, 0)]);
     wait("both are sent", || world.count("SENT") == 2);
     world.skip(24 * HOUR);
-    let csv = sheet(&world, &[(1, 4), (2, -1)]).replace("B1,", "B9,").replace("Patient2", "Renamed");
-    assert_eq!(changes(&json(&upload(&world, &csv, &["--update", "--yes", "--json"]))), ["add Patient1"]);
+    let csv = sheet(&world, &[(1, 4), (2, -1)])
+        .replace("B1,", "B9,")
+        .replace("Patient2", "Renamed");
+    assert_eq!(
+        changes(&json(&upload(
+            &world,
+            &csv,
+            &["--update", "--yes", "--json"]
+        ))),
+        ["add Patient1"]
+    );
 }
 
 #[test]
@@ -358,10 +560,25 @@ fn a_message_that_was_released_despite_doubt_is_not_cancelled_by_a_new_time() {
     world.skip(2 * HOUR);
     wait("its outcome is unknown", || world.count("ERROR") == 1);
     world.exits(0, &["pause", "ALL"]);
-    world.exits(0, &["settle", &key_of(&world, "Patient1"), "--not-sent", "--note", "asked"]);
-    let report =
-        json(&upload(&world, &sheet(&world, &[(1, 1)]), &["--update", "--at", "13:00", "--yes", "--json"]));
-    assert_eq!((changes(&report), world.count("PENDING")), (vec!["update Patient1".into()], 1));
+    world.exits(
+        0,
+        &[
+            "settle",
+            &key_of(&world, "Patient1"),
+            "--not-sent",
+            "--note",
+            "asked",
+        ],
+    );
+    let report = json(&upload(
+        &world,
+        &sheet(&world, &[(1, 1)]),
+        &["--update", "--at", "13:00", "--yes", "--json"],
+    ));
+    assert_eq!(
+        (changes(&report), world.count("PENDING")),
+        (vec!["update Patient1".into()], 1)
+    );
 }
 
 #[test]
@@ -369,16 +586,28 @@ fn keys_that_change_places_repeat_no_text_and_a_cancelled_booking_blocks_no_othe
     let world = clinic("");
     let _agent = world.start();
     let csv = |first: i64, second: i64| {
-        sheet(&world, &[(1, first), (2, second)]).replace("Patient2,010-2000-0002", "Patient1,010-2000-0001")
+        sheet(&world, &[(1, first), (2, second)])
+            .replace("Patient2,010-2000-0002", "Patient1,010-2000-0001")
     };
-    says(&upload(&world, &csv(0, 9), &[&OPTIONS[..], &["--yes"]].concat()), 0, "2 new");
+    says(
+        &upload(&world, &csv(0, 9), &[&OPTIONS[..], &["--yes"]].concat()),
+        0,
+        "2 new",
+    );
     wait("the first is sent", || world.count("SENT") == 1);
-    assert_eq!(changes(&json(&upload(&world, &csv(9, 0), &["--update", "--json"]))), [""; 0]);
+    assert_eq!(
+        changes(&json(&upload(&world, &csv(9, 0), &["--update", "--json"]))),
+        [""; 0]
+    );
 
     world.exits(0, &["cancel", "--batch", "week"]);
     for (days, new) in [(9, 0), (8, 1)] {
         assert_eq!(
-            json(&upload(&world, &csv(0, days).replace("B2,", "B7,"), &["--update", "--json"]))["new"],
+            json(&upload(
+                &world,
+                &csv(0, days).replace("B2,", "B7,"),
+                &["--update", "--json"]
+            ))["new"],
             new
         );
     }
@@ -395,7 +624,10 @@ fn another_lead_time_keeps_the_time_of_day_and_an_hour_before_dawn_gets_a_warnin
     ));
     let change = &report["update"]["changes"][0];
     assert_eq!(
-        change["from_ms"].as_i64().zip(change["to_ms"].as_i64()).map(|(from, to)| from - to),
+        change["from_ms"]
+            .as_i64()
+            .zip(change["to_ms"].as_i64())
+            .map(|(from, to)| from - to),
         Some(86_400_000)
     );
     assert_eq!(codes(&report["warnings"]), ["EARLY_APPOINTMENT"]);
@@ -405,7 +637,15 @@ fn another_lead_time_keeps_the_time_of_day_and_an_hour_before_dawn_gets_a_warnin
 fn a_forgotten_condition_gets_a_warning() {
     let world = clinic("");
     let csv = sheet(&world, &[(1, 3), (2, 3)]).replacen(",ok", ",no", 1);
-    says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "1 new");
+    says(
+        &upload(
+            &world,
+            &csv,
+            &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat(),
+        ),
+        0,
+        "1 new",
+    );
     assert_eq!(
         codes(&json(&upload(&world, &csv, &["--json"]))["warnings"]),
         ["STATUS_CHANGED", "CONDITION_MISSING"]
@@ -416,26 +656,59 @@ fn a_forgotten_condition_gets_a_warning() {
 fn an_update_removes_the_rows_that_fail_the_batchs_own_condition() {
     let world = clinic("");
     let csv = sheet(&world, &[(1, 3), (2, 3), (3, 3), (4, 3)]).replace("ok\nB2", "no\nB2");
-    says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "3 new");
+    says(
+        &upload(
+            &world,
+            &csv,
+            &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat(),
+        ),
+        0,
+        "3 new",
+    );
     let update = |csv: &str, flags: &[&str]| {
-        json(&upload(&world, csv, &[&["--update", "--yes", "--json"], flags].concat()))
+        json(&upload(
+            &world,
+            csv,
+            &[&["--update", "--yes", "--json"], flags].concat(),
+        ))
     };
     let without_2 = csv.replace("ok\nB3", "no\nB3");
     assert_eq!(changes(&update(&without_2, &[])), ["remove Patient2"]);
-    assert_eq!(changes(&update(&csv, &["--where", "Status=ok"])), ["return Patient2"]);
+    assert_eq!(
+        changes(&update(&csv, &["--where", "Status=ok"])),
+        ["return Patient2"]
+    );
 
     // After another condition, a row may fail one of them without having changed.
-    assert_eq!(changes(&update(&csv, &["--where", "Status=no"])), ["add Patient1"]);
+    assert_eq!(
+        changes(&update(&csv, &["--where", "Status=no"])),
+        ["add Patient1"]
+    );
     let report = update(&csv, &["--where", "Status=no"]);
-    assert_eq!((changes(&report), &report["days"]), (vec![], &json!({day(&world, 2): 4})));
+    assert_eq!(
+        (changes(&report), &report["days"]),
+        (vec![], &json!({day(&world, 2): 4}))
+    );
 }
 
 #[test]
 fn an_update_that_ignores_the_column_of_the_batchs_condition_drops_it() {
     let world = clinic("");
     let csv = sheet(&world, &[(1, 3), (2, 3)]).replacen(",ok", ",no", 1);
-    says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "1 new");
-    let report = json(&upload(&world, &csv, &["--update", "--ignore-column", "Status", "--json"]));
+    says(
+        &upload(
+            &world,
+            &csv,
+            &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat(),
+        ),
+        0,
+        "1 new",
+    );
+    let report = json(&upload(
+        &world,
+        &csv,
+        &["--update", "--ignore-column", "Status", "--json"],
+    ));
     assert_eq!(changes(&report), ["add Patient1"]);
     assert_eq!(codes(&report["warnings"]), ["CONDITION_MISSING"]);
 }
@@ -446,15 +719,27 @@ fn the_preview_warns_of_what_is_wrong_and_of_nothing_else() {
     let warnings = |csv: &str, flags: &[&str]| {
         world.write("week.csv", csv);
         let file = world.path("week.csv").display().to_string();
-        let command =
-            [&["send", &file, "--batch", "week", "--text", "Hello", "--json"][..], &OPTIONS, flags].concat();
+        let command = [
+            &[
+                "send", &file, "--batch", "week", "--text", "Hello", "--json",
+            ][..],
+            &OPTIONS,
+            flags,
+        ]
+        .concat();
         codes(&json(&world.command(&command))["warnings"])
     };
     let twice = |second| sheet(&world, &[(1, 3), (2, second)]).replace("0002", "0001");
-    assert_eq!(warnings(&twice(3).replacen("14:30", "15:30", 1), &[]), ["LIMIT_SAME_TEXT"]);
+    assert_eq!(
+        warnings(&twice(3).replacen("14:30", "15:30", 1), &[]),
+        ["LIMIT_SAME_TEXT"]
+    );
     assert_eq!(warnings(&twice(5), &[]), [""; 0]);
     assert_eq!(warnings(&twice(5), &["--update"]), ["NO_SUCH_BATCH"]);
-    assert_eq!(warnings(&twice(5).replacen(",ok", ",고객 취소", 1), &[]), ["MARKED_VOID"]);
+    assert_eq!(
+        warnings(&twice(5).replacen(",ok", ",고객 취소", 1), &[]),
+        ["MARKED_VOID"]
+    );
 }
 
 #[test]
@@ -466,7 +751,8 @@ fn names_are_wiped_with_their_texts() {
     wait("its name is wiped", || {
         world.skip(3 * HOUR);
         world.exits(0, &["purge"]);
-        world.ask("inbox", "SELECT group_concat(name) FROM sheet_row") == Some("Patient2".to_owned())
+        world.ask("inbox", "SELECT group_concat(name) FROM sheet_row")
+            == Some("Patient2".to_owned())
     });
 }
 
@@ -477,9 +763,21 @@ fn a_shared_outbox_takes_times_but_no_update() {
     let world = clinic(&Server::settings(server.port));
     let _agent = world.start();
     let csv = sheet(&world, &[(1, 3)]);
-    wait("the list is queued", || upload(&world, &csv, &[&OPTIONS[..], &["--yes"]].concat()).code == 0);
-    assert_eq!(json(&upload(&world, &csv, &["--json"]))["known"]["waiting"], 1);
-    says(&upload(&world, &csv, &["--update", "--yes"]), 1, "shared outbox");
+    wait("the list is queued", || {
+        upload(&world, &csv, &[&OPTIONS[..], &["--yes"]].concat()).code == 0
+    });
+    assert_eq!(
+        json(&upload(&world, &csv, &["--json"]))["known"]["waiting"],
+        1
+    );
+    says(
+        &upload(&world, &csv, &["--update", "--yes"]),
+        1,
+        "shared outbox",
+    );
     world.command(&["erase", "--to", "010-2000-0001", "--yes"]);
-    assert_eq!(world.ask("inbox", "SELECT count(*) FROM sheet_row"), Some(0));
+    assert_eq!(
+        world.ask("inbox", "SELECT count(*) FROM sheet_row"),
+        Some(0)
+    );
 }

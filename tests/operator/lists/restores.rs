@@ -1,4 +1,5 @@
-//! A list through restores: of two backups, of files that have forked, and after a period that is lost.
+//! A list through restores: of two backups, of files that have forked, and after a period that is
+//! lost.
 
 use super::appointments::messages;
 use super::reminders::{begin, changes, sheet, update, upload, wait_for_write_back};
@@ -15,7 +16,8 @@ pub(super) fn back_up(world: &World, name: &str) {
 
 /// Returns what `restore` and `adopt` say.
 pub(super) fn restore(world: &World, name: &str) -> String {
-    world.exits(0, &["restore", world.path(name).to_str().expect("UTF-8")]) + &world.exits(0, &["adopt"])
+    world.exits(0, &["restore", world.path(name).to_str().expect("UTF-8")])
+        + &world.exits(0, &["adopt"])
 }
 
 pub(super) fn lose_inbox(world: &World) {
@@ -29,7 +31,9 @@ fn release(world: &World) {
 
 /// The status of each patient's reminder.
 fn states(world: &World) -> String {
-    world.rows("inbox", "SELECT status FROM inbox ORDER BY recipient, id").replace('\n', " ")
+    world
+        .rows("inbox", "SELECT status FROM inbox ORDER BY recipient, id")
+        .replace('\n', " ")
 }
 
 #[test]
@@ -48,7 +52,10 @@ fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
         update(&world, &ALL);
         update(&world, &WITH_2_DUE);
         wait("it is sent", || {
-            world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == "1"
+            world.rows(
+                "outbox",
+                "SELECT count(*) FROM outbox WHERE status = 'SENT'",
+            ) == "1"
         });
         agent.stop();
         if loses_disk {
@@ -80,13 +87,19 @@ fn no_lookup_clears_a_returning_reminder_that_only_the_outbox_knew() {
     lose_inbox(&world);
     restore(&world, "backup");
     update(&world, &ALL);
-    let returned = "SELECT is_traceable FROM doubt JOIN inbox ON id = message WHERE recipient GLOB '*2'";
+    let returned =
+        "SELECT is_traceable FROM doubt JOIN inbox ON id = message WHERE recipient GLOB '*2'";
     assert_eq!(world.rows("inbox", returned), "0");
 }
 
 #[test]
 fn a_removal_survives_in_whichever_file_has_it() {
-    for order in [&["daily"][..], &["daily", "newer"], &["newer", "daily"], &["daily", "newer", "daily"]] {
+    for order in [
+        &["daily"][..],
+        &["daily", "newer"],
+        &["newer", "daily"],
+        &["daily", "newer", "daily"],
+    ] {
         let world = clinic("");
         let agent = world.start();
         begin(&world, &ALL);
@@ -106,7 +119,11 @@ fn a_removal_survives_in_whichever_file_has_it() {
             release(&world);
         }
         assert_eq!(states(&world), "PENDING CANCELLED PENDING", "{order:?}");
-        assert_eq!(changes(&update(&world, &ALL)), ["return Patient2"], "{order:?}");
+        assert_eq!(
+            changes(&update(&world, &ALL)),
+            ["return Patient2"],
+            "{order:?}"
+        );
     }
 }
 
@@ -130,7 +147,11 @@ fn a_row_that_two_histories_have_changed_is_held() {
         restore(&world, "newer");
         release(&world);
         assert_eq!(states(&world), "PENDING HELD PENDING");
-        assert!(world.exits(0, &["queue", "--state", "HELD"]).contains("changed it differently"));
+        assert!(
+            world
+                .exits(0, &["queue", "--state", "HELD"])
+                .contains("changed it differently")
+        );
         assert_eq!(changes(&update(&world, &[(1, 5), (2, 6), (3, 7)])), [""; 0]);
     }
 }
@@ -154,8 +175,17 @@ fn a_corrected_word_reaches_the_reminders_that_a_restore_has_held_or_released() 
             "Updated 3, brought back 0, cancelled 0",
         );
         assert_eq!(states(&world), before);
-        assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox WHERE payload GLOB '*Dear*'"), "3");
-        assert_eq!(world.rows("inbox", "SELECT count(*) FROM doubt"), if is_released { "0" } else { "3" });
+        assert_eq!(
+            world.rows(
+                "inbox",
+                "SELECT count(*) FROM inbox WHERE payload GLOB '*Dear*'"
+            ),
+            "3"
+        );
+        assert_eq!(
+            world.rows("inbox", "SELECT count(*) FROM doubt"),
+            if is_released { "0" } else { "3" }
+        );
     }
 }
 
@@ -167,27 +197,49 @@ fn new_rows_are_held_until_the_missing_period_is_accounted_for() {
     world.skip(std::time::Duration::from_secs(2 * 3_600));
     world.lose_disk();
     let said = restore(&world, "backup");
-    for part in ["10:0", "12:0", "is missing", "1. Repeat the opt-outs", "`onceward adopt --accounted`"] {
+    for part in [
+        "10:0",
+        "12:0",
+        "is missing",
+        "1. Repeat the opt-outs",
+        "`onceward adopt --accounted`",
+    ] {
         assert!(said.contains(part), "{part}: {said}");
     }
-    let steps =
-        || world.command(&["status"]).out.split_once("Next steps:").map(|(_, steps)| steps.to_owned());
+    let steps = || {
+        world
+            .command(&["status"])
+            .out
+            .split_once("Next steps:")
+            .map(|(_, steps)| steps.to_owned())
+    };
     assert!(
-        steps().is_some_and(|steps| steps.contains("release --restored") && steps.contains("--accounted"))
+        steps().is_some_and(
+            |steps| steps.contains("release --restored") && steps.contains("--accounted")
+        )
     );
 
     assert!(
-        codes(&json(&upload(&world, &sheet(&world, &ALL[..2]), &["--yes", "--json"]))["warnings"])
-            .contains(&"RESTORED".into())
+        codes(
+            &json(&upload(
+                &world,
+                &sheet(&world, &ALL[..2]),
+                &["--yes", "--json"]
+            ))["warnings"]
+        )
+        .contains(&"RESTORED".into())
     );
     assert!(world.exits(64, &["adopt", "--accounted"]).contains("twice"));
     let _agent = world.start();
     wait("the new row is held", || states(&world) == "HELD HELD");
     wait_for_write_back(&world);
-    world
-        .hurry("the period is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
+    world.hurry("the period is accounted for", || {
+        world.command(&["adopt", "--accounted", "--yes"]).code == 0
+    });
     update(&world, &ALL);
-    wait("the last row is queued", || states(&world) == "HELD HELD PENDING");
+    wait("the last row is queued", || {
+        states(&world) == "HELD HELD PENDING"
+    });
     assert!(steps().is_some_and(|steps| !steps.contains("--accounted")));
     release(&world);
     assert_eq!(steps(), None);
@@ -226,11 +278,17 @@ fn a_removal_that_loses_to_an_unknown_outcome_still_keeps_the_row_from_going() {
         let agent = world.start();
         begin(&world, &WITH_2_DUE);
         wait("its outcome is unknown", || {
-            world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'ERROR'") == "1"
+            world.rows(
+                "outbox",
+                "SELECT count(*) FROM outbox WHERE status = 'ERROR'",
+            ) == "1"
         });
         world.exits(0, &["pause"]);
         back_up(&world, "backup");
-        let id = world.rows("inbox", "SELECT message_id FROM inbox WHERE status = 'ERROR'");
+        let id = world.rows(
+            "inbox",
+            "SELECT message_id FROM inbox WHERE status = 'ERROR'",
+        );
         let settle = ["settle", &id, "--not-sent", "--note", "asked"];
         world.exits(0, &settle);
         update(&world, &WITHOUT_2);
@@ -251,7 +309,12 @@ fn a_surviving_result_brings_the_text_that_was_sent() {
     begin(&world, &ALL);
     back_up(&world, "backup");
     update(&world, &WITH_2_DUE);
-    wait("it is sent", || world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == "1");
+    wait("it is sent", || {
+        world.rows(
+            "outbox",
+            "SELECT count(*) FROM outbox WHERE status = 'SENT'",
+        ) == "1"
+    });
     agent.stop();
     let sent = || world.rows("inbox", "SELECT payload FROM inbox WHERE status = 'SENT'");
     let before = sent();
@@ -267,17 +330,38 @@ fn an_erasure_reaches_a_copy_that_a_later_restore_brings() {
     let agent = world.start();
     begin(&world, &WITH_2_DUE);
     wait("it has failed", || {
-        world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'FAILED'") == "1"
+        world.rows(
+            "outbox",
+            "SELECT count(*) FROM outbox WHERE status = 'FAILED'",
+        ) == "1"
     });
     world.exits(0, &["pause"]);
     back_up(&world, "daily");
-    world.exits(0, &["resend", &world.rows("inbox", "SELECT message_id FROM inbox WHERE status = 'FAILED'")]);
+    world.exits(
+        0,
+        &[
+            "resend",
+            &world.rows(
+                "inbox",
+                "SELECT message_id FROM inbox WHERE status = 'FAILED'",
+            ),
+        ],
+    );
     back_up(&world, "newer");
     world.exits(0, &["erase", "--to", "010-2000-0002", "--yes"]);
     agent.stop();
     lose_inbox(&world);
     restore(&world, "daily");
     restore(&world, "newer");
-    assert_eq!(world.rows("inbox", "SELECT status FROM inbox WHERE role IS NOT NULL"), "CANCELLED");
-    assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox WHERE recipient LIKE '%0002'"), "0");
+    assert_eq!(
+        world.rows("inbox", "SELECT status FROM inbox WHERE role IS NOT NULL"),
+        "CANCELLED"
+    );
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT count(*) FROM inbox WHERE recipient LIKE '%0002'"
+        ),
+        "0"
+    );
 }

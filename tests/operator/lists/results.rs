@@ -19,15 +19,29 @@ fn the_report_can_count_one_batch() {
     let _agent = world.start();
     send(&world, &patients(0..2), &[]);
     wait_until_sent(&world, 3);
-    assert_eq!(json(&world.command(&["report", "--json"]))["total"]["sent"], 3);
-    assert_eq!(json(&world.command(&["report", "--batch", "Flu", "--json"]))["total"]["sent"], 2);
-    assert!(world.command(&["report", "--batch", "flue"]).text().contains("unknown list"));
+    assert_eq!(
+        json(&world.command(&["report", "--json"]))["total"]["sent"],
+        3
+    );
+    assert_eq!(
+        json(&world.command(&["report", "--batch", "Flu", "--json"]))["total"]["sent"],
+        2
+    );
+    assert!(
+        world
+            .command(&["report", "--batch", "flue"])
+            .text()
+            .contains("unknown list")
+    );
 }
 
 #[track_caller]
 fn assert_each_row_once(csv: &str) {
     let keys = Vec::from_iter(csv.split([',', '\r']).filter(|cell| cell.contains("flu")));
-    assert_eq!([keys.len(), BTreeSet::from_iter(keys).len()], [ROWS as usize; 2]);
+    assert_eq!(
+        [keys.len(), BTreeSet::from_iter(keys).len()],
+        [ROWS as usize; 2]
+    );
 }
 
 #[test]
@@ -37,11 +51,24 @@ fn an_export_has_each_row_once_even_if_it_is_ingested_meanwhile() {
     assert_each_row_once(&world.command(&export).out);
 
     // The first page does not fit into the pipe, so the export waits there.
-    let mut command = world.program(&export).stdout(Stdio::piped()).spawn().expect("started");
-    command.stdout.as_mut().expect("piped").read_exact(&mut [0; 3]).expect("a byte order mark");
+    let mut command = world
+        .program(&export)
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("started");
+    command
+        .stdout
+        .as_mut()
+        .expect("piped")
+        .read_exact(&mut [0; 3])
+        .expect("a byte order mark");
     let _agent = world.start();
-    wait("all are ingested", || world.count("PENDING") == i64::from(ROWS));
-    assert_each_row_once(&String::from_utf8_lossy(&command.wait_with_output().expect("ended").stdout));
+    wait("all are ingested", || {
+        world.count("PENDING") == i64::from(ROWS)
+    });
+    assert_each_row_once(&String::from_utf8_lossy(
+        &command.wait_with_output().expect("ended").stdout,
+    ));
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! The rules for reminders, one at a time. `docs/reference/reminders.md` has them, with these examples.
+//! The rules for reminders, one at a time. `docs/reference/reminders.md` has them, with these
+//! examples.
 
 use std::time::Duration;
 
@@ -25,12 +26,21 @@ fn bob_who_returns_as_robert_gets_a_call() {
     assert_eq!(report["update"]["changes"][0]["earlier"]["name"], "Bob");
     assert_eq!(messages(&world), sent);
     assert_eq!(
-        world.rows("inbox", "SELECT name FROM sheet_row JOIN inbox USING (dedup_key) WHERE status = 'SENT'"),
+        world.rows(
+            "inbox",
+            "SELECT name FROM sheet_row JOIN inbox USING (dedup_key) WHERE status = 'SENT'"
+        ),
         "Bob"
     );
 
-    assert_eq!(update(&world, &[OTHER, ("B OB", 1, "1 14:00")], &[]), [""; 0]);
-    assert_eq!(world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"), "0");
+    assert_eq!(
+        update(&world, &[OTHER, ("B OB", 1, "1 14:00")], &[]),
+        [""; 0]
+    );
+    assert_eq!(
+        world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"),
+        "0"
+    );
 }
 
 #[test]
@@ -43,14 +53,23 @@ fn a_cancelled_booking_that_moves_is_held_unless_a_key_column_decides() {
     assert_eq!(messages(&world), ["Bob 14:00 CANCELLED", "Bob 14:10 HELD"]);
     world.exits(0, &["release", "--batch", "week"]);
     update(&world, &[("Bob", 1, "4 14:20")], &[]);
-    assert_eq!(messages(&world), ["Bob 14:00 CANCELLED", "Bob 14:20 PENDING"]);
+    assert_eq!(
+        messages(&world),
+        ["Bob 14:00 CANCELLED", "Bob 14:20 PENDING"]
+    );
 
     let flags = ["--batch", "keyed", "--key-column", "No", "--update"];
     send(&world, &[("Ann", 3, "2 14:00")], &flags);
     world.exits(0, &["cancel", &key_of(&world, "Ann")]);
-    assert_eq!(codes(&send(&world, &[("Ann", 3, "8 14:10")], &flags)["left_out"]), ["2 CHANGED"]);
+    assert_eq!(
+        codes(&send(&world, &[("Ann", 3, "8 14:10")], &flags)["left_out"]),
+        ["2 CHANGED"]
+    );
     world.skip(Duration::from_secs(3 * 86_400)); // beyond the first time
-    assert_eq!(codes(&send(&world, &[("Ann", 3, "5 14:10")], &flags)["left_out"]), ["2 CHANGED"]);
+    assert_eq!(
+        codes(&send(&world, &[("Ann", 3, "5 14:10")], &flags)["left_out"]),
+        ["2 CHANGED"]
+    );
     let report = send(&world, &[OTHER, ("Ann", 3, "6 15:00")], &flags);
     assert_eq!(changes(&report), ["add Zoe", "add Ann"]);
     assert_eq!(codes(&report["warnings"]), ["CANCELLED_UNDER_OTHER_KEY"]);
@@ -69,7 +88,10 @@ fn a_release_ends_no_stop_that_did_not_hold_it() {
     world.exits(0, &["hold", "--batch", "week"]);
     world.exits(0, &["release", "--batch", "week"]);
     update(&world, &[next, ("Bob", 1, "4 14:10")], &[]);
-    assert_eq!(messages(&world), ["Bob 10:00 PENDING", "Bob 14:00 CANCELLED", "Bob 14:10 HELD"]);
+    assert_eq!(
+        messages(&world),
+        ["Bob 10:00 PENDING", "Bob 14:00 CANCELLED", "Bob 14:10 HELD"]
+    );
 }
 
 #[test]
@@ -82,7 +104,10 @@ fn a_request_that_did_not_go_leaves_no_mark() {
         world.ask::<u32>("inbox", "SELECT count(*) FROM attempt") > Some(0)
     });
     agent.stop();
-    assert_eq!(update(&world, &[("Robert", 1, "1 14:00")], &[]), ["update Robert"]);
+    assert_eq!(
+        update(&world, &[("Robert", 1, "1 14:00")], &[]),
+        ["update Robert"]
+    );
 }
 
 #[test]
@@ -90,15 +115,30 @@ fn namesakes_at_one_slot_are_told_apart_by_their_quoted_cells() {
     let world = clinic("");
     let _agent = world.start();
     for children in [&["Ga"][..], &["Na", "Ga"], &["Ga"], &["Ga", "Na", "Da"]] {
-        let rows =
-            children.iter().map(|child| format!("Mother,{child},010-2000-0001,{} 14:00\n", day(&world, 1)));
-        let flags = ["--text", "#{Child}: #{Visit}", "--key-column", "Child", "--update", "--yes", "--json"];
-        let report =
-            json(&run(&world, &format!("Name,Child,Phone,Visit\n{}", String::from_iter(rows)), &flags));
+        let rows = children
+            .iter()
+            .map(|child| format!("Mother,{child},010-2000-0001,{} 14:00\n", day(&world, 1)));
+        let flags = [
+            "--text",
+            "#{Child}: #{Visit}",
+            "--key-column",
+            "Child",
+            "--update",
+            "--yes",
+            "--json",
+        ];
+        let report = json(&run(
+            &world,
+            &format!("Name,Child,Phone,Visit\n{}", String::from_iter(rows)),
+            &flags,
+        ));
         assert_eq!(codes(&report["left_out"]), [""; 0]);
         messages(&world);
     }
-    assert_eq!(messages(&world), ["Da 14:00 SENT", "Ga 14:00 SENT", "Na 14:00 SENT"]);
+    assert_eq!(
+        messages(&world),
+        ["Da 14:00 SENT", "Ga 14:00 SENT", "Na 14:00 SENT"]
+    );
 }
 
 #[test]
@@ -117,8 +157,15 @@ fn a_restore_keeps_the_marks_of_both_histories() {
     update(&world, &[("Bob", 1, "1 15:00")], &[]);
     restore(&world, "second");
     world.exits(0, &["adopt", "--accounted", "--yes"]);
-    let report = send(&world, &[("Robert", 1, "1 14:00"), ("Robert", 1, "1 15:00")], &["--update"]);
-    assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"]);
+    let report = send(
+        &world,
+        &[("Robert", 1, "1 14:00"), ("Robert", 1, "1 15:00")],
+        &["--update"],
+    );
+    assert_eq!(
+        codes(&report["left_out"]),
+        ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"]
+    );
 }
 
 #[test]
@@ -132,7 +179,10 @@ fn marks_lose_their_names_with_an_erasure_and_end_after_their_appointment() {
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     run(&world, &robert, &["--update", "--yes"]);
     assert_eq!(
-        world.rows("inbox", "SELECT DISTINCT name_digest FROM mark UNION ALL SELECT name FROM sheet_row"),
+        world.rows(
+            "inbox",
+            "SELECT DISTINCT name_digest FROM mark UNION ALL SELECT name FROM sheet_row"
+        ),
         "0"
     );
 

@@ -28,24 +28,50 @@ fn servers_share_a_batch() {
 
     // Keys without their definition stop uploads until a server that has it reconciles.
     server.sql("DELETE FROM onceward.outbox_key WHERE dedup_key = 'batch:flu'");
-    says(&upload(second, &patients(0..8), &["--yes"]), 1, "history is missing");
+    says(
+        &upload(second, &patients(0..8), &["--yes"]),
+        1,
+        "history is missing",
+    );
     first_agent.stop();
     let first_agent = first.start();
-    wait("the definition is back", || upload(second, &patients(0..8), &["--dry-run"]).code == 0);
+    wait("the definition is back", || {
+        upload(second, &patients(0..8), &["--dry-run"]).code == 0
+    });
 
     std::thread::scope(|scope| {
         scope.spawn(|| send(first, &patients(0..8), &["--at", "2h"]));
-        scope.spawn(|| send(second, &patients(0..8).replace("P7", "Other"), &["--at", "2h"]));
+        scope.spawn(|| {
+            send(
+                second,
+                &patients(0..8).replace("P7", "Other"),
+                &["--at", "2h"],
+            )
+        });
     });
     assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "7");
-    says(&second.command(&["cancel", "--batch", "flu"]), 0, "3 messages are cancelled");
+    says(
+        &second.command(&["cancel", "--batch", "flu"]),
+        0,
+        "3 messages are cancelled",
+    );
     wait("the other server sees it", || {
         json(&first.command(&["batch", "flu", "--json"]))["states"]["CANCELLED"] == 3
     });
-    assert_eq!(worlds.iter().map(|world| world.vendor.ledger().totals().accepted).sum::<u64>(), 5);
+    assert_eq!(
+        worlds
+            .iter()
+            .map(|world| world.vendor.ledger().totals().accepted)
+            .sum::<u64>(),
+        5
+    );
     first.configure(SETTINGS);
     first_agent.stop();
-    says(&upload(first, &patients(0..8), &["--yes"]), 1, "no longer in the settings");
+    says(
+        &upload(first, &patients(0..8), &["--yes"]),
+        1,
+        "no longer in the settings",
+    );
 }
 
 #[test]
@@ -57,7 +83,15 @@ fn a_batch_from_before_the_shared_source_stays_on_its_server() {
     // A repair must leave the batch's definition alone.
     server.sql("DROP TRIGGER outbox_delete ON onceward.outbox");
     says(&worlds[1].command(&["migrate"]), 0, "");
-    says(&upload(&worlds[1], &patients(0..4), &["--yes"]), 1, "started separately");
-    says(&upload(&worlds[0], &patients(0..4), &["--yes"]), 0, "3 already queued, 1 new");
+    says(
+        &upload(&worlds[1], &patients(0..4), &["--yes"]),
+        1,
+        "started separately",
+    );
+    says(
+        &upload(&worlds[0], &patients(0..4), &["--yes"]),
+        0,
+        "3 already queued, 1 new",
+    );
     assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "0");
 }

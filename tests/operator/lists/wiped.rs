@@ -13,19 +13,31 @@ fn erase(world: &World) {
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
 }
 
-/// The last row was due at 9:00 today. Each second update no longer finds that time in the batch's options.
+/// The last row was due at 9:00 today. Each second update no longer finds that time in the batch's
+/// options.
 #[track_caller]
 fn assert_left_out_at_later_send_times(world: &World, visits: &[Visit<'_>]) {
-    for flags in [["--at", "17:00"], ["--at", "17:00"], ["--before", "0d"], ["--before", "0d"]] {
+    for flags in [
+        ["--at", "17:00"],
+        ["--at", "17:00"],
+        ["--before", "0d"],
+        ["--before", "0d"],
+    ] {
         let report = send(world, visits, &[&flags[..], &["--update"]].concat());
         assert_eq!(report["new"], 0, "{flags:?}");
-        assert!(codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()), "{report}");
+        assert!(
+            codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()),
+            "{report}"
+        );
     }
 }
 
 #[test]
 fn a_later_send_time_does_not_repeat_a_lost_reminder_at_an_erased_number() {
-    let (world, visits) = (clinic(""), [OTHER, ("Jon", 1, "1 18:00"), ("Carl", 1, "1 19:00")]);
+    let (world, visits) = (
+        clinic(""),
+        [OTHER, ("Jon", 1, "1 18:00"), ("Carl", 1, "1 19:00")],
+    );
     let agent = world.start();
     send(&world, &visits[..2], &["--expires", "sending-day"]);
     messages(&world);
@@ -60,7 +72,8 @@ fn a_later_send_time_does_not_repeat_a_reminder_that_moved_in_doubt_and_was_eras
     }
 }
 
-/// Jon's booking of the 15th day is removed, and retention wipes its message while that day is still ahead.
+/// Jon's booking of the 15th day is removed, and retention wipes its message while that day is
+/// still ahead.
 fn with_a_wiped_booking(was_restored: bool, kept: &[Visit<'_>], flags: &[&str]) -> World {
     let world = clinic("[retention]\nbodies = '1d'");
     if was_restored {
@@ -77,7 +90,13 @@ fn with_a_wiped_booking(was_restored: bool, kept: &[Visit<'_>], flags: &[&str]) 
         world.skip(Duration::from_secs(86_400));
         world.exits(0, &["purge"]);
     }
-    assert_eq!(world.rows("inbox", "SELECT length(payload) FROM inbox WHERE status = 'CANCELLED'"), "0");
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT length(payload) FROM inbox WHERE status = 'CANCELLED'"
+        ),
+        "0"
+    );
     agent.stop();
     world
 }
@@ -85,16 +104,25 @@ fn with_a_wiped_booking(was_restored: bool, kept: &[Visit<'_>], flags: &[&str]) 
 #[test]
 fn a_customer_who_books_again_long_after_a_removal_is_reminded() {
     let world = with_a_wiped_booking(false, &[OTHER], &[]);
-    assert_eq!(update(&world, &[("Ga", 2, "17 14:00"), ("Jon", 1, "5 11:00")], &[]), ["add Jon"]);
+    assert_eq!(
+        update(&world, &[("Ga", 2, "17 14:00"), ("Jon", 1, "5 11:00")], &[]),
+        ["add Jon"]
+    );
 }
 
 #[test]
 fn a_removal_of_long_ago_does_not_stop_a_reminder_that_moves_to_tomorrow() {
     for (was_restored, flags) in [(false, &["--expires", "sending-day"][..]), (true, &[])] {
-        let world =
-            with_a_wiped_booking(was_restored, &[("Jon", 1, "1 18:00"), ("Jon", 1, "9 10:00")], flags);
+        let world = with_a_wiped_booking(
+            was_restored,
+            &[("Jon", 1, "1 18:00"), ("Jon", 1, "9 10:00")],
+            flags,
+        );
         let _agent = world.start();
-        assert_eq!(update(&world, &[("Jon", 1, "1 15:00")], &[]), ["update Jon"]);
+        assert_eq!(
+            update(&world, &[("Jon", 1, "1 15:00")], &[]),
+            ["update Jon"]
+        );
         wait("it is sent", || world.count("SENT") == 2);
     }
 }
@@ -116,13 +144,22 @@ fn a_reminder_without_its_appointment_is_recognised_under_former_options() {
             send(&world, &[jon], &["--expires", first]);
             messages(&world);
             agent.stop();
-            world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
+            world
+                .open("inbox")
+                .execute("DELETE FROM sheet_row", [])
+                .expect("deleted");
             for _ in 0..2 {
                 let flags = [&then[..], &["--text", "#{Name}: come on #{Visit}"]].concat();
                 let changes = update(&world, &[OTHER, jon], &flags);
-                assert!(!changes.contains(&"add Jon".to_owned()), "{first} {then:?} {is_first_upload}");
+                assert!(
+                    !changes.contains(&"add Jon".to_owned()),
+                    "{first} {then:?} {is_first_upload}"
+                );
             }
-            assert!(update(&world, &[OTHER, ("Jon", 1, "9 18:00")], &then).contains(&"add Jon".to_owned()));
+            assert!(
+                update(&world, &[OTHER, ("Jon", 1, "9 18:00")], &then)
+                    .contains(&"add Jon".to_owned())
+            );
         }
     }
 }
@@ -170,25 +207,39 @@ fn a_restore_keeps_the_former_options_of_both_histories() {
         }
         restore(&world, "second");
         world.skip(Duration::from_secs(86_400));
-        assert_eq!(send(&world, &[("Jon", 1, "2 18:00")], &[])["new"], 0, "{expires} {is_from_0_3_0}");
+        assert_eq!(
+            send(&world, &[("Jon", 1, "2 18:00")], &[])["new"],
+            0,
+            "{expires} {is_from_0_3_0}"
+        );
     }
 }
 
 #[test]
 fn a_booking_that_only_fits_the_deadline_of_an_erased_reminder_is_listed() {
     // By a former lead time, by the present one, and by a deadline that all rows share.
-    for (lead, expires, time) in
-        [("7d", "sending-day", "7 11:00"), ("1d", "sending-day", "1 11:00"), ("1d", "6h", "1 11:00")]
-    {
+    for (lead, expires, time) in [
+        ("7d", "sending-day", "7 11:00"),
+        ("1d", "sending-day", "1 11:00"),
+        ("1d", "6h", "1 11:00"),
+    ] {
         let world = clinic("");
         let _agent = world.start();
-        send(&world, &[OTHER, ("Na", 3, "1 14:00")], &["--before", lead, "--expires", expires]);
+        send(
+            &world,
+            &[OTHER, ("Na", 3, "1 14:00")],
+            &["--before", lead, "--expires", expires],
+        );
         update(&world, &[("Jon", 1, "1 18:00")], &[]);
         assert!(messages(&world).contains(&"Jon 18:00 SENT".to_owned()));
         erase(&world);
         for flags in [&[][..], &["--update"]] {
             let report = send(&world, &[("Carl", 1, time)], flags);
-            assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED"], "{lead} {expires}: {report}");
+            assert_eq!(
+                codes(&report["left_out"]),
+                ["2 ALREADY_REMINDED"],
+                "{lead} {expires}: {report}"
+            );
             assert_eq!([&report["new"], &report["known"]["sent"]], [0, 0]);
         }
     }
@@ -198,12 +249,24 @@ fn a_booking_that_only_fits_the_deadline_of_an_erased_reminder_is_listed() {
 fn a_booking_that_only_fits_the_deadline_of_a_recovered_reminder_is_not_called_reminded() {
     let world = clinic("");
     let agent = world.start();
-    send(&world, &[("Jon", 1, "1 18:00")], &["--expires", "sending-day"]);
+    send(
+        &world,
+        &[("Jon", 1, "1 18:00")],
+        &["--expires", "sending-day"],
+    );
     messages(&world);
     agent.stop();
-    world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
+    world
+        .open("inbox")
+        .execute("DELETE FROM sheet_row", [])
+        .expect("deleted");
     let report = send(&world, &[("Carl", 1, "1 11:00")], &["--update"]);
-    assert!(report["left_out"].to_string().contains("If it is a new booking"), "{report}");
+    assert!(
+        report["left_out"]
+            .to_string()
+            .contains("If it is a new booking"),
+        "{report}"
+    );
 }
 
 #[test]
@@ -214,20 +277,40 @@ fn a_booking_at_the_very_deadline_of_an_erased_reminder_is_listed() {
     send(&world, &[("Jon", 1, "1 18:00")], &["--expires", &deadline]);
     messages(&world);
     erase(&world);
-    assert_eq!(codes(&send(&world, &[("Carl", 1, "1 12:00")], &[])["left_out"]), ["2 ALREADY_REMINDED"]);
+    assert_eq!(
+        codes(&send(&world, &[("Carl", 1, "1 12:00")], &[])["left_out"]),
+        ["2 ALREADY_REMINDED"]
+    );
 }
 
 #[test]
 fn the_same_text_without_a_time_does_not_prove_that_a_later_booking_was_reminded() {
-    let (world, text, jon) = (clinic(""), ["--text", "Your visit is soon"], ("Jon", 1, "1 18:00"));
+    let (world, text, jon) = (
+        clinic(""),
+        ["--text", "Your visit is soon"],
+        ("Jon", 1, "1 18:00"),
+    );
     let agent = world.start();
-    send(&world, &[OTHER], &[text, ["--before", "7d"], ["--expires", "sending-day"]].concat());
+    send(
+        &world,
+        &[OTHER],
+        &[text, ["--before", "7d"], ["--expires", "sending-day"]].concat(),
+    );
     update(&world, &[OTHER, jon], &text);
     messages(&world);
     agent.stop();
-    world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
-    assert_eq!(codes(&send(&world, &[OTHER, jon], &text)["left_out"]), [""; 0]);
-    assert_eq!(codes(&send(&world, &[("Carl", 1, "7 11:00")], &text)["left_out"]), ["2 ALREADY_REMINDED"]);
+    world
+        .open("inbox")
+        .execute("DELETE FROM sheet_row", [])
+        .expect("deleted");
+    assert_eq!(
+        codes(&send(&world, &[OTHER, jon], &text)["left_out"]),
+        [""; 0]
+    );
+    assert_eq!(
+        codes(&send(&world, &[("Carl", 1, "7 11:00")], &text)["left_out"]),
+        ["2 ALREADY_REMINDED"]
+    );
 }
 
 #[test]
@@ -236,8 +319,11 @@ fn a_booking_at_the_time_of_a_reminder_without_its_text_is_listed_until_it_is_ov
         let (world, before) = (clinic("[retention]\nbodies = '1d'"), ["--before", lead]);
         let _agent = world.start();
         send(&world, &[("Jon", 1, "7 18:00")], &before);
-        let (state, listed) =
-            if lead == "7d" { ("SENT", "2 ALREADY_REMINDED") } else { ("PENDING", "2 CHANGED") };
+        let (state, listed) = if lead == "7d" {
+            ("SENT", "2 ALREADY_REMINDED")
+        } else {
+            ("PENDING", "2 CHANGED")
+        };
         assert_eq!(messages(&world), [format!("Jon 18:00 {state}")]);
         if is_erased {
             erase(&world);
@@ -246,14 +332,28 @@ fn a_booking_at_the_time_of_a_reminder_without_its_text_is_listed_until_it_is_ov
             world.skip(Duration::from_secs(86_400));
             world.exits(0, &["purge"]);
         }
-        assert_eq!(world.rows("inbox", "SELECT length(payload) FROM inbox"), "0");
+        assert_eq!(
+            world.rows("inbox", "SELECT length(payload) FROM inbox"),
+            "0"
+        );
         for flags in [&[][..], &["--update"]] {
-            let report = send(&world, &[("Carl", 1, "4 18:00")], &[&before, flags].concat());
-            assert_eq!(codes(&report["left_out"]), [listed], "{lead} {is_erased}: {report}");
+            let report = send(
+                &world,
+                &[("Carl", 1, "4 18:00")],
+                &[&before, flags].concat(),
+            );
+            assert_eq!(
+                codes(&report["left_out"]),
+                [listed],
+                "{lead} {is_erased}: {report}"
+            );
             assert_eq!([&report["new"], &report["known"]["sent"]], [0, 0]);
         }
         world.skip(Duration::from_secs(5 * 86_400));
-        assert_eq!(codes(&send(&world, &[("Carl", 1, "-1 18:00")], &before)["left_out"]), [""; 0]);
+        assert_eq!(
+            codes(&send(&world, &[("Carl", 1, "-1 18:00")], &before)["left_out"]),
+            [""; 0]
+        );
     }
 }
 
@@ -265,6 +365,12 @@ fn a_sheets_past_rows_do_not_hide_a_booking_that_is_left_out() {
     let mut visits = Vec::from_iter((2..252).map(|number| ("Ga", number, "-3 10:00")));
     visits.push(("Carl", 1, "7 18:00"));
     let report = send(&world, &visits, &[]);
-    assert_eq!(codes(&report["left_out"])[199..], ["201 TOO_LATE", "252 CHANGED"]);
-    assert!(!report["warnings"].to_string().contains("NOT_LISTED"), "{report}");
+    assert_eq!(
+        codes(&report["left_out"])[199..],
+        ["201 TOO_LATE", "252 CHANGED"]
+    );
+    assert!(
+        !report["warnings"].to_string().contains("NOT_LISTED"),
+        "{report}"
+    );
 }

@@ -5,21 +5,42 @@ use crate::support::rows_as_text;
 
 #[test]
 fn cells_appear_as_the_sheet_shows_them_and_hidden_ones_are_left_out() {
-    for name in ["openpyxl.xlsx", "openpyxl-iso.xlsx", "xlsxwriter.xlsx", "xlsxwriter-1904.xlsx", "xlwt.xls"]
-    {
-        let (world, file) =
-            (clinic(""), format!("{}/tests/operator/lists/files/{name}", env!("CARGO_MANIFEST_DIR")));
+    for name in [
+        "openpyxl.xlsx",
+        "openpyxl-iso.xlsx",
+        "xlsxwriter.xlsx",
+        "xlsxwriter-1904.xlsx",
+        "xlwt.xls",
+    ] {
+        let (world, file) = (
+            clinic(""),
+            format!(
+                "{}/tests/operator/lists/files/{name}",
+                env!("CARGO_MANIFEST_DIR")
+            ),
+        );
         let text = "#{value}|#{expected}|#{phone}";
-        let report =
-            json(&world.command(&["send", &file, "--batch", "formats", "--text", text, "--yes", "--json"]));
+        let report = json(&world.command(&[
+            "send", &file, "--batch", "formats", "--text", text, "--yes", "--json",
+        ]));
         assert_eq!(report["queued"], 24, "{name}: {report}");
         assert_eq!(codes(&report["warnings"]), ["HIDDEN_ROWS"], "{name}");
-        let texts = rows_as_text(&world.open("outbox"), "SELECT payload ->> 'text' FROM outbox ORDER BY id")
-            .expect("read");
+        let texts = rows_as_text(
+            &world.open("outbox"),
+            "SELECT payload ->> 'text' FROM outbox ORDER BY id",
+        )
+        .expect("read");
         let is_wrong = |(row, line): &(u32, &str)| {
             let parts: Vec<&str> = line.split('|').collect();
             parts[0] != parts[1] || parts[2] != format!("010-2000-{row:04}")
         };
-        assert_eq!((1..).zip(texts.lines()).filter(is_wrong).collect::<Vec<_>>(), [], "{name}");
+        assert_eq!(
+            (1..)
+                .zip(texts.lines())
+                .filter(is_wrong)
+                .collect::<Vec<_>>(),
+            [],
+            "{name}"
+        );
     }
 }

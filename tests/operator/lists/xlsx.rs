@@ -10,11 +10,16 @@ const PACKAGE: &str = "http://schemas.openxmlformats.org/package/2006";
 pub const STRUCK: usize = 1;
 
 fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('"', "&quot;")
+    text.replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('"', "&quot;")
 }
 
 pub fn text(text: &str, style: usize) -> String {
-    format!(r#"<c s="{style}" t="inlineStr"><is><t>{}</t></is></c>"#, escape(text))
+    format!(
+        r#"<c s="{style}" t="inlineStr"><is><t>{}</t></is></c>"#,
+        escape(text)
+    )
 }
 
 pub fn number(value: f64, style: usize) -> String {
@@ -37,16 +42,20 @@ pub fn write(path: &Path, formats: &[&str], body: &str) {
     let link = |id: &str, kind: &str, target: &str| {
         format!(r#"<Relationship Id="{id}" Type="{OFFICE}/{kind}" Target="{target}"/>"#)
     };
-    let links =
-        |all: String| format!(r#"<Relationships xmlns="{PACKAGE}/relationships">{all}</Relationships>"#);
+    let links = |all: String| {
+        format!(r#"<Relationships xmlns="{PACKAGE}/relationships">{all}</Relationships>"#)
+    };
     let part = |name: &str, kind: &str| {
         format!(
             r#"<Override PartName="/xl/{name}.xml" ContentType="application/vnd.openxmlformats-officedocument.spreadsheetml.{kind}+xml"/>"#
         )
     };
-    let types =
-        [part("workbook", "sheet.main"), part("styles", "styles"), part("worksheets/sheet1", "worksheet")]
-            .concat();
+    let types = [
+        part("workbook", "sheet.main"),
+        part("styles", "styles"),
+        part("worksheets/sheet1", "worksheet"),
+    ]
+    .concat();
     let parts = [
         (
             "[Content_Types].xml",
@@ -54,10 +63,16 @@ pub fn write(path: &Path, formats: &[&str], body: &str) {
                 r#"<Types xmlns="{PACKAGE}/content-types"><Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/>{types}</Types>"#
             ),
         ),
-        ("_rels/.rels", links(link("a", "officeDocument", "xl/workbook.xml"))),
+        (
+            "_rels/.rels",
+            links(link("a", "officeDocument", "xl/workbook.xml")),
+        ),
         (
             "xl/_rels/workbook.xml.rels",
-            links(link("a", "worksheet", "worksheets/sheet1.xml") + &link("b", "styles", "styles.xml")),
+            links(
+                link("a", "worksheet", "worksheets/sheet1.xml")
+                    + &link("b", "styles", "styles.xml"),
+            ),
         ),
         (
             "xl/workbook.xml",
@@ -73,13 +88,17 @@ pub fn write(path: &Path, formats: &[&str], body: &str) {
                    <dxfs><dxf><font><strike/></font></dxf></dxfs></styleSheet>"#
             ),
         ),
-        ("xl/worksheets/sheet1.xml", format!(r#"<worksheet xmlns="{MAIN}">{body}</worksheet>"#)),
+        (
+            "xl/worksheets/sheet1.xml",
+            format!(r#"<worksheet xmlns="{MAIN}">{body}</worksheet>"#),
+        ),
     ];
     let mut zip = zip::ZipWriter::new(std::fs::File::create(path).expect("created"));
     for (name, xml) in parts {
         zip.start_file(
             name,
-            zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored),
+            zip::write::SimpleFileOptions::default()
+                .compression_method(zip::CompressionMethod::Stored),
         )
         .expect("begun");
         zip.write_all(xml.as_bytes()).expect("written");

@@ -18,44 +18,68 @@ const SPELLINGS: [&str; 6] = [
 ];
 
 fn insert(world: &World, key: &str, more: &[(&str, &str)]) -> String {
-    let columns = [("recipient", "'01077774321'"), ("payload", r#"'{"text": "PRIVATE"}'"#)];
+    let columns = [
+        ("recipient", "'01077774321'"),
+        ("payload", r#"'{"text": "PRIVATE"}'"#),
+    ];
     world.insert_with(key, &[&columns, more].concat())
 }
 
 /// Occurrences of the number or the text in the databases and their WALs.
 fn traces(world: &World) -> usize {
-    let files =
-        ["state/inbox", "state/outbox", ""].into_iter().flat_map(|name| world.path(name).read_dir().unwrap());
+    let files = ["state/inbox", "state/outbox", ""]
+        .into_iter()
+        .flat_map(|name| world.path(name).read_dir().unwrap());
     let count = |text: &str| {
         let text = text.replace("+201077774321", ""); // another customer, in Egypt
-        ["PRIVATE", "77774321", "7777-4321", "7777 43", "7777.4321", "４３２１"]
-            .map(|part| text.matches(part).count())
+        [
+            "PRIVATE",
+            "77774321",
+            "7777-4321",
+            "7777 43",
+            "7777.4321",
+            "４３２１",
+        ]
+        .map(|part| text.matches(part).count())
     };
     files
         .flat_map(|file| {
-            count(&String::from_utf8_lossy(&std::fs::read(file.unwrap().path()).unwrap_or_default()))
+            count(&String::from_utf8_lossy(
+                &std::fs::read(file.unwrap().path()).unwrap_or_default(),
+            ))
         })
         .sum()
 }
 
 fn found(world: &World, to: &str) -> usize {
-    json(world, &["queue", "--to", to])["messages"].as_array().unwrap().len()
+    json(world, &["queue", "--to", to])["messages"]
+        .as_array()
+        .unwrap()
+        .len()
 }
 
 #[test]
 fn search_and_erase_find_every_spelling_and_nobody_else() {
     let world = World::new();
-    for (key, to) in
-        SPELLINGS.iter().chain(&["01066664321", "+20 10 7777-43-21", "Kim@Example.com"]).enumerate()
+    for (key, to) in SPELLINGS
+        .iter()
+        .chain(&["01066664321", "+20 10 7777-43-21", "Kim@Example.com"])
+        .enumerate()
     {
-        world.insert_with(&key.to_string(), &[("recipient", &format!("'{to}'")), LATER]);
+        world.insert_with(
+            &key.to_string(),
+            &[("recipient", &format!("'{to}'")), LATER],
+        );
     }
     assert_eq!(found(&world, NUMBER), 6, "in the outbox");
     let _agent = world.start();
     wait("they are ingested", || world.count("PENDING") == 9);
     assert_eq!(world.command(&ERASE[..3]).code, 64);
     assert_eq!(world.command(&["erase", "--to", "4321", "--yes"]).code, 65);
-    assert_eq!([NUMBER, "+821077774321", "kim@example.com"].map(|to| found(&world, to)), [6, 6, 1]);
+    assert_eq!(
+        [NUMBER, "+821077774321", "kim@example.com"].map(|to| found(&world, to)),
+        [6, 6, 1]
+    );
     assert_eq!(json(&world, &ERASE)["cancelled"], 6);
     assert_eq!((traces(&world), world.count("PENDING")), (0, 3));
 }
@@ -64,24 +88,38 @@ fn search_and_erase_find_every_spelling_and_nobody_else() {
 fn search_follows_the_region() {
     let world = World::new();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("[agent]", "[agent]\nregion = 'US'"));
+    world.write(
+        "onceward.toml",
+        &settings.replace("[agent]", "[agent]\nregion = 'US'"),
+    );
     world.insert_with("national", &[("recipient", "'(202) 555-0100'")]);
     assert_eq!(found(&world, "+12025550100"), 1);
 }
 
 #[test]
 fn every_state_is_erased_and_a_repeated_event_sends_nothing() {
-    let world = World::with(&format!("{BIZ}[[template]]\nname = 'hello'\ntext = 'Hello #{{name}}'"));
+    let world = World::with(&format!(
+        "{BIZ}[[template]]\nname = 'hello'\ntext = 'Hello #{{name}}'"
+    ));
     unknown(&world, "error", NUMBER);
     let _agent = world.start();
     let template = [
         ("destination", "'biz'"),
-        ("payload", r#"'{"template": "hello", "variables": {"name": "PRIVATE"}}'"#),
+        (
+            "payload",
+            r#"'{"template": "hello", "variables": {"name": "PRIVATE"}}'"#,
+        ),
     ];
     let rendered = insert(&world, "rendered", &template);
-    let waiting = insert(&world, "waiting", &[LATER, ("ordering_key", "'customer-01077774321'")]);
+    let waiting = insert(
+        &world,
+        "waiting",
+        &[LATER, ("ordering_key", "'customer-01077774321'")],
+    );
     insert(&world, "waiting", &[("kind", "'CONFLICT'")]);
-    wait("it has ended", || !matches!(&*world.status(&rendered), "" | "PENDING" | "SENDING"));
+    wait("it has ended", || {
+        !matches!(&*world.status(&rendered), "" | "PENDING" | "SENDING")
+    });
     world.ends(&rendered, "SENT", 1);
     world.faults(&["delay=1s"]);
     let flying = insert(&world, "flying", &[]);
@@ -91,21 +129,36 @@ fn every_state_is_erased_and_a_repeated_event_sends_nothing() {
     let erased = json(&world, &ERASE);
     assert_eq!([&erased["messages"], &erased["cancelled"]], [5, 2]);
     assert_eq!(traces(&world), 0);
-    assert_eq!(world.command(&["settle", "ow-error", "--not-sent", "--note", "asked"]).code, 1);
+    assert_eq!(
+        world
+            .command(&["settle", "ow-error", "--not-sent", "--note", "asked"])
+            .code,
+        1
+    );
     run(&world, &["check", "--ledger"]);
 
-    world.open("outbox").execute("DELETE FROM outbox WHERE dedup_key = 'waiting'", []).unwrap();
+    world
+        .open("outbox")
+        .execute("DELETE FROM outbox WHERE dedup_key = 'waiting'", [])
+        .unwrap();
     insert(&world, "waiting", &[]);
     insert(&world, "flying", &[]);
     world.faults(&[]);
     world.ends(&world.insert("last"), "SENT", 1);
     world.ends(&waiting, "CANCELLED", 0);
-    assert_eq!((world.vendor.ledger().totals().accepted, world.count("HELD")), (5, 0));
+    assert_eq!(
+        (world.vendor.ledger().totals().accepted, world.count("HELD")),
+        (5, 0)
+    );
 }
 
 #[test]
 fn rows_that_are_not_ingested_are_erased_despite_a_crash() {
-    for point in ["erase-after-inbox", "erase-before-outbox", "erase-before-rebuild"] {
+    for point in [
+        "erase-after-inbox",
+        "erase-before-outbox",
+        "erase-before-rebuild",
+    ] {
         let world = World::new();
         let stalled = format!("relay-before-handover:{}", world.path("go").display());
         let mut agent = world.start_with(&[("WAIT_AT", &stalled), ("KILL_AT", point)]);
@@ -120,9 +173,16 @@ fn rows_that_are_not_ingested_are_erased_despite_a_crash() {
         assert_eq!(traces(&world), 0, "{point}");
         let _agent = world.start();
         world.ends(&other, "SENT", 1);
-        assert_eq!([world.told(&claimed), world.told(&pending)], ["CANCELLED"; 2]);
         assert_eq!(
-            (world.count("CANCELLED"), world.count("HELD"), world.vendor.ledger().totals().accepted),
+            [world.told(&claimed), world.told(&pending)],
+            ["CANCELLED"; 2]
+        );
+        assert_eq!(
+            (
+                world.count("CANCELLED"),
+                world.count("HELD"),
+                world.vendor.ledger().totals().accepted
+            ),
             (3, 0, 1)
         );
     }
@@ -132,18 +192,38 @@ fn rows_that_are_not_ingested_are_erased_despite_a_crash() {
 fn an_applications_file_is_erased_or_named() {
     let world = World::new();
     let (path, away) = (world.path("shop.db"), world.path("away"));
-    rusqlite::Connection::open(&path).unwrap().execute_batch("PRAGMA journal_mode = WAL").unwrap();
-    run(&world, &["source", "add", "shop", path.to_str().unwrap(), "--table", "sms"]);
+    rusqlite::Connection::open(&path)
+        .unwrap()
+        .execute_batch("PRAGMA journal_mode = WAL")
+        .unwrap();
+    run(
+        &world,
+        &[
+            "source",
+            "add",
+            "shop",
+            path.to_str().unwrap(),
+            "--table",
+            "sms",
+        ],
+    );
     let sql = |sql| rows_as_text(&rusqlite::Connection::open(&path).unwrap(), sql).unwrap();
     sql(
         "INSERT INTO sms (dedup_key, kind, recipient, payload) VALUES ('a', 'K', '01077774321', '\"PRIVATE\"')",
     );
     std::fs::rename(&path, &away).unwrap();
     let incomplete = world.command(&ERASE);
-    assert!(incomplete.code == 75 && incomplete.out.contains("shop.db"), "{}", incomplete.text());
+    assert!(
+        incomplete.code == 75 && incomplete.out.contains("shop.db"),
+        "{}",
+        incomplete.text()
+    );
     std::fs::rename(&away, &path).unwrap();
     run(&world, &ERASE);
-    assert_eq!((sql("SELECT status FROM sms").as_str(), traces(&world)), ("CANCELLED", 0));
+    assert_eq!(
+        (sql("SELECT status FROM sms").as_str(), traces(&world)),
+        ("CANCELLED", 0)
+    );
 }
 
 #[test]
@@ -160,14 +240,20 @@ fn erase_outlasts_a_short_reader_of_an_applications_file_and_reports_a_long_one(
         "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('a', 'K', '01077774321', '\"PRIVATE\"')",
     );
     let incomplete = world.command(&ERASE);
-    assert!(incomplete.code == 75 && incomplete.out.contains("shop.db: locked"), "{}", incomplete.text());
+    assert!(
+        incomplete.code == 75 && incomplete.out.contains("shop.db: locked"),
+        "{}",
+        incomplete.text()
+    );
 
     sql(
         "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('b', 'K', '01077774321', '\"PRIVATE\"')",
     );
     std::thread::scope(|scope| {
         scope.spawn(|| run(&world, &ERASE));
-        wait("the row is wiped", || sql("SELECT count(*) FROM outbox WHERE recipient <> ''") == "0");
+        wait("the row is wiped", || {
+            sql("SELECT count(*) FROM outbox WHERE recipient <> ''") == "0"
+        });
         std::thread::sleep(std::time::Duration::from_millis(300));
         reader.execute_batch("COMMIT").unwrap();
     });
@@ -182,7 +268,13 @@ fn keys_and_opt_outs_last_as_long_as_without_erasing() {
     world.ends(&id, "SENT", 1);
     run(&world, &["suppress", "add", NUMBER]);
     run(&world, &ERASE);
-    for (days, status) in [(1, "SENT"), (20, "SENT"), (11, "SENT"), (1, "SENT"), (11, "")] {
+    for (days, status) in [
+        (1, "SENT"),
+        (20, "SENT"),
+        (11, "SENT"),
+        (1, "SENT"),
+        (11, ""),
+    ] {
         age(&world, days);
         assert_eq!(world.status(&id), status);
     }
@@ -205,7 +297,9 @@ fn an_erased_key_returns_to_a_shared_outbox_that_lost_it() {
         "DELETE FROM onceward.outbox; DELETE FROM onceward.outbox_key; UPDATE onceward.agent SET told = 0",
     );
     let _agent = world.start();
-    wait("other agents can see that it was sent", || server.count("SENT") == 1);
+    wait("other agents can see that it was sent", || {
+        server.count("SENT") == 1
+    });
 }
 
 #[test]
@@ -235,13 +329,20 @@ fn a_shared_outbox_is_erased_and_other_agents_are_named() {
     insert("unclaimed", NUMBER, later);
     insert("waiting", NUMBER, "NULL, 'PUBLISHED', 'web2:/state:1:shop'");
     let incomplete = world.command(&ERASE);
-    assert!(incomplete.code == 75 && incomplete.out.contains("web2"), "{}", incomplete.text());
+    assert!(
+        incomplete.code == 75 && incomplete.out.contains("web2"),
+        "{}",
+        incomplete.text()
+    );
     insert("unclaimed", NUMBER, now);
     insert("sent", NUMBER, now);
-    let left =
-        "SELECT dedup_key FROM onceward.outbox WHERE recipient <> '' OR payload LIKE '%PRIVATE%' ORDER BY id";
+    let left = "SELECT dedup_key FROM onceward.outbox WHERE recipient <> '' OR payload LIKE '%PRIVATE%' ORDER BY id";
     assert_eq!(
-        (server.sql(left).trim(), server.count("CANCELLED"), traces(&world)),
+        (
+            server.sql(left).trim(),
+            server.count("CANCELLED"),
+            traces(&world)
+        ),
         ("stranger\nwaiting", 7, 0)
     );
 }

@@ -10,17 +10,24 @@ const ERASE: [&str; 4] = ["erase", "--to", "01077774321", "--yes"];
 fn readers_of_both_files_are_named_and_their_replicas_are_mentioned() {
     let world = World::new();
     let _agent = world.start();
-    world.ends(&world.insert_with("a", &[("recipient", "'01077774321'")]), "SENT", 1);
+    world.ends(
+        &world.insert_with("a", &[("recipient", "'01077774321'")]),
+        "SENT",
+        1,
+    );
     let readers = ["inbox", "outbox"].map(|name| {
         let reader = world.open(name);
-        reader.execute_batch(&format!("BEGIN; SELECT * FROM {name}")).unwrap();
+        reader
+            .execute_batch(&format!("BEGIN; SELECT * FROM {name}"))
+            .unwrap();
         reader
     });
     let blocked = world.command(&ERASE);
     assert_eq!(blocked.code, 75);
     for file in ["inbox.db", "outbox.db"] {
-        let is_named =
-            |line: &str| line.contains(file) && line.contains(&format!("pid {}", std::process::id()));
+        let is_named = |line: &str| {
+            line.contains(file) && line.contains(&format!("pid {}", std::process::id()))
+        };
         assert!(blocked.out.lines().any(is_named), "{}", blocked.out);
     }
     assert!(blocked.out.contains("replica"), "{}", blocked.out);
@@ -57,7 +64,9 @@ fn erase_beside_another_agent(is_stopped: bool) {
     wait("it has failed", || server.count("FAILED") == 1);
     let failed = server.sql("SELECT message_id FROM onceward.outbox");
     insert("failed", "01066664321");
-    wait("another customer's conflict is held", || there.count("HELD") == 1);
+    wait("another customer's conflict is held", || {
+        there.count("HELD") == 1
+    });
     there.faults(&["status=429,retry_after=600"]);
     insert("waiting", "01077774321");
     wait("it waits for a retry", || {
@@ -75,7 +84,9 @@ fn erase_beside_another_agent(is_stopped: bool) {
         assert_eq!(here.command(&ERASE).code, 75);
         there.faults(&[]);
         let agent = there.start();
-        wait("the copy has ended", || there.count("PENDING") + there.count("SENDING") == 0);
+        wait("the copy has ended", || {
+            there.count("PENDING") + there.count("SENDING") == 0
+        });
         run(&here, &ERASE);
         agent
     } else {
@@ -83,6 +94,12 @@ fn erase_beside_another_agent(is_stopped: bool) {
         assert_eq!([&erased["messages"], &erased["cancelled"]], [2, 1]);
         agent
     };
-    assert_eq!(["PENDING", "CANCELLED", "HELD"].map(|status| there.count(status)), [0, 2, 1]);
-    assert_eq!(server.sql("SELECT recipient FROM onceward.outbox WHERE recipient <> ''"), "01066664321");
+    assert_eq!(
+        ["PENDING", "CANCELLED", "HELD"].map(|status| there.count(status)),
+        [0, 2, 1]
+    );
+    assert_eq!(
+        server.sql("SELECT recipient FROM onceward.outbox WHERE recipient <> ''"),
+        "01066664321"
+    );
 }

@@ -20,7 +20,8 @@ fn curl(world: &World, path: &str, fields: &[String]) -> String {
         "-H",
         "Accept-Language: ko",
     ]);
-    curl.args(fields.iter().flat_map(|field| ["-F", field])).arg(format!("http://localhost{path}"));
+    curl.args(fields.iter().flat_map(|field| ["-F", field]))
+        .arg(format!("http://localhost{path}"));
     String::from_utf8(curl.output().unwrap().stdout).unwrap()
 }
 
@@ -31,7 +32,11 @@ fn submit(world: &World, path: &str, html: &str, more: &[&str]) -> String {
         world.write(parts[0], parts[2]);
         format!("{0}=<{0}", parts[0])
     });
-    curl(world, path, &Vec::from_iter(hidden.chain(more.iter().map(ToString::to_string))))
+    curl(
+        world,
+        path,
+        &Vec::from_iter(hidden.chain(more.iter().map(ToString::to_string))),
+    )
 }
 
 #[test]
@@ -40,7 +45,10 @@ fn an_uploaded_file_is_previewed_and_applied_only_after_confirmation() {
     let world = World::new();
     world.set_time_of_day(12);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("[listen]", "[listen]\nhttp = '127.0.0.1:0'"));
+    world.write(
+        "onceward.toml",
+        &settings.replace("[listen]", "[listen]\nhttp = '127.0.0.1:0'"),
+    );
     unknown(&world, "a", "01055550000");
     let _agent = world.start();
     world.write(
@@ -62,11 +70,17 @@ fn an_uploaded_file_is_previewed_and_applied_only_after_confirmation() {
     assert_eq!(world.status("ow-a"), "ERROR");
     submit(&world, "/reconcile", &preview, &[]);
     assert_eq!(world.status("ow-a"), "SENT");
-    assert!(["/", "/report"].iter().all(|path| curl(&world, path, &[]).contains("발송 2건")));
+    assert!(
+        ["/", "/report"]
+            .iter()
+            .all(|path| curl(&world, path, &[]).contains("발송 2건"))
+    );
 
     std::fs::write(
         world.path("명단.csv"),
-        encoding_rs::EUC_KR.encode("이름,전화번호\n김,1000000001\n이,010-12\n박,010-2222-3333").0,
+        encoding_rs::EUC_KR
+            .encode("이름,전화번호\n김,1000000001\n이,010-12\n박,010-2222-3333")
+            .0,
     )
     .unwrap();
     let is_listed = || curl(&world, "/opt-outs?number=010-0000-0001", &[]).contains("010****01");

@@ -12,16 +12,24 @@ fn settle(world: &World, list: &str, flags: &[&str]) -> Done {
 #[test]
 fn only_an_intact_id_settles_and_a_listed_id_is_never_sent_again() {
     let world = World::new();
-    let keys = ["fallback", "failed", "theirs", "coded", "requeued", "rounded", "absent"];
+    let keys = [
+        "fallback", "failed", "theirs", "coded", "requeued", "rounded", "absent",
+    ];
     for (index, key) in keys.iter().enumerate() {
         unknown(&world, key, &format!("0105555000{index}"));
     }
     let references = "UPDATE inbox SET vendor_ref = CASE dedup_key WHEN 'theirs' THEN 'M77' WHEN 'absent' THEN '123456789012345000' END";
     world.open("inbox").execute(references, []).unwrap();
-    let resend = |id| world.command(&["settle", id, "--not-sent", "--note", "asked"]).code;
+    let resend = |id| {
+        world
+            .command(&["settle", id, "--not-sent", "--note", "asked"])
+            .code
+    };
     assert_eq!(resend("ow-requeued"), 0);
     let seoul = jiff::tz::TimeZone::get("Asia/Seoul").unwrap();
-    let now = onceward::clock::local(world.now_ms(), &seoul).strftime("%F %T").to_string();
+    let now = onceward::clock::local(world.now_ms(), &seoul)
+        .strftime("%F %T")
+        .to_string();
     let list = format!(
         "발송 내역\n메시지 ID,수신번호,발송일시,결과\now-fallback,,,실패\now-fallback,,,성공\now-fallback,,,실패
          ow-failed,,,전송 실패\now-failed,,,전송 실패\nM77,,,성공\now-coded,,,4400\now-requeued,,,성공
@@ -31,13 +39,23 @@ fn only_an_intact_id_settles_and_a_listed_id_is_never_sent_again() {
     let before = statuses();
     let preview = settle(&world, &list, &["--dry-run", "--json"]);
     let preview: serde_json::Value = serde_json::from_str(&preview.out).expect(&preview.error);
-    let findings = preview["matches"].as_array().unwrap().iter().map(|one| &one["finding"]);
-    assert_eq!(Vec::from_iter(findings), ["sent", "failed", "sent", "unclear", "sent", "proposed"]);
+    let findings = preview["matches"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|one| &one["finding"]);
+    assert_eq!(
+        Vec::from_iter(findings),
+        ["sent", "failed", "sent", "unclear", "sent", "proposed"]
+    );
     assert_eq!([&preview["absent"], &preview["mangled_ids"]], [1, 2]);
     assert_eq!(statuses(), before);
 
     assert_eq!(settle(&world, &list, &[]).code, 65);
-    assert_eq!(statuses(), ["SENT", "FAILED", "SENT", "ERROR", "SENT", "ERROR", "ERROR"]);
+    assert_eq!(
+        statuses(),
+        ["SENT", "FAILED", "SENT", "ERROR", "SENT", "ERROR", "ERROR"]
+    );
     assert_eq!(resend("ow-coded"), 1);
     assert_eq!(settle(&world, &list, &["--failed-values", "4400"]).code, 0);
     assert_eq!(world.told("ow-coded"), "FAILED");
@@ -51,20 +69,43 @@ fn a_wrong_file_a_wrong_flag_or_a_proposal_changes_nothing() {
     for list in ["", "name\nKim", &ours] {
         assert_eq!(settle(&world, list, &[]).code, 65, "{list}");
     }
-    assert_eq!(settle(&world, "ow-a", &["--result-column", "missing"]).code, 65);
+    assert_eq!(
+        settle(&world, "ow-a", &["--result-column", "missing"]).code,
+        65
+    );
     assert_eq!(settle(&world, "ow-a", &["--not-sent"]).code, 64);
-    assert_eq!(world.command(&["settle", "ow-a", "--sent", "--dry-run"]).code, 64);
-    assert!(settle(&world, "to,time\n010-5555-0000,46381.6", &[]).out.contains("1 proposed"));
-    run(&world, &["settle", "ow-a", "--not-sent", "--note", "it was in none of these lists"]);
+    assert_eq!(
+        world
+            .command(&["settle", "ow-a", "--sent", "--dry-run"])
+            .code,
+        64
+    );
+    assert!(
+        settle(&world, "to,time\n010-5555-0000,46381.6", &[])
+            .out
+            .contains("1 proposed")
+    );
+    run(
+        &world,
+        &[
+            "settle",
+            "ow-a",
+            "--not-sent",
+            "--note",
+            "it was in none of these lists",
+        ],
+    );
 }
 
 #[test]
 fn a_result_that_its_remark_contradicts_settles_nothing() {
     let world = World::new();
     unknown(&world, "a", "01055550000");
-    for (result, status) in
-        [("완료(실패)", "ERROR"), ("실패(대체발송 성공)", "ERROR"), ("실패(결번)", "FAILED")]
-    {
+    for (result, status) in [
+        ("완료(실패)", "ERROR"),
+        ("실패(대체발송 성공)", "ERROR"),
+        ("실패(결번)", "FAILED"),
+    ] {
         settle(&world, &format!("메시지 ID,결과\now-a,{result}"), &[]);
         assert_eq!(world.status("ow-a"), status, "{result}");
     }
@@ -78,19 +119,45 @@ fn a_list_without_a_result_column_needs_a_choice() {
     let list = "refkey,phone,error\now-a,01055550000,invalid number";
     assert_eq!(settle(&world, list, &[]).code, 65);
     assert_eq!(world.status("ow-a"), "ERROR");
-    settle(&world, list, &["--result-column", "error", "--failed-values", "invalid number"]);
+    settle(
+        &world,
+        list,
+        &[
+            "--result-column",
+            "error",
+            "--failed-values",
+            "invalid number",
+        ],
+    );
     settle(&world, "ow-b", &["--assume-sent"]);
-    assert_eq!([world.status("ow-a"), world.status("ow-b")], ["FAILED", "SENT"]);
+    assert_eq!(
+        [world.status("ow-a"), world.status("ow-b")],
+        ["FAILED", "SENT"]
+    );
 }
 
 #[test]
 fn result_codes_are_those_of_the_messages_own_vendor() {
     let world = World::with(super::BIZ);
     let keys = ["a", "b", "c"];
-    keys.iter().for_each(|key| unknown(&world, key, "01055550000"));
-    world.open("inbox").execute("UPDATE inbox SET destination = 'biz' WHERE dedup_key <> 'c'", []).unwrap();
-    settle(&world, "refkey,result\now-a,4100\now-b,4410\now-c,4100", &[]);
-    assert_eq!(keys.map(|key| world.status(&format!("ow-{key}"))), ["SENT", "FAILED", "ERROR"]);
+    keys.iter()
+        .for_each(|key| unknown(&world, key, "01055550000"));
+    world
+        .open("inbox")
+        .execute(
+            "UPDATE inbox SET destination = 'biz' WHERE dedup_key <> 'c'",
+            [],
+        )
+        .unwrap();
+    settle(
+        &world,
+        "refkey,result\now-a,4100\now-b,4410\now-c,4100",
+        &[],
+    );
+    assert_eq!(
+        keys.map(|key| world.status(&format!("ow-{key}"))),
+        ["SENT", "FAILED", "ERROR"]
+    );
 }
 
 #[test]
@@ -104,7 +171,11 @@ fn a_result_that_its_counts_contradict_settles_nothing() {
         ("Delivered,Failures", "failed,1,0", "ERROR"),
         ("성공,실패", "완료,1,0", "SENT"),
     ] {
-        settle(&world, &format!("메시지 ID,상태,{headings}\now-a,{cells}"), &[]);
+        settle(
+            &world,
+            &format!("메시지 ID,상태,{headings}\now-a,{cells}"),
+            &[],
+        );
         assert_eq!(world.status("ow-a"), status, "{cells}");
     }
 }

@@ -14,7 +14,8 @@ use serde_json::Value;
 
 use crate::support::{Agent, World, manual, wait};
 
-const SOLAPI: &str = "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'
+const SOLAPI: &str =
+    "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'
                       api_secret = 'file:password'\nfrom = '0212345678'\nreports = { poll = '1s' }";
 const TEXT: (&str, &str) = ("payload", r#"'{"text":"hello"}'"#);
 const HANGS: &str = "threads = 1\ntimeout = '5m'";
@@ -34,8 +35,15 @@ impl Scene {
 
     fn start_with(world: World, variables: &[(&str, &str)]) -> Self {
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
-        world.write("onceward.toml", &settings.replace("[listen]\n", "[listen]\nhttp = '127.0.0.1:0'\n"));
-        Self { agent: Some(world.start_with(variables)), _cause: Box::new(()), world }
+        world.write(
+            "onceward.toml",
+            &settings.replace("[listen]\n", "[listen]\nhttp = '127.0.0.1:0'\n"),
+        );
+        Self {
+            agent: Some(world.start_with(variables)),
+            _cause: Box::new(()),
+            world,
+        }
     }
 
     /// Sends a message to a vendor that has this fault.
@@ -53,7 +61,10 @@ impl Scene {
     }
 
     fn keeping(self, cause: impl Any) -> Self {
-        Self { _cause: Box::new(cause), ..self }
+        Self {
+            _cause: Box::new(cause),
+            ..self
+        }
     }
 
     fn agent(&self) -> &Agent {
@@ -76,12 +87,20 @@ impl Scene {
         serde_json::from_str(answer.split_once("\r\n\r\n").expect("a body").1).expect("JSON")
     }
 
-    /// Returns a browser's cookie. Call it before the cause if that keeps the inbox from being written.
+    /// Returns a browser's cookie. Call it before the cause if that keeps the inbox from being
+    /// written.
     fn log_in(&self) -> String {
         let link = self.world.exits(0, &["page"]);
-        let path = link.lines().next().and_then(|line| line.splitn(4, '/').nth(3)).expect("a link");
+        let path = link
+            .lines()
+            .next()
+            .and_then(|line| line.splitn(4, '/').nth(3))
+            .expect("a link");
         let answer = self.get(&format!("/{path}"), "");
-        let cookie = answer.split("Set-Cookie: ").nth(1).and_then(|rest| rest.split(';').next());
+        let cookie = answer
+            .split("Set-Cookie: ")
+            .nth(1)
+            .and_then(|rest| rest.split(';').next());
         cookie.expect("a cookie").to_owned()
     }
 
@@ -96,7 +115,9 @@ impl Scene {
 
     /// Waits until the message `it` has this status in the inbox.
     fn reaches(self, status: &str) -> Self {
-        slowly(status, || self.sql("SELECT status FROM inbox WHERE dedup_key = 'it'") == status);
+        slowly(status, || {
+            self.sql("SELECT status FROM inbox WHERE dedup_key = 'it'") == status
+        });
         self
     }
 
@@ -117,12 +138,15 @@ fn slowly(what: &str, mut is_so: impl FnMut() -> bool) {
     });
 }
 
-/// The cases mostly wait for the agent's next look, so they run side by side. A failure names its case.
+/// The cases mostly wait for the agent's next look, so they run side by side. A failure names its
+/// case.
 fn side_by_side<T: Copy + Send>(cases: &[T], name: fn(T) -> &'static str, run: fn(T)) {
     std::thread::scope(|scope| {
         for &case in cases {
             let thread = std::thread::Builder::new().name(name(case).to_owned());
-            thread.spawn_scoped(scope, move || run(case)).expect("a thread");
+            thread
+                .spawn_scoped(scope, move || run(case))
+                .expect("a thread");
         }
     });
 }
@@ -130,9 +154,17 @@ fn side_by_side<T: Copy + Send>(cases: &[T], name: fn(T) -> &'static str, run: f
 /// The names in the first column of the table under a heading of the manual.
 fn documented(page: &str, heading: &str) -> Vec<String> {
     let text = std::fs::read_to_string(manual::path(page)).expect("the page");
-    let section = text.split(&format!("# {heading}\n")).nth(1).and_then(|rest| rest.split("\n#").next());
-    let rows = section.expect("the heading").lines().filter_map(|line| line.strip_prefix("| `"));
-    rows.filter_map(|row| row.split('`').next()).map(str::to_owned).collect()
+    let section = text
+        .split(&format!("# {heading}\n"))
+        .nth(1)
+        .and_then(|rest| rest.split("\n#").next());
+    let rows = section
+        .expect("the heading")
+        .lines()
+        .filter_map(|line| line.strip_prefix("| `"));
+    rows.filter_map(|row| row.split('`').next())
+        .map(str::to_owned)
+        .collect()
 }
 
 fn has_korean(text: &str) -> bool {

@@ -1,4 +1,5 @@
-//! Causes every kind of problem, and finds it in `status`, `check`, the alerts, the metrics, the API, the page and SQL.
+//! Causes every kind of problem, and finds it in `status`, `check`, the alerts, the metrics, the
+//! API, the page and SQL.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -9,7 +10,8 @@ use onceward::problem::ProblemKind::{self, *};
 use serde_json::Value;
 
 use super::{
-    HANGS, SOLAPI, Scene, TEXT, documented, has_korean, in_an_hour, move_outbox, side_by_side, slowly,
+    HANGS, SOLAPI, Scene, TEXT, documented, has_korean, in_an_hour, move_outbox, side_by_side,
+    slowly,
 };
 use crate::postgres::Server;
 use crate::scripted_server::{self, Security, Step};
@@ -22,14 +24,25 @@ const NEED_ROOT_OR_POSTGRESQL: [ProblemKind; 2] = [DiskFull, SourceWarning];
 
 #[test]
 fn every_problem_is_in_every_view() {
-    let kinds = ProblemKind::ALL.iter().copied().filter(|kind| !NEED_ROOT_OR_POSTGRESQL.contains(kind));
-    side_by_side(&kinds.collect::<Vec<_>>(), ProblemKind::as_str, is_in_every_view);
+    let kinds = ProblemKind::ALL
+        .iter()
+        .copied()
+        .filter(|kind| !NEED_ROOT_OR_POSTGRESQL.contains(kind));
+    side_by_side(
+        &kinds.collect::<Vec<_>>(),
+        ProblemKind::as_str,
+        is_in_every_view,
+    );
 }
 
 #[test]
 #[ignore = "needs root and PostgreSQL"]
 fn a_full_disk_and_a_warning_of_postgresql_are_in_every_view() {
-    side_by_side(&NEED_ROOT_OR_POSTGRESQL, ProblemKind::as_str, is_in_every_view);
+    side_by_side(
+        &NEED_ROOT_OR_POSTGRESQL,
+        ProblemKind::as_str,
+        is_in_every_view,
+    );
 }
 
 #[test]
@@ -42,16 +55,36 @@ fn the_manual_lists_every_problem() {
 fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
     let world = World::with(SOLAPI);
     world.move_to_zone_at_noon();
-    world.faults(&["recipient=0400,code=2000", "recipient=0500,status=500", "report=7308"]);
+    world.faults(&[
+        "recipient=0400,code=2000",
+        "recipient=0500,status=500",
+        "report=7308",
+    ]);
     for key in ["0400", "0500", "0001"] {
-        world.insert_with(key, &[TEXT, ("destination", "'sol'"), ("recipient", &format!("'0100000{key}'"))]);
+        world.insert_with(
+            key,
+            &[
+                TEXT,
+                ("destination", "'sol'"),
+                ("recipient", &format!("'0100000{key}'")),
+            ],
+        );
     }
     let scene = Scene::start(world);
     let cookie = scene.log_in();
     let problems = || scene.sql("SELECT problem FROM v_attention WHERE reason <> '' ORDER BY 1");
-    scene.world.hurry("all three end", || problems() == "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME");
-    assert_eq!(scene.sql("SELECT count(*) FROM v_trouble WHERE why <> ''"), "3");
-    assert!(scene.get("/?lang=en", &cookie).contains("3 messages need attention"));
+    scene.world.hurry("all three end", || {
+        problems() == "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME"
+    });
+    assert_eq!(
+        scene.sql("SELECT count(*) FROM v_trouble WHERE why <> ''"),
+        "3"
+    );
+    assert!(
+        scene
+            .get("/?lang=en", &cookie)
+            .contains("3 messages need attention")
+    );
     assert_eq!(scene.sql("SELECT sum(count) FROM v_today"), "3");
 
     let bad = scene.world.path("bad.jsonl");
@@ -59,39 +92,80 @@ fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
     scene.world.exits(65, &["enqueue", bad.to_str().unwrap()]);
     let status = scene.world.exits(0, &["status"]);
     assert!(status.contains(" 4 need attention"), "{status}");
-    let queue = scene.world.exits(0, &["queue", "--trouble", "--dest", "sol"]);
-    for one in ["unknown outcome: ", "UNDELIVERED", "1 message was rejected", "Input was not used"] {
+    let queue = scene
+        .world
+        .exits(0, &["queue", "--trouble", "--dest", "sol"]);
+    for one in [
+        "unknown outcome: ",
+        "UNDELIVERED",
+        "1 message was rejected",
+        "Input was not used",
+    ] {
         assert!(queue.contains(one), "{queue}");
     }
-    assert!(scene.world.exits(0, &["queue", "--csv"]).contains("Refused"));
+    assert!(
+        scene
+            .world
+            .exits(0, &["queue", "--csv"])
+            .contains("Refused")
+    );
     scene.world.exits(0, &["handled", "--unused"]);
 
     scene.world.exits(0, &["resend", "0400"]);
     slowly("the copy fails too", || scene.world.count("FAILED") == 2);
-    assert_eq!(problems(), "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME", "an event counts once");
+    assert_eq!(
+        problems(),
+        "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME",
+        "an event counts once"
+    );
 
     scene.world.faults(&[]);
     scene.world.exits(0, &["resend", "0400#resend", "0001"]);
     assert_eq!(problems(), "UNKNOWN_OUTCOME");
-    assert!(scene.get("/?lang=en", &cookie).contains("1 message needs attention"));
-    slowly("the copies arrive", || scene.sql("SELECT sum(sent), sum(delivered) FROM v_day") == "3|2");
-    assert_eq!(scene.sql("SELECT sum(count) FROM v_today"), "6", "a delivered message counts once");
+    assert!(
+        scene
+            .get("/?lang=en", &cookie)
+            .contains("1 message needs attention")
+    );
+    slowly("the copies arrive", || {
+        scene.sql("SELECT sum(sent), sum(delivered) FROM v_day") == "3|2"
+    });
+    assert_eq!(
+        scene.sql("SELECT sum(count) FROM v_today"),
+        "6",
+        "a delivered message counts once"
+    );
 }
 
-/// Litestream always has a read transaction, so the WAL cannot be truncated, but it lets the WAL restart.
+/// Litestream always has a read transaction, so the WAL cannot be truncated, but it lets the WAL
+/// restart.
 #[test]
 fn a_large_wal_that_has_restarted_is_not_blocked() {
     let world = World::new();
-    let is_blocked = || world.command(&["status", "--json"]).out.contains("WAL_BLOCKED");
+    let is_blocked = || {
+        world
+            .command(&["status", "--json"])
+            .out
+            .contains("WAL_BLOCKED")
+    };
     let (replicator, read) = (world.open("outbox"), "BEGIN; SELECT count(*) FROM outbox");
     replicator.execute_batch(read).expect("begun");
     add_megabytes(&world, 33);
     assert!(is_blocked());
 
     let restart = "COMMIT; PRAGMA wal_checkpoint(PASSIVE); CREATE TABLE sequence (number)";
-    replicator.execute_batch(&format!("{restart}; {read}")).expect("restarted");
+    replicator
+        .execute_batch(&format!("{restart}; {read}"))
+        .expect("restarted");
     assert!(!is_blocked());
-    assert!(world.path("state/outbox/outbox.db-wal").metadata().expect("it exists").len() > 33 << 20);
+    assert!(
+        world
+            .path("state/outbox/outbox.db-wal")
+            .metadata()
+            .expect("it exists")
+            .len()
+            > 33 << 20
+    );
 }
 
 /// Returns the scene and a browser's cookie.
@@ -99,7 +173,14 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
     let start = |settings: &str| Scene::start(World::with(settings));
     let scene = match kind {
         NotRunning => {
-            return (Scene { agent: None, _cause: Box::new(()), world: World::new() }, String::new());
+            return (
+                Scene {
+                    agent: None,
+                    _cause: Box::new(()),
+                    world: World::new(),
+                },
+                String::new(),
+            );
         }
         Stopping => Scene::after_fault(HANGS, "hang").reaches("SENDING"),
         NeedsAdopt => {
@@ -113,7 +194,10 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         InboxUnwritable | OutboxMoved | Paused | SourceDrift | OptOutsInvalid | WalBlocked
         | BackupMissing => start(""),
         DiskFull => on_a_small_disk(),
-        ThreadFailed => Scene::start_with(World::new(), &[("PANIC_AT", "maintenance-before-round:1:1000")]),
+        ThreadFailed => Scene::start_with(
+            World::new(),
+            &[("PANIC_AT", "maintenance-before-round:1:1000")],
+        ),
         Crashed => {
             let world = World::new();
             world.start().kill();
@@ -127,8 +211,10 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
                 Security::Plain,
                 vec![vec![Step::Request, Step::Say(page.into())]],
             );
-            let destination =
-                format!("[[destination]]\nname = 'portal'\ntype = 'http'\nurl = 'http://{}'", portal.address);
+            let destination = format!(
+                "[[destination]]\nname = 'portal'\ntype = 'http'\nurl = 'http://{}'",
+                portal.address
+            );
             with_message(&destination, &[("destination", "'portal'")]).keeping(portal)
         }
         SettingsInvalid => {
@@ -139,7 +225,9 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         }
         OutageEnded => {
             let scene = Scene::unreachable(World::new());
-            slowly("it is noticed", || scene.sql("SELECT count(*) FROM meta WHERE key = 'outage'") == "1");
+            slowly("it is noticed", || {
+                scene.sql("SELECT count(*) FROM meta WHERE key = 'outage'") == "1"
+            });
             scene.world.skip(Duration::from_secs(600));
             scene.world.vendor.refuse(false).expect("open");
             slowly("it is summed up", || {
@@ -156,25 +244,53 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         }
         JobFailed => {
             let scene = start("");
-            scene.world.exits(1, &["enqueue", "--job", "shipped", "--overdue", "15m", "--", "false"]);
+            scene.world.exits(
+                1,
+                &[
+                    "enqueue",
+                    "--job",
+                    "shipped",
+                    "--overdue",
+                    "15m",
+                    "--",
+                    "false",
+                ],
+            );
             scene
         }
         JobOverdue | JobGap => {
-            let run = ["enqueue", "--job", "shipped", "--overdue", "15m", "--", "true"];
+            let run = [
+                "enqueue",
+                "--job",
+                "shipped",
+                "--overdue",
+                "15m",
+                "--",
+                "true",
+            ];
             let scene = start("").after(&run);
             scene.world.skip(Duration::from_secs(25 * 3_600));
-            if kind == JobGap { scene.after(&run) } else { scene }
+            if kind == JobGap {
+                scene.after(&run)
+            } else {
+                scene
+            }
         }
         JobCancelledMost => {
             let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --update --cancel-most --yes -- printf";
             let run = |list| Vec::from_iter(job.split(' ').chain([list]));
-            start(SOLAPI).after(&run("phone\n010-2000-0001\n")).after(&run(""))
+            start(SOLAPI)
+                .after(&run("phone\n010-2000-0001\n"))
+                .after(&run(""))
         }
         InputUnused => {
             let scene = start("");
             scene.world.exits(
                 65,
-                &["enqueue", "--key", "a", "--kind", "K", "--to", "1", "--text", "x", "--class", "NONE"],
+                &[
+                    "enqueue", "--key", "a", "--kind", "K", "--to", "1", "--text", "x", "--class",
+                    "NONE",
+                ],
             );
             scene
         }
@@ -185,7 +301,9 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         }
         OffsiteOverdue => {
             let scene = start("");
-            scene.world.write("state/offsite.json", r#"{"succeeded_ms": {"copy": 0}}"#);
+            scene
+                .world
+                .write("state/offsite.json", r#"{"succeeded_ms": {"copy": 0}}"#);
             scene
         }
         Throttled => Scene::after_fault("", "status=429,retry_after=600"),
@@ -202,16 +320,30 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             rusqlite::Connection::open(&shop)
                 .and_then(|shop| shop.execute("CREATE TABLE orders (id)", []))
                 .expect("made");
-            scene.world.exits(0, &["source", "add", "shop", &shop.display().to_string()]);
+            scene
+                .world
+                .exits(0, &["source", "add", "shop", &shop.display().to_string()]);
             std::fs::remove_file(shop).expect("removed");
             scene
         }
         RowsMissed => {
             let world = World::new();
-            let (path, log) = (world.path("shop.db"), world.exits(0, &["schema", "--follow"]));
+            let (path, log) = (
+                world.path("shop.db"),
+                world.exits(0, &["schema", "--follow"]),
+            );
             let shop = rusqlite::Connection::open(&path).expect("opened");
             shop.execute_batch(&log).expect("made");
-            world.exits(0, &["source", "add", "shop", &path.display().to_string(), "--follow"]);
+            world.exits(
+                0,
+                &[
+                    "source",
+                    "add",
+                    "shop",
+                    &path.display().to_string(),
+                    "--follow",
+                ],
+            );
             shop.execute_batch("INSERT INTO onceward_log DEFAULT VALUES; DELETE FROM onceward_log")
                 .expect("pruned");
             Scene::start(world)
@@ -230,21 +362,39 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         Rejected => Scene::after_fault("", "status=400"),
         Undelivered => {
             let scene = solapi_with("report=7308");
-            scene.world.insert_with("it", &[TEXT, ("destination", "'sol'")]);
+            scene
+                .world
+                .insert_with("it", &[TEXT, ("destination", "'sol'")]);
             scene
         }
         Expired => with_message("", &[("expires_at_ms", "1000000000000")]),
         ToCall => {
             let world = World::with(SOLAPI);
             let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
-            world.write("onceward.toml", &settings.replace("destination = 'gateway'", "destination = 'sol'"));
+            world.write(
+                "onceward.toml",
+                &settings.replace("destination = 'gateway'", "destination = 'sol'"),
+            );
             let scene = Scene::start(world);
             let file = scene.world.path("list.csv").display().to_string();
-            let send = ["send", &file, "--batch", "flu", "--text", "Flu shots", "--yes"];
-            scene.world.write("list.csv", "phone\n010-2000-0001\n010-2000-0002\n010-2000-0003\n");
+            let send = [
+                "send",
+                &file,
+                "--batch",
+                "flu",
+                "--text",
+                "Flu shots",
+                "--yes",
+            ];
+            scene.world.write(
+                "list.csv",
+                "phone\n010-2000-0001\n010-2000-0002\n010-2000-0003\n",
+            );
             scene.world.exits(0, &send);
             slowly("it is sent", || scene.world.count("SENT") == 3);
-            scene.world.write("list.csv", "phone\n010-2000-0001\n010-2000-0002\n");
+            scene
+                .world
+                .write("list.csv", "phone\n010-2000-0001\n010-2000-0002\n");
             scene.after(&[&send[..], &["--update"]].concat())
         }
         BalanceLow => start(&format!("{SOLAPI}\nlow_balance = 1000000000")),
@@ -261,9 +411,11 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         }
         AlertHookFailing => Scene::after_fault("[alert]\ncommand = ['/bin/false']", "status=500"),
         EventWebhookFailing => {
-            let world = World::with("[events]\nwebhook = 'http://VENDOR/events'\nsecret = 'file:secret'");
+            let world =
+                World::with("[events]\nwebhook = 'http://VENDOR/events'\nsecret = 'file:secret'");
             world.write("secret", "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz");
-            std::fs::set_permissions(world.path("secret"), Permissions::from_mode(0o600)).expect("set");
+            std::fs::set_permissions(world.path("secret"), Permissions::from_mode(0o600))
+                .expect("set");
             world.faults(&["path=/events,status=500"]);
             let scene = Scene::start(world);
             scene.world.insert("it");
@@ -279,14 +431,15 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         SandboxVendor => start(
             "[[destination]]\nname = 'mock'\ntype = 'http'\nurl = 'http://127.0.0.1:7790/sandbox/send'\nproxy = 'http://VENDOR'",
         ),
-        FallbackIncomplete => {
-            Scene::start(with_fallback("advertising = { name = 'Shop', opt_out_number = '080-123-4567' }"))
-        }
+        FallbackIncomplete => Scene::start(with_fallback(
+            "advertising = { name = 'Shop', opt_out_number = '080-123-4567' }",
+        )),
         ErasureIncomplete => {
             let world = World::new();
             world.insert("it");
-            let scene = Scene::start_with(world, &[("FAIL_AT", "maintenance-before-scrub:1:1000000")])
-                .reaches("SENT");
+            let scene =
+                Scene::start_with(world, &[("FAIL_AT", "maintenance-before-scrub:1:1000000")])
+                    .reaches("SENT");
             slowly("it is wiped", || {
                 scene.world.skip(Duration::from_secs(31 * 86_400));
                 scene.sql("SELECT phone IS NULL FROM v_record") == "1"
@@ -314,11 +467,16 @@ fn cause_after_login(kind: ProblemKind, scene: Scene) -> Scene {
             return scene.keeping(lock);
         }
         OutboxMoved => move_outbox(world),
-        DiskFull => std::fs::write(world.path("state/ballast"), vec![1; 20 << 20]).expect("written"),
+        DiskFull => {
+            std::fs::write(world.path("state/ballast"), vec![1; 20 << 20]).expect("written")
+        }
         Paused => drop(world.exits(0, &["pause", "gateway"])),
         Late => world.skip(Duration::from_secs(31 * 60)),
         SourceDrift => drop(run("outbox", "DROP TRIGGER outbox_delete")),
-        OptOutsInvalid => drop(run("outbox", "INSERT INTO suppress (recipient) VALUES ('010-12**-5678')")),
+        OptOutsInvalid => drop(run(
+            "outbox",
+            "INSERT INTO suppress (recipient) VALUES ('010-12**-5678')",
+        )),
         WalBlocked => {
             let forgotten = run("outbox", "BEGIN; SELECT count(*) FROM outbox");
             add_megabytes(world, 33);
@@ -346,19 +504,27 @@ fn with_fallback(settings: &str) -> World {
     let world = World::with(&format!("{BIZPPURIO}\n{settings}\n{SOLAPI}"));
     let text = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
     let route = "destination = 'biz'\nfallback = 'sol'\nfallback_after = '1s'";
-    world.write("onceward.toml", &text.replace("destination = 'gateway'", route));
+    world.write(
+        "onceward.toml",
+        &text.replace("destination = 'gateway'", route),
+    );
     world
 }
 
 fn one_kind_fails() -> Scene {
     let world = World::with("close_after_unknown = 2\nthreads = 1");
     world.faults(&["recipient=0500,status=500"]);
-    let broken =
-        [("kind", "'BROKEN'"), ("recipient", "'01000000500'"), ("payload", r#"'{"to":"01000000500"}'"#)];
+    let broken = [
+        ("kind", "'BROKEN'"),
+        ("recipient", "'01000000500'"),
+        ("payload", r#"'{"to":"01000000500"}'"#),
+    ];
     (0..20).for_each(|number| drop(world.insert_with(&number.to_string(), &broken)));
     world.insert("it");
     let scene = Scene::start(world);
-    slowly("it closes", || scene.sql("SELECT state FROM destination WHERE name = 'gateway'") == "CLOSED");
+    slowly("it closes", || {
+        scene.sql("SELECT state FROM destination WHERE name = 'gateway'") == "CLOSED"
+    });
     scene.world.skip(Duration::from_secs(60));
     scene
 }
@@ -394,7 +560,9 @@ fn on_a_small_disk() -> Scene {
 /// What the alert says, if there is one, and the seconds for which the problem must last first.
 fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
     Some(match kind {
-        Stopping | NotRunning | Paused | Throttled | SandboxVendor | FallbackIncomplete => return None,
+        Stopping | NotRunning | Paused | Throttled | SandboxVendor | FallbackIncomplete => {
+            return None;
+        }
         ErasureIncomplete | PeriodMissing => (headline, 24 * 3_600),
         Held | ToCall => return None, // by an operator
         UnknownOutcome => ("ERROR at gateway", 0),
@@ -402,9 +570,8 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
         Rejected => ("FAILED at gateway", 0),
         Undelivered => ("Undelivered at sol", 0),
         Expired => ("EXPIRED", 0),
-        DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => {
-            (headline, 30)
-        }
+        DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing
+        | EventWebhookFailing => (headline, 30),
         ClockUntrusted | WalBlocked | SettingsInvalid | OffsiteOverdue => (headline, 15 * 60),
         NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing | OffsiteFailing => {
             (headline, 3_600)
@@ -431,8 +598,13 @@ fn verdict(kind: ProblemKind, action: &str) -> &str {
 fn is_in_every_view(kind: ProblemKind) {
     let (scene, cookie) = cause(kind);
     let (world, name) = (&scene.world, kind.as_str());
-    let find =
-        |status: &Value| status["problems"].as_array()?.iter().find(|one| one["kind"] == name).cloned();
+    let find = |status: &Value| {
+        status["problems"]
+            .as_array()?
+            .iter()
+            .find(|one| one["kind"] == name)
+            .cloned()
+    };
     if kind != NotRunning {
         slowly("the API has it", || {
             if kind == EventWebhookFailing {
@@ -468,34 +640,47 @@ fn is_in_every_view(kind: ProblemKind) {
     );
     if matches!(
         kind,
-        Stopping | NeedsAdopt | NotRunning | InboxUnwritable | OutboxMoved | DiskFull | DestinationDown
+        Stopping
+            | NeedsAdopt
+            | NotRunning
+            | InboxUnwritable
+            | OutboxMoved
+            | DiskFull
+            | DestinationDown
     ) {
         assert_eq!(scene.json(&["status"])["sends"], false);
     }
 
     for language in ["en", "ko"].into_iter().filter(|_| kind != NotRunning) {
         let page = scene.get(&format!("/?lang={language}"), &cookie);
-        let card =
-            page.split(&format!("data-problem=\"{name}\"")).nth(1).and_then(|rest| rest.split("</p>").next());
+        let card = page
+            .split(&format!("data-problem=\"{name}\""))
+            .nth(1)
+            .and_then(|rest| rest.split("</p>").next());
         assert_eq!(card.map(has_korean), Some(language == "ko"), "{page}");
         assert_eq!(page.contains("card calm"), severity == "notice", "{page}");
     }
 
-    // An agent that cannot write cannot store that either. Its heartbeat stops, which `sql.rs` tests.
-    // One that is stopping stores the list only at its end.
+    // An agent that cannot write cannot store that either. Its heartbeat stops, which `sql.rs`
+    // tests. One that is stopping stores the list only at its end.
     if !matches!(kind, InboxUnwritable | Stopping) {
         if severity == "notice" {
             world.skip(Duration::from_secs(60));
         }
-        let sql =
-            format!("SELECT severity FROM v_problem WHERE kind = '{name}' AND what <> '' AND to_do <> ''");
+        let sql = format!(
+            "SELECT severity FROM v_problem WHERE kind = '{name}' AND what <> '' AND to_do <> ''"
+        );
         world.hurry("SQL has it", || scene.sql(&sql) == severity);
     }
 
     if let Some((text, seconds)) = alert(kind, headline) {
         slowly("the alert is raised", || {
             world.skip(Duration::from_secs((seconds / 4).max(2)));
-            scene.agent().log().lines().any(|line| line.contains("alert: ") && line.contains(text))
+            scene
+                .agent()
+                .log()
+                .lines()
+                .any(|line| line.contains("alert: ") && line.contains(text))
         });
     }
     // Last, because `check` makes a destination retry.

@@ -13,7 +13,10 @@ const DAY_MS: i64 = 86_400_000;
 
 fn cookbook() -> Vec<String> {
     let page = std::fs::read_to_string(manual::path(PAGE)).expect("the page");
-    page.split("```").filter_map(|block| block.strip_prefix("sql\n")).map(str::to_owned).collect()
+    page.split("```")
+        .filter_map(|block| block.strip_prefix("sql\n"))
+        .map(str::to_owned)
+        .collect()
 }
 
 fn sqlite3(world: &World, sql: &str) -> Command {
@@ -29,33 +32,65 @@ fn sqlite3(world: &World, sql: &str) -> Command {
 
 #[track_caller]
 fn answer(command: &mut Command) -> String {
-    let Output { status, stdout, stderr } = command.output().expect("it runs");
-    assert!(status.success() && stderr.is_empty(), "{command:?}: {}", String::from_utf8_lossy(&stderr));
+    let Output {
+        status,
+        stdout,
+        stderr,
+    } = command.output().expect("it runs");
+    assert!(
+        status.success() && stderr.is_empty(),
+        "{command:?}: {}",
+        String::from_utf8_lossy(&stderr)
+    );
     String::from_utf8_lossy(&stdout).trim_end().to_owned()
 }
 
-/// Yesterday, an order was delivered, one was refused, and a list of two was sent. Today a reminder waits, and its customer opts out.
+/// Yesterday, an order was delivered, one was refused, and a list of two was sent. Today a reminder
+/// waits, and its customer opts out.
 fn two_days() -> Scene {
     let world = World::with(SOLAPI);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
-    world.write("onceward.toml", &settings.replace("destination = 'gateway'", "destination = 'sol'"));
+    world.write(
+        "onceward.toml",
+        &settings.replace("destination = 'gateway'", "destination = 'sol'"),
+    );
     world.faults(&["recipient=0400,code=2000"]);
     world.move_to_zone_at_noon();
     world.set_clock_off(-DAY_MS);
-    world.insert_with("ORDER_READY:1843", &[TEXT, ("recipient", "'010-1234-5678'")]);
+    world.insert_with(
+        "ORDER_READY:1843",
+        &[TEXT, ("recipient", "'010-1234-5678'")],
+    );
     world.insert_with("ORDER_READY:1844", &[TEXT, ("recipient", "'01000000400'")]);
     world.write("flu.csv", "phone\n010-2000-0001\n010-2000-0002\n");
     let mut scene = Scene::start(world);
     let list = scene.world.path("flu.csv").display().to_string();
-    scene.world.exits(0, &["send", &list, "--batch", "flu", "--text", "Flu shots", "--yes"]);
-    slowly("all have ended", || scene.sql("SELECT sum(delivered), sum(failed) FROM v_day") == "3|1");
+    scene.world.exits(
+        0,
+        &[
+            "send",
+            &list,
+            "--batch",
+            "flu",
+            "--text",
+            "Flu shots",
+            "--yes",
+        ],
+    );
+    slowly("all have ended", || {
+        scene.sql("SELECT sum(delivered), sum(failed) FROM v_day") == "3|1"
+    });
     scene.agent.take().expect("it runs").stop();
 
     let world = &scene.world;
     world.set_clock_off(0);
     world.insert_with(
         "it",
-        &[TEXT, ("recipient", "'+82 10 1234 5678'"), ("not_before_ms", &in_an_hour(world))],
+        &[
+            TEXT,
+            ("recipient", "'+82 10 1234 5678'"),
+            ("not_before_ms", &in_an_hour(world)),
+        ],
     );
     scene.agent = Some(world.start());
     slowly("the problem is stored", || {
@@ -77,9 +112,18 @@ fn two_days() -> Scene {
 fn the_cookbook_answers_with_the_agent_running_and_stopped() {
     let mut scene = two_days();
     let expected: [&[&str]; 9] = [
-        &["Z|it|PENDING||0|SCHEDULED|", "Z|ORDER_READY:1843|SENT|DELIVERED|0||"],
+        &[
+            "Z|it|PENDING||0|SCHEDULED|",
+            "Z|ORDER_READY:1843|SENT|DELIVERED|0||",
+        ],
         &["SCHEDULED|sol|1|"],
-        &["Z|INSERTED|K", "Z|INGESTED|", "Z|ATTEMPT|ACCEPTED", "Z|STATUS|SENT", "Z|REPORT|DELIVERED"],
+        &[
+            "Z|INSERTED|K",
+            "Z|INGESTED|",
+            "Z|ATTEMPT|ACCEPTED",
+            "Z|STATUS|SENT",
+            "Z|REPORT|DELIVERED",
+        ],
         &["|3|3|0|1|0|0|0|0"],
         &["Z|ORDER_READY:1844|+821000000400|FAILED||"],
         &["warning|REJECTED||"],
@@ -89,15 +133,18 @@ fn the_cookbook_answers_with_the_agent_running_and_stopped() {
     ];
     assert_eq!(cookbook().len(), expected.len());
     for state in ["RUNNING", "STOPPED"] {
-        assert_eq!(answer(&mut sqlite3(&scene.world, "SELECT state FROM v_agent")), state);
+        assert_eq!(
+            answer(&mut sqlite3(&scene.world, "SELECT state FROM v_agent")),
+            state
+        );
         for (query, rows) in cookbook().iter().zip(expected) {
             let text = answer(&mut sqlite3(&scene.world, query));
             let lines: Vec<&str> = text
                 .lines()
                 .filter(|line| !line.contains("NOT_RUNNING") && !line.starts_with("notice"))
                 .collect();
-            let fits =
-                lines.len() == rows.len() && lines.iter().zip(rows).all(|(line, row)| line.contains(row));
+            let fits = lines.len() == rows.len()
+                && lines.iter().zip(rows).all(|(line, row)| line.contains(row));
             assert!(fits, "{query}{text}");
         }
         if let Some(agent) = scene.agent.take() {
@@ -108,27 +155,50 @@ fn the_cookbook_answers_with_the_agent_running_and_stopped() {
 
 #[test]
 fn the_manual_lists_the_columns_of_every_stable_view() {
-    let scene = Scene { agent: None, _cause: Box::new(()), world: World::new() };
+    let scene = Scene {
+        agent: None,
+        _cause: Box::new(()),
+        world: World::new(),
+    };
     let page = std::fs::read_to_string(manual::path(PAGE)).expect("the page");
     let views = scene.sql("SELECT name FROM sqlite_schema WHERE name GLOB 'v_*' AND name NOT IN ('v_message', 'v_waiting', 'v_trouble', 'v_today')");
     assert_eq!(documented(PAGE, "Views").join("\n"), views);
     let columns = |view: &str| scene.sql(&format!("SELECT name FROM pragma_table_info('{view}')"));
     fn listed(page: &str, view: &str) -> String {
-        let row = page.lines().find(|line| line.starts_with(&format!("| `{view}` |"))).expect("a row");
+        let row = page
+            .lines()
+            .find(|line| line.starts_with(&format!("| `{view}` |")))
+            .expect("a row");
         let cell = row.split('|').nth(3).expect("columns");
-        let names = cell.split(['(', ')']).step_by(2).flat_map(|part| part.split('`').skip(1).step_by(2));
+        let names = cell
+            .split(['(', ')'])
+            .step_by(2)
+            .flat_map(|part| part.split('`').skip(1).step_by(2));
         names
-            .map(|name| if name == "v_record" { listed(page, name) } else { name.to_owned() })
+            .map(|name| {
+                if name == "v_record" {
+                    listed(page, name)
+                } else {
+                    name.to_owned()
+                }
+            })
             .collect::<Vec<_>>()
             .join("\n")
     }
-    views.lines().for_each(|view| assert_eq!(listed(&page, view), columns(view), "{view}"));
+    views
+        .lines()
+        .for_each(|view| assert_eq!(listed(&page, view), columns(view), "{view}"));
 }
 
 #[test]
 fn no_query_of_the_cookbook_scans_the_history() {
-    let scene = Scene { agent: None, _cause: Box::new(()), world: World::new() };
-    let by_id = ["v_record", "v_history"].map(|view| format!("SELECT * FROM {view} WHERE message_id = 'x'"));
+    let scene = Scene {
+        agent: None,
+        _cause: Box::new(()),
+        world: World::new(),
+    };
+    let by_id = ["v_record", "v_history"]
+        .map(|view| format!("SELECT * FROM {view} WHERE message_id = 'x'"));
     for query in cookbook().iter().chain(&by_id) {
         let plan = scene.sql(&format!("EXPLAIN QUERY PLAN {query}"));
         for table in [
@@ -156,9 +226,12 @@ fn no_query_of_the_cookbook_scans_the_history() {
 /// It once drew the count of undelivered messages to all that were sent in a week.
 #[test]
 fn the_index_of_ended_messages_attracts_no_other_query() {
-    let scene = Scene { agent: None, _cause: Box::new(()), world: World::new() };
-    let query =
-        "SELECT count(*) FROM inbox WHERE delivery = 'UNDELIVERED' AND status = 'SENT' AND updated_at_ms > 1";
+    let scene = Scene {
+        agent: None,
+        _cause: Box::new(()),
+        world: World::new(),
+    };
+    let query = "SELECT count(*) FROM inbox WHERE delivery = 'UNDELIVERED' AND status = 'SENT' AND updated_at_ms > 1";
     let plan = scene.sql(&format!("EXPLAIN QUERY PLAN {query}"));
     assert!(plan.contains("inbox_undelivered"), "{plan}");
 }
@@ -169,13 +242,15 @@ fn a_killed_agent_turns_silent_and_a_command_knows_better() {
     world.set_clock_off(-151_000);
     let mut scene = Scene::start(world);
     scene.agent.take().expect("it runs").kill();
-    let answer =
-        "SELECT state, suspension, (SELECT count(*) FROM v_problem WHERE kind = 'NOT_RUNNING') FROM v_agent";
+    let answer = "SELECT state, suspension, (SELECT count(*) FROM v_problem WHERE kind = 'NOT_RUNNING') FROM v_agent";
     scene.world.set_clock_off(0);
     assert_eq!(scene.sql(answer), "SILENT|NOT_RUNNING|1");
     scene.world.exits(0, &["pause"]);
     assert_eq!(scene.sql(answer), "STOPPED|NOT_RUNNING|1");
-    assert_eq!(scene.sql("SELECT subject FROM v_problem WHERE kind = 'PAUSED'"), "ALL");
+    assert_eq!(
+        scene.sql("SELECT subject FROM v_problem WHERE kind = 'PAUSED'"),
+        "ALL"
+    );
 
     // The heartbeat goes on while nothing is sent.
     scene.world.set_clock_off(-151_000);
@@ -190,7 +265,8 @@ fn the_group_can_read_once_it_is_allowed_to() {
     programs::require_root();
     let mut scene = Scene::after_fault("", "delay=1ms").reaches("SENT");
     let folder = scene.world.path("state/inbox");
-    std::fs::set_permissions(scene.world.folder.path(), Permissions::from_mode(0o755)).expect("set");
+    std::fs::set_permissions(scene.world.folder.path(), Permissions::from_mode(0o755))
+        .expect("set");
     let group = folder.metadata().expect("a folder").gid();
     let as_member = |world: &World, sql: &str| {
         let mut command = sqlite3(world, sql);
@@ -198,7 +274,11 @@ fn the_group_can_read_once_it_is_allowed_to() {
         command
     };
     let can_read = |world: &World| {
-        as_member(world, "SELECT phone FROM v_record").output().expect("it runs").stdout == b"+821000000001\n"
+        as_member(world, "SELECT phone FROM v_record")
+            .output()
+            .expect("it runs")
+            .stdout
+            == b"+821000000001\n"
     };
     assert!(!can_read(&scene.world), "nobody has access by default");
     scene.agent.take().expect("it runs").stop();
@@ -214,9 +294,14 @@ fn the_group_can_read_once_it_is_allowed_to() {
     world.start().kill();
     assert!(can_read(world), "after a crash");
     let backup = world.path("backup").display().to_string();
-    for command in
-        [&["pause"][..], &["backup", &backup], &["restore", &backup], &["purge"], &["check"], &["init"]]
-    {
+    for command in [
+        &["pause"][..],
+        &["backup", &backup],
+        &["restore", &backup],
+        &["purge"],
+        &["check"],
+        &["init"],
+    ] {
         world.command(command);
         assert!(can_read(world), "after {command:?}");
     }

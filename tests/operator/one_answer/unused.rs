@@ -12,16 +12,25 @@ use super::{SOLAPI, Scene, slowly};
 use crate::support::{World, ports};
 
 fn post_to(mut stream: impl Read + Write, path: &str, cookie: &str, body: &str) -> u16 {
-    let headers =
-        format!("Host: localhost\r\nConnection: close\r\nCookie: {cookie}\r\nContent-Length: {}", body.len());
-    stream.write_all(format!("POST {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes()).unwrap();
+    let headers = format!(
+        "Host: localhost\r\nConnection: close\r\nCookie: {cookie}\r\nContent-Length: {}",
+        body.len()
+    );
+    stream
+        .write_all(format!("POST {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes())
+        .unwrap();
     let mut start = [0; 12];
     stream.read_exact(&mut start).unwrap();
     String::from_utf8_lossy(&start[9..]).parse().unwrap()
 }
 
 fn post(world: &World, body: &str) -> u16 {
-    post_to(UnixStream::connect(world.path("socket")).unwrap(), "/v1/messages", "", body)
+    post_to(
+        UnixStream::connect(world.path("socket")).unwrap(),
+        "/v1/messages",
+        "",
+        body,
+    )
 }
 
 fn message(key: &str, recipient: &str) -> String {
@@ -29,7 +38,8 @@ fn message(key: &str, recipient: &str) -> String {
 }
 
 fn keys(world: &World) -> String {
-    let status: serde_json::Value = serde_json::from_str(&world.command(&["status", "--json"]).out).unwrap();
+    let status: serde_json::Value =
+        serde_json::from_str(&world.command(&["status", "--json"]).out).unwrap();
     Vec::from_iter(
         status["unused_input"]
             .as_array()
@@ -41,7 +51,10 @@ fn keys(world: &World) -> String {
 }
 
 fn enqueue<'a>(key: &'a str, recipient: &'a str) -> [&'a str; 11] {
-    ["enqueue", "--key", key, "--kind", "K", "--dest", "sol", "--to", recipient, "--text", "Hello"]
+    [
+        "enqueue", "--key", key, "--kind", "K", "--dest", "sol", "--to", recipient, "--text",
+        "Hello",
+    ]
 }
 
 #[test]
@@ -59,7 +72,9 @@ fn a_refusal_ends_when_it_is_accepted_handled_or_a_week_old() {
     assert_eq!(keys(world), "-");
     world.skip(Duration::from_secs(7 * 86_400));
     assert_eq!(keys(world), "");
-    world.hurry("it is deleted", || scene.sql("SELECT count(*) FROM unused_input") == "0");
+    world.hurry("it is deleted", || {
+        scene.sql("SELECT count(*) FROM unused_input") == "0"
+    });
 }
 
 #[test]
@@ -76,34 +91,65 @@ fn only_status_and_the_page_have_keys_and_nothing_has_values() {
     ] {
         assert_eq!(post(world, &valid.replace(from, to)), 422, "{to}");
         let said = world.exits(0, &["status"]);
-        assert!(said.contains("<b>ORDER") && !said.contains("hunter2"), "{said}");
+        assert!(
+            said.contains("<b>ORDER") && !said.contains("hunter2"),
+            "{said}"
+        );
     }
     assert!(scene.get("/", &cookie).contains("&lt;b&gt;ORDER"));
 
-    slowly("it is reported", || scene.agent().log().contains("Input was not used"));
-    for text in [scene.agent().log(), world.exits(0, &["metrics"]), scene.sql("SELECT * FROM v_problem")] {
+    slowly("it is reported", || {
+        scene.agent().log().contains("Input was not used")
+    });
+    for text in [
+        scene.agent().log(),
+        world.exits(0, &["metrics"]),
+        scene.sql("SELECT * FROM v_problem"),
+    ] {
         assert!(!text.contains("ORDER"), "{text}");
     }
 
     let path = "/handled?problem=INPUT_UNUSED";
     let question = scene.get(path, &cookie);
     let value = |name| {
-        question.split(&format!("name=\"{name}\" value=\"")).nth(1).unwrap().split('"').next().unwrap()
+        question
+            .split(&format!("name=\"{name}\" value=\""))
+            .nth(1)
+            .unwrap()
+            .split('"')
+            .next()
+            .unwrap()
     };
-    let form = ["token", "as_of", "until_ms"].map(|name| format!("{name}={}", value(name))).join("&");
+    let form = ["token", "as_of", "until_ms"]
+        .map(|name| format!("{name}={}", value(name)))
+        .join("&");
     world.skip(Duration::from_secs(1));
     world.exits(65, &enqueue("unseen", "010-12"));
-    assert_eq!(post_to(UnixStream::connect(world.path("socket")).unwrap(), path, &cookie, &form), 303);
+    assert_eq!(
+        post_to(
+            UnixStream::connect(world.path("socket")).unwrap(),
+            path,
+            &cookie,
+            &form
+        ),
+        303
+    );
     assert_eq!(keys(world), "unseen");
 }
 
 #[test]
 fn a_flood_is_bounded() {
     let scene = Scene::start(World::with(SOLAPI));
-    post(&scene.world, &String::from_iter((1..=1_500).map(|number| message(&number.to_string(), ""))));
+    post(
+        &scene.world,
+        &String::from_iter((1..=1_500).map(|number| message(&number.to_string(), ""))),
+    );
     assert_eq!(scene.sql("SELECT count(*) FROM unused_input"), "1000");
     let keys = keys(&scene.world);
-    assert!(keys.starts_with("1500 ") && keys.ends_with(" 1481"), "{keys}");
+    assert!(
+        keys.starts_with("1500 ") && keys.ends_with(" 1481"),
+        "{keys}"
+    );
 }
 
 #[test]
@@ -133,17 +179,31 @@ fn a_refusal_without_an_agent_is_kept_until_an_erasure() {
 fn a_terminal_a_preview_and_a_stranger_raise_nothing() {
     let (world, address) = (World::with(SOLAPI), ports::reserve());
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("[listen]", &format!("[listen]\nhttp = '{address}'")));
+    world.write(
+        "onceward.toml",
+        &settings.replace("[listen]", &format!("[listen]\nhttp = '{address}'")),
+    );
     let _agent = world.start();
 
     let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
     assert_eq!(
-        world.program(&enqueue("a", "010-12")).stdin(terminal).output().unwrap().status.code(),
+        world
+            .program(&enqueue("a", "010-12"))
+            .stdin(terminal)
+            .output()
+            .unwrap()
+            .status
+            .code(),
         Some(65)
     );
     world.exits(65, &[&enqueue("b", "010-12")[..], &["--dry-run"]].concat());
     assert_eq!(
-        post_to(TcpStream::connect(address).unwrap(), "/v1/messages", "", &message("c", "010-12")),
+        post_to(
+            TcpStream::connect(address).unwrap(),
+            "/v1/messages",
+            "",
+            &message("c", "010-12")
+        ),
         401
     );
     assert_eq!(keys(&world), "");

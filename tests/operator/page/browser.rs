@@ -17,7 +17,8 @@ pub struct Browser {
 impl Browser {
     /// With a window as wide as the narrowest phone.
     pub fn start() -> Self {
-        // With `--port=0`, chromedriver picks a port that is free on IPv6, and exits if that port is taken on IPv4.
+        // With `--port=0`, chromedriver picks a port that is free on IPv6, and exits if that port
+        // is taken on IPv4.
         let address = crate::support::ports::reserve();
         let mut driver = Command::new("chromedriver")
             .arg(format!("--port={}", address.port()))
@@ -28,7 +29,10 @@ impl Browser {
         let mut output = String::new();
         let mut stdout = BufReader::new(driver.stdout.take().expect("piped"));
         while !output.contains("started successfully") {
-            assert!(stdout.read_line(&mut output).expect("readable") > 0, "chromedriver exited:\n{output}");
+            assert!(
+                stdout.read_line(&mut output).expect("readable") > 0,
+                "chromedriver exited:\n{output}"
+            );
         }
         let http = ureq::Agent::config_builder()
             .http_status_as_error(false)
@@ -53,9 +57,17 @@ impl Browser {
         if rustix::process::geteuid().is_root() {
             flags.push("--no-sandbox".into()); // Chromium refuses root otherwise
         }
-        let mut browser = Self { driver, http, session, _profile: profile };
+        let mut browser = Self {
+            driver,
+            http,
+            session,
+            _profile: profile,
+        };
         let options = json!({ "capabilities": { "alwaysMatch": { "acceptInsecureCerts": true, "timeouts": { "implicit": 20_000 }, "goog:chromeOptions": { "args": flags } } } });
-        let id = browser.command("", options)["sessionId"].as_str().expect("a session").to_owned();
+        let id = browser.command("", options)["sessionId"]
+            .as_str()
+            .expect("a session")
+            .to_owned();
         browser.session = format!("{}/{id}", browser.session);
         browser.set(
             "setDeviceMetricsOverride",
@@ -67,23 +79,39 @@ impl Browser {
     #[track_caller]
     fn command(&self, path: &str, body: Value) -> Value {
         let url = format!("{}{path}", self.session);
-        let answer = self.http.post(&url).content_type("application/json").send(body.to_string());
-        let text = answer.and_then(|mut answer| answer.body_mut().read_to_string()).expect("an answer");
+        let answer = self
+            .http
+            .post(&url)
+            .content_type("application/json")
+            .send(body.to_string());
+        let text = answer
+            .and_then(|mut answer| answer.body_mut().read_to_string())
+            .expect("an answer");
         let mut answer: Value = serde_json::from_str(&text).expect("JSON");
-        assert!(answer["value"]["error"].is_null(), "{path} {body}: {}", answer["value"]["message"]);
+        assert!(
+            answer["value"]["error"].is_null(),
+            "{path} {body}: {}",
+            answer["value"]["message"]
+        );
         answer["value"].take()
     }
 
     /// Sets something of the devtools' `Emulation`.
     pub fn set(&self, what: &str, values: Value) {
-        self.command("/goog/cdp/execute", json!({ "cmd": format!("Emulation.{what}"), "params": values }));
+        self.command(
+            "/goog/cdp/execute",
+            json!({ "cmd": format!("Emulation.{what}"), "params": values }),
+        );
     }
 
     /// The whole page as a PNG file.
     pub fn screenshot(&self) -> Vec<u8> {
-        let request = json!({ "cmd": "Page.captureScreenshot", "params": { "captureBeyondViewport": true } });
+        let request =
+            json!({ "cmd": "Page.captureScreenshot", "params": { "captureBeyondViewport": true } });
         let picture = self.command("/goog/cdp/execute", request);
-        BASE64_STANDARD.decode(picture["data"].as_str().expect("a picture")).expect("base64")
+        BASE64_STANDARD
+            .decode(picture["data"].as_str().expect("a picture"))
+            .expect("base64")
     }
 
     pub fn open(&self, url: &str) {
@@ -93,7 +121,10 @@ impl Browser {
     /// What an expression of JavaScript has as its value.
     #[track_caller]
     pub fn ask(&self, expression: &str) -> Value {
-        self.command("/execute/sync", json!({ "script": format!("return {expression}"), "args": [] }))
+        self.command(
+            "/execute/sync",
+            json!({ "script": format!("return {expression}"), "args": [] }),
+        )
     }
 
     #[track_caller]
@@ -101,28 +132,43 @@ impl Browser {
         self.ask(&format!("Boolean({expression})")) == true
     }
 
-    /// A page's elements exist before its style sheet has arrived, but not in their sizes and places.
+    /// A page's elements exist before its style sheet has arrived, but not in their sizes and
+    /// places.
     #[track_caller]
     pub fn wait_until_loaded(&self) {
-        crate::support::wait("the page is loaded", || self.is("document.readyState === 'complete'"));
+        crate::support::wait("the page is loaded", || {
+            self.is("document.readyState === 'complete'")
+        });
     }
 
     /// Clicks on the first element that fits a CSS selector.
     #[track_caller]
     pub fn click(&self, selector: &str) {
-        self.command(&format!("/element/{}/click", self.find(selector)), json!({}));
+        self.command(
+            &format!("/element/{}/click", self.find(selector)),
+            json!({}),
+        );
     }
 
     #[track_caller]
     pub fn write(&self, selector: &str, text: &str) {
-        self.command(&format!("/element/{}/value", self.find(selector)), json!({ "text": text }));
+        self.command(
+            &format!("/element/{}/value", self.find(selector)),
+            json!({ "text": text }),
+        );
     }
 
     #[track_caller]
     fn find(&self, selector: &str) -> String {
-        let found = self.command("/element", json!({ "using": "css selector", "value": selector }));
+        let found = self.command(
+            "/element",
+            json!({ "using": "css selector", "value": selector }),
+        );
         self.wait_until_loaded();
-        let id = found.as_object().and_then(|one| one.values().next()).and_then(Value::as_str);
+        let id = found
+            .as_object()
+            .and_then(|one| one.values().next())
+            .and_then(Value::as_str);
         id.expect("an element").to_owned()
     }
 
@@ -136,9 +182,17 @@ impl Browser {
         );
         self.click(selector);
         let saved = || {
-            let mut files = folder.path().read_dir().ok()?.flatten().map(|file| file.path());
-            let file = files.find(|file| file.extension().is_some_and(|extension| extension == "csv"))?;
-            std::fs::read_to_string(file).ok().filter(|text| !text.is_empty())
+            let mut files = folder
+                .path()
+                .read_dir()
+                .ok()?
+                .flatten()
+                .map(|file| file.path());
+            let file =
+                files.find(|file| file.extension().is_some_and(|extension| extension == "csv"))?;
+            std::fs::read_to_string(file)
+                .ok()
+                .filter(|text| !text.is_empty())
         };
         crate::support::wait("the file is saved", || saved().is_some());
         saved().expect("saved")
@@ -147,10 +201,16 @@ impl Browser {
     /// Presses keys one after another, wherever the focus is.
     pub fn press(&self, keys: &str) {
         let each = |key: char| {
-            [json!({ "type": "keyDown", "value": key }), json!({ "type": "keyUp", "value": key })]
+            [
+                json!({ "type": "keyDown", "value": key }),
+                json!({ "type": "keyUp", "value": key }),
+            ]
         };
         let actions: Vec<Value> = keys.chars().flat_map(each).collect();
-        self.command("/actions", json!({ "actions": [{ "type": "key", "id": "keys", "actions": actions }] }));
+        self.command(
+            "/actions",
+            json!({ "actions": [{ "type": "key", "id": "keys", "actions": actions }] }),
+        );
     }
 }
 

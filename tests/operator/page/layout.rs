@@ -37,38 +37,57 @@ const CHECKS: [(&str, &str); 6] = [
     ("is too small for a finger", TOO_SMALL),
     ("clips its placeholder", CLIPPED_PLACEHOLDERS),
     ("has the wrong heading level", WRONG_HEADINGS),
-    ("has no title", "(document.querySelector('main h1')?.textContent.trim() ? [] : [document.body])"),
-    ("contains injected markup", "(typeof hit === 'undefined' ? [] : [document.body])"),
+    (
+        "has no title",
+        "(document.querySelector('main h1')?.textContent.trim() ? [] : [document.body])",
+    ),
+    (
+        "contains injected markup",
+        "(typeof hit === 'undefined' ? [] : [document.body])",
+    ),
 ];
 
-/// What is wrong with the screen that the browser shows. Saves a picture if `ONCEWARD_SCREENSHOTS` names a directory.
+/// What is wrong with the screen that the browser shows. Saves a picture if `ONCEWARD_SCREENSHOTS`
+/// names a directory.
 pub fn faults(browser: &Browser, screen: &str) -> Vec<String> {
     browser.wait_until_loaded();
     if let Ok(folder) = std::env::var("ONCEWARD_SCREENSHOTS") {
         let name = format!("{}{screen}", browser.ask("document.documentElement.lang"));
         let name = name.replace(|letter: char| !letter.is_alphanumeric(), "_");
-        std::fs::write(format!("{folder}/{name}.png"), browser.screenshot()).expect("the directory exists");
+        std::fs::write(format!("{folder}/{name}.png"), browser.screenshot())
+            .expect("the directory exists");
     }
-    let lists = CHECKS
-        .map(|(fault, elements)| format!("{elements}.map(one => one.outerHTML.slice(0, 160) + ' {fault}')"));
+    let lists = CHECKS.map(|(fault, elements)| {
+        format!("{elements}.map(one => one.outerHTML.slice(0, 160) + ' {fault}')")
+    });
     let found: Vec<String> =
-        serde_json::from_value(browser.ask(&format!("[{}].flat()", lists.join(",")))).expect("texts");
-    found.iter().map(|fault| format!("{screen}: {fault}")).collect()
+        serde_json::from_value(browser.ask(&format!("[{}].flat()", lists.join(","))))
+            .expect("texts");
+    found
+        .iter()
+        .map(|fault| format!("{screen}: {fault}"))
+        .collect()
 }
 
-/// The paths in the page's routing table, except downloads. A new screen is therefore checked without being listed here.
+/// The paths in the page's routing table, except downloads. A new screen is therefore checked
+/// without being listed here.
 pub fn screens() -> impl Iterator<Item = &'static str> {
-    let (_, rest) =
-        include_str!("../../../src/web/page/mod.rs").split_once("const PAGES").expect("the table");
+    let (_, rest) = include_str!("../../../src/web/page/mod.rs")
+        .split_once("const PAGES")
+        .expect("the table");
     let (table, _) = rest.split_once("\n];").expect("its end");
-    table.split('"').filter(|text| text.starts_with('/') && *text != "/download" && !text.ends_with(".csv"))
+    table
+        .split('"')
+        .filter(|text| text.starts_with('/') && *text != "/download" && !text.ends_with(".csv"))
 }
 
 /// Submits the screen's form, and checks the screen that follows.
 fn submit(browser: &Browser, screen: &str) -> Vec<String> {
     browser.ask("window.isOld = true");
     browser.click(".ask .main");
-    wait(screen, || browser.is("!window.isOld && document.readyState === 'complete'"));
+    wait(screen, || {
+        browser.is("!window.isOld && document.readyState === 'complete'")
+    });
     assert!(
         browser.is("document.querySelector('footer')"),
         "{screen}: {}",
@@ -86,20 +105,34 @@ fn the_screens_that_follow_a_form_fit_too() {
     for (language, number) in [("en", "010-2000-0001"), ("ko", "010-2000-0002")] {
         let id = world.insert_with(
             language,
-            &[("recipient", &format!("'{number}'")), ("kind", "'APPOINTMENT_REMINDER'")],
+            &[
+                ("recipient", &format!("'{number}'")),
+                ("kind", "'APPOINTMENT_REMINDER'"),
+            ],
         );
         world.ends(&id, "ERROR", 1);
-        world.write("list.csv", &format!("phone,reference\n{number},{id}\n010-2,other\n"));
-        let (file, conflict) = (world.path("list.csv").display().to_string(), page.conflict_with(language));
-        for path in
-            [format!("/?lang={language}"), format!("/message?id={conflict}"), "/cancel?show=HELD".into()]
-        {
+        world.write(
+            "list.csv",
+            &format!("phone,reference\n{number},{id}\n010-2,other\n"),
+        );
+        let (file, conflict) = (
+            world.path("list.csv").display().to_string(),
+            page.conflict_with(language),
+        );
+        for path in [
+            format!("/?lang={language}"),
+            format!("/message?id={conflict}"),
+            "/cancel?show=HELD".into(),
+        ] {
             page.visit(&browser, &path);
             wrong.extend(faults(&browser, &path));
         }
         wrong.extend(submit(&browser, "cancelled"));
-        for (path, input) in [("/reconcile", file.as_str()), ("/opt-outs/import", &file), ("/erase", number)]
-        {
+        for (path, input) in [
+            ("/reconcile", file.as_str()),
+            ("/opt-outs/import", &file),
+            ("/erase", number),
+        ] {
             page.visit(&browser, path);
             browser.write("input[required]", input);
             wrong.extend(submit(&browser, &format!("{path} preview")));

@@ -36,13 +36,21 @@ impl Page {
         );
         prepare(&world);
         let agent = world.start();
-        Self { world, address, agent }
+        Self {
+            world,
+            address,
+            agent,
+        }
     }
 
     /// The path of a new link.
     fn link(&self, arguments: &[&str]) -> String {
         let done = self.world.command(&[&["page"], arguments].concat());
-        let path = done.out.trim().strip_prefix(&format!("http://{}", self.address)).expect("a link");
+        let path = done
+            .out
+            .trim()
+            .strip_prefix(&format!("http://{}", self.address))
+            .expect("a link");
         path.to_owned()
     }
 }

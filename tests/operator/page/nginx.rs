@@ -1,4 +1,5 @@
-//! An agent behind nginx with TLS, configured as docs/administrators/install.md shows. Only names, ports and file paths differ.
+//! An agent behind nginx with TLS, configured as docs/administrators/install.md shows. Only names,
+//! ports and file paths differ.
 
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
@@ -26,19 +27,27 @@ impl Proxied {
         let url = format!("https://{HOST}:{}", address.port());
         let page = Page::with(|world| configure_agent(world, &url));
         let world = &page.world;
-        let certified = rcgen::generate_simple_self_signed([HOST.to_owned()]).expect("a certificate");
+        let certified =
+            rcgen::generate_simple_self_signed([HOST.to_owned()]).expect("a certificate");
         world.write("fullchain.pem", &certified.cert.pem());
         world.write("privkey.pem", &certified.signing_key.serialize_pem());
 
         let mut blocks = include_str!("../../../docs/administrators/install.md").split("```");
-        let server =
-            edit(blocks.find_map(|block| block.strip_prefix("nginx\n")).expect("the example"), world)
-                .replace("listen 443 ", &format!("listen {address} "))
-                .replace("/etc/letsencrypt/live/messages.example.com/", "")
-                .replace("/var/log/nginx/", "")
-                .replace("messages.example.com", HOST)
-                .replace("127.0.0.1:7780", &page.address.to_string());
-        assert_eq!(server.matches("listen ").count(), server.matches("listen 127.").count());
+        let server = edit(
+            blocks
+                .find_map(|block| block.strip_prefix("nginx\n"))
+                .expect("the example"),
+            world,
+        )
+        .replace("listen 443 ", &format!("listen {address} "))
+        .replace("/etc/letsencrypt/live/messages.example.com/", "")
+        .replace("/var/log/nginx/", "")
+        .replace("messages.example.com", HOST)
+        .replace("127.0.0.1:7780", &page.address.to_string());
+        assert_eq!(
+            server.matches("listen ").count(),
+            server.matches("listen 127.").count()
+        );
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|name| format!("{name}_temp_path {name};"))
             .concat();
@@ -48,10 +57,19 @@ impl Proxied {
             &format!("{process} http {{ access_log access.log; {temporary} {server} }}"),
         );
         let mut command = Command::new("nginx");
-        command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]).arg(world.folder.path());
-        let mut proxied = Self { nginx: command.spawn().expect("nginx is on PATH"), page, url };
+        command
+            .args(["-e", "stderr", "-c", "nginx.conf", "-p"])
+            .arg(world.folder.path());
+        let mut proxied = Self {
+            nginx: command.spawn().expect("nginx is on PATH"),
+            page,
+            url,
+        };
         wait("nginx listens", || {
-            assert!(proxied.nginx.try_wait().expect("a status").is_none(), "nginx has ended");
+            assert!(
+                proxied.nginx.try_wait().expect("a status").is_none(),
+                "nginx has ended"
+            );
             TcpStream::connect(address).is_ok()
         });
         proxied
@@ -73,13 +91,18 @@ impl Proxied {
     pub fn curl(&self, path: &str, arguments: &[&str]) -> Answer {
         let output = Command::new("curl")
             .current_dir(self.page.world.folder.path())
-            .args("-sSi --noproxy * --path-as-is --cacert fullchain.pem -b jar -c jar -H Expect:".split(' '))
+            .args(
+                "-sSi --noproxy * --path-as-is --cacert fullchain.pem -b jar -c jar -H Expect:"
+                    .split(' '),
+            )
             .args(arguments)
             .arg(format!("{}{path}", self.url))
             .output()
             .expect("curl runs");
         let text = String::from_utf8_lossy(&output.stdout);
-        let (head, body) = text.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{output:?}"));
+        let (head, body) = text
+            .split_once("\r\n\r\n")
+            .unwrap_or_else(|| panic!("{output:?}"));
         Answer {
             status: head[9..12].parse().expect("a status"),
             head: head.to_owned(),
@@ -99,8 +122,13 @@ fn configure_agent(world: &World, url: &str) {
     world.write("secret", SECRET);
     std::fs::set_permissions(world.path("secret"), PermissionsExt::from_mode(0o600)).expect("set");
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
-    let settings =
-        settings.replace("[listen]\n", &format!("[listen]\npublic_url = '{url}'\ntoken = 'file:secret'\n"));
+    let settings = settings.replace(
+        "[listen]\n",
+        &format!("[listen]\npublic_url = '{url}'\ntoken = 'file:secret'\n"),
+    );
     let reports = "webhook_secret = 'file:secret'\nmessage_id = '/id'\nstate = '/state'\ndelivered = ['ok']\nundelivered = ['no']";
-    world.write("onceward.toml", &format!("{settings}[destination.reports]\n{reports}\n"));
+    world.write(
+        "onceward.toml",
+        &format!("{settings}[destination.reports]\n{reports}\n"),
+    );
 }

@@ -23,8 +23,19 @@ fn scan(world: &World, printed: &str) -> String {
             rows.extend(vec![line.chars().map(pixels).collect::<String>(); SCALE]);
         }
     }
-    world.write("code.pbm", &format!("P1\n{} {}\n{}\n", rows[0].len() / 2, rows.len(), rows.join("\n")));
-    let read = Command::new("zbarimg").args(["--raw", "--nodbus"]).arg(world.path("code.pbm")).output();
+    world.write(
+        "code.pbm",
+        &format!(
+            "P1\n{} {}\n{}\n",
+            rows[0].len() / 2,
+            rows.len(),
+            rows.join("\n")
+        ),
+    );
+    let read = Command::new("zbarimg")
+        .args(["--raw", "--nodbus"])
+        .arg(world.path("code.pbm"))
+        .output();
     String::from_utf8(read.expect("zbarimg runs").stdout).expect("text")
 }
 
@@ -41,17 +52,26 @@ fn a_phone_scans_the_code_signs_in_acts_and_signs_out() {
     browser.open(link.trim()); // a preview that renders the page and runs its scripts
     browser.open(link.trim());
     browser.click(".ask .main");
-    wait("the home page", || browser.is("document.querySelector('#needs')"));
+    wait("the home page", || {
+        browser.is("document.querySelector('#needs')")
+    });
     browser.click("#switch a");
     browser.click(".ask .main");
-    wait("sending is stopped", || browser.is("document.querySelector('#switch .main')"));
+    wait("sending is stopped", || {
+        browser.is("document.querySelector('#switch .main')")
+    });
     assert_eq!(
-        world.ask("inbox", "SELECT did FROM audit WHERE who GLOB 'Front desk (*)'"),
+        world.ask(
+            "inbox",
+            "SELECT did FROM audit WHERE who GLOB 'Front desk (*)'"
+        ),
         Some("PAUSE".to_owned())
     );
     browser.click("[href='/logout']");
     browser.click(".ask .main");
-    wait("the logout", || browser.is("document.title.includes('signed out')"));
+    wait("the logout", || {
+        browser.is("document.title.includes('signed out')")
+    });
     assert_eq!(faults(&browser, "signed out"), [""; 0]);
     browser.open(&proxied.url);
     assert!(browser.is("document.title.includes('sign-in link')"));
@@ -63,7 +83,10 @@ fn cookies_origins_uploads_and_webhooks_work_through_the_proxy() {
     let proxied = documented();
     let (world, link) = (&proxied.page.world, proxied.link());
     for path in [&link, &link.replace("/sign-in/", "/login/")] {
-        assert!(!proxied.curl(path, &[]).head.contains("Set-Cookie"), "a preview");
+        assert!(
+            !proxied.curl(path, &[]).head.contains("Set-Cookie"),
+            "a preview"
+        );
     }
     let head = proxied.curl(&link, &["-d", ""]).head;
     assert!(
@@ -73,28 +96,69 @@ fn cookies_origins_uploads_and_webhooks_work_through_the_proxy() {
     assert_eq!(proxied.curl(&link, &["-d", ""]).status, 401);
 
     let form = proxied.curl("/stop", &[]).body;
-    let token = format!("token={}", &form.split_once("name=\"token\" value=\"").expect("a token").1[..64]);
-    let post_from =
-        |origin: &str| proxied.curl("/start", &["-d", &token, "-H", &format!("Origin: {origin}")]).status;
-    for origin in ["null", "https://other.example", "http://localhost", &proxied.url.replace("https", "http")]
-    {
+    let token = format!(
+        "token={}",
+        &form
+            .split_once("name=\"token\" value=\"")
+            .expect("a token")
+            .1[..64]
+    );
+    let post_from = |origin: &str| {
+        proxied
+            .curl(
+                "/start",
+                &["-d", &token, "-H", &format!("Origin: {origin}")],
+            )
+            .status
+    };
+    for origin in [
+        "null",
+        "https://other.example",
+        "http://localhost",
+        &proxied.url.replace("https", "http"),
+    ] {
         assert_eq!(post_from(origin), 421, "{origin}");
     }
     assert_eq!(post_from(&proxied.url), 303);
     // A confirmation form carries a file of 10 MiB in base64.
     for (mebibytes, status) in [(14, 303), (17, 413)] {
         world.write("upload", &"x".repeat(mebibytes << 20));
-        assert_eq!(proxied.curl("/start", &["-F", "file=@upload", "-F", &token]).status, status);
+        assert_eq!(
+            proxied
+                .curl("/start", &["-F", "file=@upload", "-F", &token])
+                .status,
+            status
+        );
     }
 
     let id = world.insert("A");
     world.ends(&id, "SENT", 1);
     let report = format!(r#"{{"id":"{id}","state":"ok"}}"#);
-    assert_ne!(proxied.curl("/v1/reports/gateway/wrong", &["--json", &report]).status, 200);
-    assert_eq!(proxied.curl(&format!("/v1/reports/gateway/{SECRET}"), &["--json", &report]).status, 200);
-    assert_eq!(world.ask("inbox", "SELECT delivery FROM inbox"), Some("DELIVERED".to_owned()));
+    assert_ne!(
+        proxied
+            .curl("/v1/reports/gateway/wrong", &["--json", &report])
+            .status,
+        200
+    );
+    assert_eq!(
+        proxied
+            .curl(
+                &format!("/v1/reports/gateway/{SECRET}"),
+                &["--json", &report]
+            )
+            .status,
+        200
+    );
+    assert_eq!(
+        world.ask("inbox", "SELECT delivery FROM inbox"),
+        Some("DELIVERED".to_owned())
+    );
     for log in ["access.log", "error.log"] {
-        assert_eq!(std::fs::read_to_string(world.path(log)).unwrap_or_default(), "", "URLs hold secrets");
+        assert_eq!(
+            std::fs::read_to_string(world.path(log)).unwrap_or_default(),
+            "",
+            "URLs hold secrets"
+        );
     }
 }
 
@@ -102,15 +166,30 @@ fn cookies_origins_uploads_and_webhooks_work_through_the_proxy() {
 #[ignore = "needs nginx and curl"]
 fn a_proxied_request_has_no_local_trust() {
     let to_socket = |server: &str, world: &World| {
-        server.replace("127.0.0.1:7780", &format!("unix:{}:", world.path("socket").display()))
+        server.replace(
+            "127.0.0.1:7780",
+            &format!("unix:{}:", world.path("socket").display()),
+        )
     };
     let bearer = format!("Authorization: Bearer {SECRET}");
     for proxied in [documented(), Proxied::start(to_socket)] {
         assert_eq!(proxied.curl("/", &[]).status, 401);
         for path in ["/v1/status", "/metrics", "/readyz"] {
             assert_eq!(proxied.curl(path, &["-H", &bearer]).status, 404, "{path}");
-            assert_eq!(proxied.curl(path, &["-H", &bearer, "-H", "Host: localhost"]).status, 421, "{path}");
-            assert_eq!(proxied.page.ask(&format!("GET {path}"), &format!("{bearer}\r\n"), "").status, 200);
+            assert_eq!(
+                proxied
+                    .curl(path, &["-H", &bearer, "-H", "Host: localhost"])
+                    .status,
+                421,
+                "{path}"
+            );
+            assert_eq!(
+                proxied
+                    .page
+                    .ask(&format!("GET {path}"), &format!("{bearer}\r\n"), "")
+                    .status,
+                200
+            );
         }
         for path in [
             "/v1/ask/page",
@@ -120,7 +199,13 @@ fn a_proxied_request_has_no_local_trust() {
         ] {
             assert!(proxied.curl(path, &["-d", "{}"]).status >= 400, "{path}");
         }
-        assert_eq!(proxied.page.world.ask("inbox", "SELECT count(*) FROM page_login"), Some(0));
+        assert_eq!(
+            proxied
+                .page
+                .world
+                .ask("inbox", "SELECT count(*) FROM page_login"),
+            Some(0)
+        );
         proxied.page.log_in(&["--local"]).get("/");
     }
 }
@@ -132,10 +217,19 @@ fn the_public_url_is_an_https_origin() {
             .parse::<Settings>()
     };
     let with_url = |url: &str| load(&format!("http = '127.0.0.1:7780'\npublic_url = '{url}'"));
-    for (url, origin) in
-        [("https://A.example:443/", "https://a.example"), ("https://[::1]:8443", "https://[::1]:8443")]
-    {
-        assert_eq!(with_url(url).expect("valid").listen.public_url.expect("set").to_string(), origin);
+    for (url, origin) in [
+        ("https://A.example:443/", "https://a.example"),
+        ("https://[::1]:8443", "https://[::1]:8443"),
+    ] {
+        assert_eq!(
+            with_url(url)
+                .expect("valid")
+                .listen
+                .public_url
+                .expect("set")
+                .to_string(),
+            origin
+        );
     }
     for (url, problem) in [
         ("http://a.example", "HTTPS"),
@@ -145,9 +239,15 @@ fn the_public_url_is_an_https_origin() {
         ("https://user@a.example", "user name"),
         ("https://a.example:99999", "port"),
     ] {
-        assert!(with_url(url).expect_err(url).to_string().contains(problem), "{url}");
+        assert!(
+            with_url(url).expect_err(url).to_string().contains(problem),
+            "{url}"
+        );
     }
     assert!(
-        load("public_url = 'https://a.example'").expect_err("no listener").to_string().contains("Set http")
+        load("public_url = 'https://a.example'")
+            .expect_err("no listener")
+            .to_string()
+            .contains("Set http")
     );
 }

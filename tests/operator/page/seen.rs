@@ -7,14 +7,25 @@ use super::browser::Browser;
 use super::layout::{faults, screens};
 use crate::support::wait;
 
-/// Breaks out of text, attributes and addresses, wherever it is not escaped. Both the picture and the script make `hit` known.
+/// Breaks out of text, attributes and addresses, wherever it is not escaped. Both the picture and
+/// the script make `hit` known.
 const HOSTILE: &str = "'\"></title><img id=hit src=x onerror=hit=1><script>hit=1</script>";
 
 const TAB: &str = "\u{e004}";
 const ENTER: &str = "\u{e007}";
 
-const STATES: [&str; 10] =
-    ["PENDING", "SENDING", "SENT", "FAILED", "ERROR", "HELD", "PARKED", "SKIPPED", "EXPIRED", "CANCELLED"];
+const STATES: [&str; 10] = [
+    "PENDING",
+    "SENDING",
+    "SENT",
+    "FAILED",
+    "ERROR",
+    "HELD",
+    "PARKED",
+    "SKIPPED",
+    "EXPIRED",
+    "CANCELLED",
+];
 
 /// Whether a page that has been open for a while shows what it would show if it were opened now.
 const IS_FRESH: &str = "(() => {
@@ -29,7 +40,9 @@ impl Page {
     pub fn browser(&self) -> Browser {
         let browser = Browser::start();
         self.visit(&browser, &self.link(&["--send-lists"]));
-        wait("the login has led to the first page", || browser.is("document.querySelector('#needs')"));
+        wait("the login has led to the first page", || {
+            browser.is("document.querySelector('#needs')")
+        });
         browser.wait_until_loaded();
         browser
     }
@@ -43,7 +56,10 @@ impl Page {
 #[ignore = "needs Chromium and chromedriver"]
 fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
     let quoted = format!("'{}'", HOSTILE.replace('\'', "''"));
-    let payload = format!("'{}'", json!({ "text": HOSTILE }).to_string().replace('\'', "''"));
+    let payload = format!(
+        "'{}'",
+        json!({ "text": HOSTILE }).to_string().replace('\'', "''")
+    );
     let page = Page::with(|world| {
         assert_eq!(world.command(&["pause", "--note", HOSTILE]).code, 0);
         for state in STATES {
@@ -53,7 +69,10 @@ fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
                 ("kind", &quoted),
                 ("recipient", &quoted),
                 ("payload", &payload),
-                ("destination", if state == "PARKED" { &quoted } else { "''" }),
+                (
+                    "destination",
+                    if state == "PARKED" { &quoted } else { "''" },
+                ),
                 ("traceparent", &quoted),
             ];
             world.insert_with(state, &all);
@@ -78,9 +97,18 @@ fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
     let evil = "%27%22%3E%3Cimg%20id=hit%20src=x%20onerror=hit=1%3E";
     let mut paths: Vec<String> = screens().map(|path| format!("{path}?id=PENDING")).collect();
     paths.extend(
-        ["/list?show=held", "/release?show=HELD", "/cancel?show=HELD", "/login/used"].map(Into::into),
+        [
+            "/list?show=held",
+            "/release?show=HELD",
+            "/cancel?show=HELD",
+            "/login/used",
+        ]
+        .map(Into::into),
     );
-    paths.push(page.link(&["--name", "<img id=hit>"]).replace("/login/", "/sign-in/"));
+    paths.push(
+        page.link(&["--name", "<img id=hit>"])
+            .replace("/login/", "/sign-in/"),
+    );
     paths.push(format!("/revoke?login={}", page.login_id("<img")));
     let conflict = page.conflict_with("SENT");
     paths.extend(["/message", "/release"].map(|path| format!("{path}?id={conflict}")));
@@ -124,16 +152,21 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
     let mut ids = Vec::new();
     let page = Page::with(|world| {
         assert_eq!(world.command(&["pause"]).code, 0);
-        ids = ["UNKNOWN", "PARKED", "WAITS"].map(|key| world.insert(key)).into();
+        ids = ["UNKNOWN", "PARKED", "WAITS"]
+            .map(|key| world.insert(key))
+            .into();
         let many = format!(
             "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {MANY})
              INSERT INTO outbox (dedup_key, kind, recipient, payload) SELECT 'M' || i, 'MANY', '01000000002', '{{}}' FROM n"
         );
         world.open("outbox").execute_batch(&many).expect("inserted");
     });
-    let [unknown, parked, waits] = &ids[..] else { panic!("three") };
+    let [unknown, parked, waits] = &ids[..] else {
+        panic!("three")
+    };
     let world = &page.world;
-    let becomes = |id: &str, status: &str| wait(&format!("{id} is {status}"), || world.status(id) == status);
+    let becomes =
+        |id: &str, status: &str| wait(&format!("{id} is {status}"), || world.status(id) == status);
     wait("all are taken over", || world.count("PENDING") == MANY + 3);
     assert_eq!(world.command(&["hold", "--all", "--kind", "MANY"]).code, 0);
     let states = "UPDATE inbox SET status = 'ERROR' WHERE dedup_key = 'UNKNOWN';
@@ -152,12 +185,19 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
     becomes(unknown, "PENDING");
 
     page.visit(&browser, "/");
-    browser.click(&format!("#needs .button[href^='/release'][href$='{}']", &parked[3..]));
+    browser.click(&format!(
+        "#needs .button[href^='/release'][href$='{}']",
+        &parked[3..]
+    ));
     browser.click(".ask .main");
     becomes(parked, "PENDING");
 
     page.visit(&browser, &format!("/message?id={waits}"));
-    for (what, status) in [("hold", "HELD"), ("release", "PENDING"), ("cancel", "CANCELLED")] {
+    for (what, status) in [
+        ("hold", "HELD"),
+        ("release", "PENDING"),
+        ("cancel", "CANCELLED"),
+    ] {
         browser.click(&format!("#ask [href^='/{what}']"));
         browser.click(".ask .main");
         becomes(waits, status);
@@ -167,7 +207,9 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
     page.visit(&browser, "/list?show=HELD");
     browser.click(".bulk [href^='/cancel']");
     let late = world.insert("LATE");
-    wait("it is on hold", || world.command(&["hold", &late]).code == 0);
+    wait("it is on hold", || {
+        world.command(&["hold", &late]).code == 0
+    });
     browser.click(".ask .main");
     wait("one step", || world.count("CANCELLED") == 1 + 1_000);
     browser.click(".ask .main");
@@ -184,12 +226,18 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
 
     // Each Tab leads to the next thing to use, and shows where it is.
     page.visit(&browser, "/");
-    let all = browser
-        .ask("[...document.querySelectorAll('a, button, input')].filter(one => one.offsetParent).length");
+    let all = browser.ask(
+        "[...document.querySelectorAll('a, button, input')].filter(one => one.offsetParent).length",
+    );
     for _ in 0..all.as_u64().expect("a number") {
         browser.press(TAB);
         let shows = "getComputedStyle(document.activeElement.closest('.search div') ?? document.activeElement).outlineStyle";
-        assert_eq!(browser.ask(shows), "solid", "{}", browser.ask("document.activeElement.outerHTML"));
+        assert_eq!(
+            browser.ask(shows),
+            "solid",
+            "{}",
+            browser.ask("document.activeElement.outerHTML")
+        );
     }
     assert!(
         browser.is("document.activeElement.matches('footer a')"),
@@ -213,7 +261,10 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
         browser.is("document.body.innerText.includes('Wrong price')")
     });
     assert_eq!(
-        world.ask::<String>("inbox", "SELECT paused_note FROM destination WHERE name = 'ALL'"),
+        world.ask::<String>(
+            "inbox",
+            "SELECT paused_note FROM destination WHERE name = 'ALL'"
+        ),
         Some("Wrong price".into())
     );
 }
@@ -231,7 +282,9 @@ fn an_open_page_does_not_disturb_and_survives_a_restart() {
     let rests = "!document.querySelector('#resting').hidden";
 
     fail("A");
-    wait("what is new appears", || !look().is_null() && browser.ask(trouble) == 1);
+    wait("what is new appears", || {
+        !look().is_null() && browser.ask(trouble) == 1
+    });
     for (key, begin, still, end) in [
         (
             "B",
@@ -249,14 +302,18 @@ fn an_open_page_does_not_disturb_and_survives_a_restart() {
         browser.ask(begin);
         let shown = browser.ask(trouble);
         fail(key);
-        wait("the page says that it rests", || !look().is_null() && browser.is(rests));
+        wait("the page says that it rests", || {
+            !look().is_null() && browser.is(rests)
+        });
         assert!(browser.is(still), "{still}");
         assert_eq!(browser.ask(trouble), shown);
         browser.ask(end);
     }
     browser.ask("document.querySelector('#needs .button').focus()");
     let focused = browser.ask("document.activeElement.href");
-    wait("it goes on", || !look().is_null() && browser.ask(trouble) == 3);
+    wait("it goes on", || {
+        !look().is_null() && browser.ask(trouble) == 3
+    });
     assert_eq!(browser.ask("document.activeElement.href"), focused);
 
     // Each state brings its own words and buttons, as on a page that is opened then.
@@ -265,20 +322,27 @@ fn an_open_page_does_not_disturb_and_survives_a_restart() {
     wait("it is taken over", || page.world.count("PENDING") == 1);
     let set = |status: &str| {
         let change = format!("UPDATE inbox SET status = '{status}' WHERE message_id = '{id}'");
-        page.world.open("inbox").execute_batch(&change).expect("written");
+        page.world
+            .open("inbox")
+            .execute_batch(&change)
+            .expect("written");
     };
     set("SENDING");
     page.visit(&browser, &format!("/message?id={id}"));
     for status in ["ERROR", "FAILED", "SENT"] {
         set(status);
-        wait(&format!("the open page shows {status}"), || !look().is_null() && browser.is(IS_FRESH));
+        wait(&format!("the open page shows {status}"), || {
+            !look().is_null() && browser.is(IS_FRESH)
+        });
     }
     assert_eq!(page.world.command(&["resume"]).code, 0);
 
     // The next search replaces the last one.
     page.visit(&browser, "/list?q=010-0000-0001");
     browser.click("#q");
-    wait("the last search is selected", || browser.is("getSelection().toString() === '010-0000-0001'"));
+    wait("the last search is selected", || {
+        browser.is("getSelection().toString() === '010-0000-0001'")
+    });
     browser.press("0002");
     assert_eq!(browser.ask("document.querySelector('#q').value"), "0002");
     page.visit(&browser, "/");
@@ -293,10 +357,14 @@ fn an_open_page_does_not_disturb_and_survives_a_restart() {
     let lost = "!document.querySelector('#lost').hidden";
     page.agent.terminate();
     page.agent.wait_for_end();
-    wait("the page says that nobody answers", || !look().is_null() && browser.is(lost));
+    wait("the page says that nobody answers", || {
+        !look().is_null() && browser.is(lost)
+    });
     assert_eq!(faults(&browser, "no response"), [""; 0]);
     page.agent = page.world.start();
     wait("it is back, and says so", || {
-        !look().is_null() && !browser.is(lost) && browser.is("!document.querySelector('#back').hidden")
+        !look().is_null()
+            && !browser.is(lost)
+            && browser.is("!document.querySelector('#back').hidden")
     });
 }

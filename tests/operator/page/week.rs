@@ -20,20 +20,30 @@ struct Desk<'a> {
 
 impl Desk<'_> {
     fn date(&self, days: i64) -> String {
-        in_seoul(self.began_ms + days * DAY_MS).strftime("%-m월 %-d일").to_string()
+        in_seoul(self.began_ms + days * DAY_MS)
+            .strftime("%-m월 %-d일")
+            .to_string()
     }
 
     /// Leads to the second screen.
     fn choose(&self, file: &str, visits: &[Visit]) {
         let line = |(name, number, days, time, status): &Visit| {
-            let phone = if number.is_empty() { String::new() } else { format!("010-2000-{number}") };
+            let phone = if number.is_empty() {
+                String::new()
+            } else {
+                format!("010-2000-{number}")
+            };
             format!("{name},{phone},{},{time},{status}\r\n", self.date(*days))
         };
-        let csv = format!("이름,휴대폰,예약일,시간,상태\r\n{}", visits.iter().map(line).collect::<String>());
+        let csv = format!(
+            "이름,휴대폰,예약일,시간,상태\r\n{}",
+            visits.iter().map(line).collect::<String>()
+        );
         std::fs::write(self.world.path(file), encoding_rs::EUC_KR.encode(&csv).0).expect("written");
         go(self.browser, ".jobs [href='/batches']", &[]);
         go(self.browser, "[href='/send']", &["명단 파일"]);
-        self.browser.write("[name=file]", &self.world.path(file).display().to_string());
+        self.browser
+            .write("[name=file]", &self.world.path(file).display().to_string());
         picture(self.browser, "week-1-file");
         go(self.browser, NEXT, &["열과 내용을 확인", visits[0].0]);
     }
@@ -44,10 +54,15 @@ impl Desk<'_> {
         self.world.skip(Duration::from_millis(
             (61 * 60_000 - self.world.now_ms() - 60_000).rem_euclid(DAY_MS) as u64 + 60_000,
         ));
-        wait("the day's reminders are sent", || self.world.count("SENT") == sent);
+        wait("the day's reminders are sent", || {
+            self.world.count("SENT") == sent
+        });
         // The next jump of the clock would make a result that is still on its way a day late.
         self.world.hurry("their results are known", || {
-            self.world.ask("inbox", "SELECT count(*) FROM inbox WHERE delivery = 'DELIVERED'") == Some(sent)
+            self.world.ask(
+                "inbox",
+                "SELECT count(*) FROM inbox WHERE delivery = 'DELIVERED'",
+            ) == Some(sent)
         });
     }
 }
@@ -57,7 +72,11 @@ impl Desk<'_> {
 fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     let (page, browser) = on_a_phone();
     let (world, browser) = (&page.world, &browser);
-    let desk = Desk { world, browser, began_ms: world.now_ms() };
+    let desk = Desk {
+        world,
+        browser,
+        began_ms: world.now_ms(),
+    };
     let mut visits = vec![
         ("가람", "0001", 2, "14:00", "확정"),
         ("나래", "0001", 2, "14:30", "확정"),
@@ -70,7 +89,10 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
         ("아라", "0008", 5, "17:00", "확정"),
     ];
     desk.choose("이번 주.csv", &visits);
-    assert!(browser.is("document.querySelector('.cells .wrong').parentElement.innerText.includes('바다')"));
+    assert!(
+        browser
+            .is("document.querySelector('.cells .wrong').parentElement.innerText.includes('바다')")
+    );
     browser.click("[data-inserts]");
     browser.write("[name=text]", "님, 내일 #{시간} 진료 예약이 있습니다.");
     browser.click("[name=skip_invalid]");
@@ -78,13 +100,24 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     go(
         browser,
         NEXT,
-        &["8건을 정한 시각에", "가람님, 내일 14:00", "10:00", "보내는 날까지", "보내지 않는 고객", "바다"],
+        &[
+            "8건을 정한 시각에",
+            "가람님, 내일 14:00",
+            "10:00",
+            "보내는 날까지",
+            "보내지 않는 고객",
+            "바다",
+        ],
     );
-    assert!(
-        browser.is("document.querySelector('[name=confirm]').getBoundingClientRect().bottom <= innerHeight")
-    );
+    assert!(browser.is(
+        "document.querySelector('[name=confirm]').getBoundingClientRect().bottom <= innerHeight"
+    ));
     picture(browser, "week-3-preview");
-    go(browser, "[name=confirm]", &["8건 중 0건 발송", "1개 행에는 보내지 않았습니다", "바다"]);
+    go(
+        browser,
+        "[name=confirm]",
+        &["8건 중 0건 발송", "1개 행에는 보내지 않았습니다", "바다"],
+    );
     desk.next_morning(4);
 
     browser.write("#q", "마루");
@@ -95,47 +128,84 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
 
     // From here on, the clerk accepts every proposal.
     desk.choose("동료의 사본.csv", &visits);
-    go(browser, NEXT, &["새로 보낼 메시지가 없습니다", "이번-주", "마루"]);
+    go(
+        browser,
+        NEXT,
+        &["새로 보낼 메시지가 없습니다", "이번-주", "마루"],
+    );
     picture(browser, "week-4-copy");
 
     (visits[1].0, visits[3].2, visits[6].1) = ("자람", 4, "0005");
     (visits[7].4, visits[8].4) = ("고객 취소", "Postponed");
     desk.choose("이번 주.csv", &visits);
-    assert_eq!(browser.ask("document.querySelectorAll('fieldset small.call').length"), 2);
+    assert_eq!(
+        browser.ask("document.querySelectorAll('fieldset small.call').length"),
+        2
+    );
     picture(browser, "week-5-columns");
-    go(browser, NEXT, &["5건을 반영할까요", "나래 → 자람", "바뀐 시각을 전화로"]);
+    go(
+        browser,
+        NEXT,
+        &["5건을 반영할까요", "나래 → 자람", "바뀐 시각을 전화로"],
+    );
     picture(browser, "week-5-changes");
-    assert_eq!(browser.ask("document.querySelectorAll('#changes li').length"), 5);
-    assert!(browser.is("document.querySelector('main').getBoundingClientRect().bottom <= 2 * innerHeight"));
+    assert_eq!(
+        browser.ask("document.querySelectorAll('#changes li').length"),
+        5
+    );
+    assert!(
+        browser
+            .is("document.querySelector('main').getBoundingClientRect().bottom <= 2 * innerHeight")
+    );
     browser.click("[name=cancel_most]");
     go(browser, "[name=confirm]", &["반영했습니다"]);
 
     // The sister who took a reminded slot gets her text by hand, and only once.
-    go(browser, "[data-change=call] a", &["고객에게 알릴 내용", "나래", "자람"]);
+    go(
+        browser,
+        "[data-change=call] a",
+        &["고객에게 알릴 내용", "나래", "자람"],
+    );
     picture(browser, "week-6-tell");
-    let call = browser.ask("location.href").as_str().expect("a URL").to_owned();
+    let call = browser
+        .ask("location.href")
+        .as_str()
+        .expect("a URL")
+        .to_owned();
     go(browser, "[name=listed]", &["한 건 보내기"]);
     go(browser, NEXT, &["자람님, 내일 14:30"]);
     go(browser, "[name=confirm]", &[]);
     browser.open(&call);
-    assert_eq!(browser.ask("document.querySelectorAll('[name=listed]').length"), 0);
     assert_eq!(
-        world.rows("inbox", "SELECT kind FROM mark WHERE dedup_key NOT GLOB 'batch:*:*-*'"),
+        browser.ask("document.querySelectorAll('[name=listed]').length"),
+        0
+    );
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT kind FROM mark WHERE dedup_key NOT GLOB 'batch:*:*-*'"
+        ),
         "REMINDED"
     );
-    world.hurry("it has arrived", || world.ask("inbox", "SELECT count(delivery) FROM inbox") == Some(5));
+    world.hurry("it has arrived", || {
+        world.ask("inbox", "SELECT count(delivery) FROM inbox") == Some(5)
+    });
     go(browser, ".home", &["2건을 확인해 주세요", "라희"]);
     picture(browser, "week-6-call");
     go(browser, ".bulk [href^='/handled']", &["처리 완료"]);
     go(browser, NEXT, &[]);
-    [5, 7, 8].into_iter().for_each(|sent| desk.next_morning(sent));
+    [5, 7, 8]
+        .into_iter()
+        .for_each(|sent| desk.next_morning(sent));
     desk.next_morning(8);
 
-    let mut received = Vec::from_iter(world.vendor.ledger().all().into_iter().map(|(id, counts)| {
-        let request = world.vendor.last_request(&id).expect("a request").fields()["messages"][0].clone();
-        assert_eq!(counts.arrived, 1);
-        format!("{} {}", request["to"], request["text"]).replace('"', "")
-    }));
+    let mut received =
+        Vec::from_iter(world.vendor.ledger().all().into_iter().map(|(id, counts)| {
+            let request =
+                world.vendor.last_request(&id).expect("a request").fields()["messages"][0].clone();
+            assert_eq!(counts.arrived, 1);
+            format!("{} {}", request["to"], request["text"]).replace('"', "")
+        }));
     received.sort();
     let expected = [
         (1, "가람", "14:00"),
@@ -159,8 +229,15 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     // Three screens, and no typing.
     desk.choose(
         "이번 주.csv",
-        &[("가람", "0001", 9, "14:00", "확정"), ("하늘", "0007", 9, "15:00", "고객 취소")],
+        &[
+            ("가람", "0001", 9, "14:00", "확정"),
+            ("하늘", "0007", 9, "15:00", "고객 취소"),
+        ],
     );
-    go(browser, NEXT, &["1건을 정한 시각에", "가람님, 내일 14:00", "보내는 날까지"]);
+    go(
+        browser,
+        NEXT,
+        &["1건을 정한 시각에", "가람님, 내일 14:00", "보내는 날까지"],
+    );
     go(browser, "[name=confirm]", &["1건 중 0건 발송"]);
 }

@@ -22,14 +22,20 @@ enum Outcome {
 }
 
 fn connection(url: &str) -> Connection {
-    Connection::new(&SourceSettings { name: "shop".into(), url: url.into(), password: None, ca_file: None })
+    Connection::new(&SourceSettings {
+        name: "shop".into(),
+        url: url.into(),
+        password: None,
+        ca_file: None,
+    })
 }
 
 fn world(url: &str) -> World {
     World::with(&format!("[[source]]\nname = 'shop'\nurl = '{url}'\n"))
 }
 
-/// Both `psql` and Onceward have this outcome. `url` must have a query, and a connection must lead to `server`.
+/// Both `psql` and Onceward have this outcome. `url` must have a query, and a connection must lead
+/// to `server`.
 #[track_caller]
 fn both(server: &Server, url: &str, expected: Outcome) {
     psql(server, url, expected);
@@ -67,9 +73,18 @@ fn ours(server: &Server, url: &str, expected: Outcome) {
     match (connection.id(), expected) {
         (Ok(_), Outcome::Plain | Outcome::Encrypted) => {
             let ssl = server.sql(&format!("SELECT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = '{name}'"));
-            assert_eq!(ssl, if expected == Outcome::Encrypted { "t" } else { "f" }, "{url}");
+            assert_eq!(
+                ssl,
+                if expected == Outcome::Encrypted {
+                    "t"
+                } else {
+                    "f"
+                },
+                "{url}"
+            );
         }
-        (Err(error), Outcome::Refused(why)) if error.to_string().replace(url, "").contains(why) => {}
+        (Err(error), Outcome::Refused(why)) if error.to_string().replace(url, "").contains(why) => {
+        }
         (actual, _) => panic!("{url}: expected {expected:?}, got {actual:?}"),
     }
 }

@@ -26,37 +26,60 @@ fn the_default_isolation_level_is_never_used() {
     let log = || std::fs::read_to_string(&log).expect("the server's log");
     server.sql("ALTER ROLE postgres SET role = agent");
     let as_admin = |sql: &str| {
-        server.sql(&format!("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET ROLE postgres; {sql}"))
+        server.sql(&format!(
+            "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET ROLE postgres; {sql}"
+        ))
     };
     let worlds = [World::new(), World::new()];
     for level in ["repeatable read", "serializable"] {
-        as_admin(&format!("ALTER DATABASE postgres SET default_transaction_isolation = '{level}'"));
+        as_admin(&format!(
+            "ALTER DATABASE postgres SET default_transaction_isolation = '{level}'"
+        ));
         let pooler = PgBouncer::start(&server);
-        worlds.iter().for_each(|world| world.configure(&Server::settings(pooler.port)));
+        worlds
+            .iter()
+            .for_each(|world| world.configure(&Server::settings(pooler.port)));
         let agents = worlds.each_ref().map(World::start);
         as_admin(&format!(
             "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) SELECT '{level}' || n, 'K', n, '{{}}' FROM generate_series(1, 40) AS n;
              INSERT INTO onceward.outbox_request (dedup_key, action) VALUES ('unknown', 'cancel')"
         ));
-        wait("all are sent", || as_admin("SELECT bool_and(status = 'SENT') FROM onceward.outbox") == "t");
+        wait("all are sent", || {
+            as_admin("SELECT bool_and(status = 'SENT') FROM onceward.outbox") == "t"
+        });
         wait("the request is answered", || {
             as_admin("SELECT count(*) FROM onceward.outbox_request WHERE result IS NULL") == "0"
         });
-        assert!(worlds[0].command(&["check"]).out.contains("ran a transaction"));
+        assert!(
+            worlds[0]
+                .command(&["check"])
+                .out
+                .contains("ran a transaction")
+        );
         assert!(worlds[0].command(&["source", "list"]).out.contains("shop"));
         agents.into_iter().for_each(Agent::stop);
-        assert!(!log().contains("wrong isolation") && !log().contains("could not serialize"), "{level}");
+        assert!(
+            !log().contains("wrong isolation") && !log().contains("could not serialize"),
+            "{level}"
+        );
     }
     assert_eq!(server.count("SENT"), 80);
-    assert!(log().contains("wrong isolation"), "the policies notice the query above");
+    assert!(
+        log().contains("wrong isolation"),
+        "the policies notice the query above"
+    );
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
 fn a_database_on_this_machine_does_not_vouch_for_the_clock() {
     let server = Server::start();
-    // PostgreSQL sees a client address that differs from its own, as it does behind a pooler in a container.
-    let world = world(&format!("postgres://postgres@127.0.0.2:{}/postgres", server.port));
+    // PostgreSQL sees a client address that differs from its own, as it does behind a pooler in a
+    // container.
+    let world = world(&format!(
+        "postgres://postgres@127.0.0.2:{}/postgres",
+        server.port
+    ));
     world.write("steady", "300000");
     let agent = world.start();
     for (name, sent) in [("first", 1), ("second", 2)] {
@@ -79,5 +102,9 @@ fn a_server_that_hides_its_timeline_is_refused_with_advice() {
     let url = format!("postgres://postgres@127.0.0.1:{}/postgres", server.port);
     assert!(connection(&url).id().is_err());
     let check = world(&url).command(&["check"]);
-    assert!(check.code != 0 && check.out.contains("rds.logical_replication"), "{}", check.text());
+    assert!(
+        check.code != 0 && check.out.contains("rds.logical_replication"),
+        "{}",
+        check.text()
+    );
 }

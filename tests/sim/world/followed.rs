@@ -1,4 +1,5 @@
-//! Worlds with a followed source. The application syncs as little as SQLite's usual settings do, and dies in the middle of its commits.
+//! Worlds with a followed source. The application syncs as little as SQLite's usual settings do,
+//! and dies in the middle of its commits.
 
 use std::time::Duration;
 
@@ -8,7 +9,8 @@ use simvfs::{End, Fault};
 
 use super::{Figures, STEPS, World, pass, stage, turn};
 
-/// How the failure message begins when a message was sent for a row that the application no longer has.
+/// How the failure message begins when a message was sent for a row that the application no longer
+/// has.
 pub const TAKEN_BACK: &str = "sent for a row that was taken back";
 
 /// As a mirror stores it when it has read an empty table.
@@ -42,16 +44,19 @@ impl Application {
 
     fn insert(&mut self, key: u64, id: u64) -> rusqlite::Result<usize> {
         let sql = "INSERT INTO onceward_log (dedup_key, kind, recipient, payload, message_id) VALUES (?1, 'K', '010', '{}', ?2)";
-        let done = self
-            .connect()
-            .and_then(|connection| connection.execute(sql, [format!("EVENT:{key}"), format!("id-{id:x}")]));
+        let done = self.connect().and_then(|connection| {
+            connection.execute(sql, [format!("EVENT:{key}"), format!("id-{id:x}")])
+        });
         self.connection.take_if(|_| done.is_err());
         done
     }
 }
 
 pub fn run(seed: u64, story: bool) -> Figures {
-    run_with(World::new(seed, story), SETTINGS[seed as usize % SETTINGS.len()])
+    run_with(
+        World::new(seed, story),
+        SETTINGS[seed as usize % SETTINGS.len()],
+    )
 }
 
 /// The same if the agent's sync of the application's WAL did nothing.
@@ -63,7 +68,10 @@ pub fn run_without_sync(seed: u64) -> Figures {
 
 fn run_with(mut world: World, settings: &'static str) -> Figures {
     world.source = stage().mirror.clone();
-    let mut application = Application { settings, connection: None };
+    let mut application = Application {
+        settings,
+        connection: None,
+    };
     for _ in 0..STEPS {
         match world.dice.below(100) {
             0..20 => {
@@ -94,7 +102,10 @@ pub fn die_in_each_step_of_a_commit() -> usize {
     let has_hot_journal = |calls: &u64| {
         let mut world = World::new(*calls, false);
         world.source = stage().mirror.clone();
-        let mut application = Application { settings: ROLLBACK, connection: None };
+        let mut application = Application {
+            settings: ROLLBACK,
+            connection: None,
+        };
         application.connect().expect("connected");
         simvfs::arm(*calls, Fault::Die);
         let _ = application.insert(1, 1);
@@ -118,7 +129,8 @@ impl World {
         }
     }
 
-    /// The application starts again, which rolls a hot journal back. What its table has then must have been sent, and nothing else.
+    /// The application starts again, which rolls a hot journal back. What its table has then must
+    /// have been sent, and nothing else.
     fn finish_with(mut self, mut application: Application) -> Figures {
         simvfs::heal();
         application.connection = None;
@@ -131,7 +143,10 @@ impl World {
             .expect("the application reads its table");
         drop(application);
         for id in self.vendor.script().known.keys() {
-            assert!(rows.iter().any(|(_, known)| known == id), "{TAKEN_BACK}: {id}");
+            assert!(
+                rows.iter().any(|(_, known)| known == id),
+                "{TAKEN_BACK}: {id}"
+            );
         }
         self.events = rows.into_iter().map(|(key, _)| key).collect();
         self.figures.followed_events = self.events.len() as u64;

@@ -1,4 +1,5 @@
-//! Worlds in which another process, such as Litestream, keeps read transactions open across failed syncs and kills.
+//! Worlds in which another process, such as Litestream, keeps read transactions open across failed
+//! syncs and kills.
 
 use std::path::PathBuf;
 
@@ -35,7 +36,8 @@ pub fn run(seed: u64, story: bool, disabled_rewrite: Option<&'static str>) -> Fi
     world.finish()
 }
 
-/// A commit's sync fails and the agent dies. SQLite's recovery then finds the commit in the cache, and a reader keeps it there.
+/// A commit's sync fails and the agent dies. SQLite's recovery then finds the commit in the cache,
+/// and a reader keeps it there.
 pub fn hole_in_the_inbox_wal(disabled_rewrite: Option<&'static str>) {
     let mut world = World::new(0, false);
     world.disabled_rewrite = disabled_rewrite;
@@ -47,9 +49,13 @@ pub fn hole_in_the_inbox_wal(disabled_rewrite: Option<&'static str>) {
     world.finish();
 }
 
-/// A claim's sync fails and the agent dies. A reader keeps that commit hidden, and the next start's first rewrite fails too.
+/// A claim's sync fails and the agent dies. A reader keeps that commit hidden, and the next start's
+/// first rewrite fails too.
 pub fn claim_that_appears_after_the_start() {
-    let mut world = World { rounds_to_rest: 100, ..World::new(0, false) };
+    let mut world = World {
+        rounds_to_rest: 100,
+        ..World::new(0, false)
+    };
     world.come_to_rest();
     world.begin_reading();
     world.insert();
@@ -66,9 +72,13 @@ pub fn claim_that_appears_after_the_start() {
     world.finish();
 }
 
-/// The power fails after some requests, and again during the next start, which finds `recorded_boot`.
+/// The power fails after some requests, and again during the next start, which finds
+/// `recorded_boot`.
 pub fn two_power_cuts(recorded_boot: &str) {
-    let mut world = World { rounds_to_rest: 100, ..World::new(0, false) };
+    let mut world = World {
+        rounds_to_rest: 100,
+        ..World::new(0, false)
+    };
     world.send_and_cut_power();
     set_recorded_boot(recorded_boot);
     simvfs::garble_rewrites(Some(INBOX_WAL));
@@ -78,7 +88,8 @@ pub fn two_power_cuts(recorded_boot: &str) {
     world.finish();
 }
 
-/// One checkpoint stops at a reader's snapshot, and the sync of the next one loses the pages of both.
+/// One checkpoint stops at a reader's snapshot, and the sync of the next one loses the pages of
+/// both.
 pub fn hole_in_the_inbox_file(disabled_rewrite: Option<&'static str>) {
     let mut world = World::new(0, false);
     world.insert();
@@ -101,10 +112,15 @@ pub fn hole_in_the_inbox_file(disabled_rewrite: Option<&'static str>) {
     world.finish();
 }
 
-/// Like [`hole_in_the_inbox_wal`], with an insert that is acknowledged but not yet ingested when the power fails.
+/// Like [`hole_in_the_inbox_wal`], with an insert that is acknowledged but not yet ingested when
+/// the power fails.
 pub fn hole_in_the_outbox_wal(disabled_rewrite: Option<&'static str>) {
-    // With a damaged outbox it never comes to rest. With the rewrite, it has to within the same rounds.
-    let mut world = World { rounds_to_rest: 100, ..World::new(0, false) };
+    // With a damaged outbox it never comes to rest. With the rewrite, it has to within the same
+    // rounds.
+    let mut world = World {
+        rounds_to_rest: 100,
+        ..World::new(0, false)
+    };
     world.insert();
     world.come_to_rest();
     simvfs::forgets_only_in("outbox.db");
@@ -131,7 +147,9 @@ impl World {
         self.say(|| "the readers take a snapshot".into());
         let read = |path: &PathBuf| -> Option<Connection> {
             let reader = db::open(path, Use::Reading).ok()?;
-            reader.execute_batch("BEGIN; SELECT count(*) FROM sqlite_schema").ok()?;
+            reader
+                .execute_batch("BEGIN; SELECT count(*) FROM sqlite_schema")
+                .ok()?;
             Some(reader)
         };
         let paths = [&stage().inbox, &stage().outbox];
@@ -143,7 +161,8 @@ impl World {
         self.readers.clear();
     }
 
-    /// A checkpoint between a failed sync and the agent's recovery can make the loss permanent. See docs/reference/guarantees.md.
+    /// A checkpoint between a failed sync and the agent's recovery can make the loss permanent. See
+    /// docs/reference/guarantees.md.
     fn checkpoint_unless_faulty(&mut self) {
         if self.agent.is_some() && simvfs::figures().1 == self.faults_before_start {
             self.checkpoint();
@@ -151,7 +170,9 @@ impl World {
     }
 
     fn checkpoint(&mut self) -> bool {
-        let Ok(inbox) = db::open(&stage().inbox, Use::Own) else { return false };
+        let Ok(inbox) = db::open(&stage().inbox, Use::Own) else {
+            return false;
+        };
         let result = inbox.execute_batch("PRAGMA wal_checkpoint(PASSIVE)");
         self.say(|| format!("another process runs a checkpoint: {result:?}"));
         result.is_ok()
@@ -162,7 +183,10 @@ impl World {
         let value = self.dice.next().to_string();
         let Some(agent) = self.agent() else { return };
         let result = agent.worker.dispatcher.write(move |turn| {
-            turn.execute("INSERT OR REPLACE INTO meta VALUES ('simulation', ?1)", [&value])
+            turn.execute(
+                "INSERT OR REPLACE INTO meta VALUES ('simulation', ?1)",
+                [&value],
+            )
         });
         self.say(|| format!("a commit: {result:?}"));
     }
@@ -185,7 +209,10 @@ impl World {
             turn();
             self.work();
         }
-        assert!(self.figures.requests > before, "the readers kept the agent from sending");
+        assert!(
+            self.figures.requests > before,
+            "the readers kept the agent from sending"
+        );
         self.end_process(End::Power);
     }
 }

@@ -11,7 +11,10 @@ fn each_reaches(vendor: Vendor, payload: &Value, fault: &str, codes: &[i32], res
     let world = vendor.behind_nat();
     let recipient = |at| format!("010000000{at:02}");
     let faults = Vec::from_iter(
-        codes.iter().enumerate().map(|(at, code)| format!("recipient=00{at:02},{fault}={code}")),
+        codes
+            .iter()
+            .enumerate()
+            .map(|(at, code)| format!("recipient=00{at:02},{fault}={code}")),
     );
     world.faults(&Vec::from_iter(faults.iter().map(String::as_str)));
     let _agent = world.start();
@@ -28,10 +31,22 @@ fn kakaos_limits_on_the_parts_of_an_alimtalk_are_failures_at_nhn() {
 
 #[test]
 fn nhns_own_limits_on_an_item_list_are_refusals() {
-    each_reaches(NHN, &alimtalk_alone(), "vendor_code", &[-2037, -3038, -3039, -3040], "FAILED");
+    each_reaches(
+        NHN,
+        &alimtalk_alone(),
+        "vendor_code",
+        &[-2037, -3038, -3039, -3040],
+        "FAILED",
+    );
 }
 
 #[test]
 fn a_number_that_twilio_cannot_text_is_a_refusal() {
-    each_reaches(TWILIO, &text(), "vendor_code", &[21265, 21266, 21635], "FAILED");
+    each_reaches(
+        TWILIO,
+        &text(),
+        "vendor_code",
+        &[21265, 21266, 21635],
+        "FAILED",
+    );
 }

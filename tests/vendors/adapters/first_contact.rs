@@ -19,18 +19,32 @@ fn contact(world: &World) -> Done {
 }
 
 fn contact_with(world: &World, more: &[&str]) -> Done {
-    let done = world.command(&[&["check", "vendor", "--send-to", NUMBER, "--yes", "--json"], more].concat());
+    let done = world.command(
+        &[
+            &["check", "vendor", "--send-to", NUMBER, "--yes", "--json"],
+            more,
+        ]
+        .concat(),
+    );
     for private in [SECRET, "2345", "Onceward test", "Kim"] {
-        assert!(!done.text().replace("0212345678", "").contains(private), "{}", done.text());
+        assert!(
+            !done.text().replace("0212345678", "").contains(private),
+            "{}",
+            done.text()
+        );
     }
     done
 }
 
 /// The steps that failed, each with its text.
 fn failures(done: &Done) -> Vec<String> {
-    let report: Value = serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{}", done.text()));
-    let failed =
-        report["verdicts"].as_array().expect("a list").iter().filter(|verdict| verdict["verdict"] == "bad");
+    let report: Value =
+        serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{}", done.text()));
+    let failed = report["verdicts"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .filter(|verdict| verdict["verdict"] == "bad");
     let failed = Vec::from_iter(
         failed.map(|verdict| format!("{}: {}", verdict["what"], verdict["text"]).replace('"', "")),
     );
@@ -39,8 +53,12 @@ fn failures(done: &Done) -> Vec<String> {
 }
 
 fn grade(done: &Done, step: &str) -> Option<String> {
-    let report: Value = serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{}", done.text()));
-    let verdict = report["verdicts"].as_array()?.iter().find(|verdict| verdict["what"] == step)?;
+    let report: Value =
+        serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{}", done.text()));
+    let verdict = report["verdicts"]
+        .as_array()?
+        .iter()
+        .find(|verdict| verdict["what"] == step)?;
     verdict["verdict"].as_str().map(str::to_owned)
 }
 
@@ -58,22 +76,37 @@ fn fails_at(world: &World, step: &str, setting: &str) {
 #[test]
 fn it_passes_again_and_again_and_each_message_is_recorded() {
     for_each(&ALL, |vendor| {
-        let world = vendor.world(None, "reports = { poll = '1s' }\n[limits]\nsame_text = '1h'");
+        let world = vendor.world(
+            None,
+            "reports = { poll = '1s' }\n[limits]\nsame_text = '1h'",
+        );
         assert!(contact(&world).text().contains("the agent is not running"));
         let _agent = world.start();
         assert_eq!(
-            world.command(&["check", "vendor", "--send-to", NUMBER]).code,
+            world
+                .command(&["check", "vendor", "--send-to", NUMBER])
+                .code,
             1,
             "it needs a confirmation"
         );
         for _ in 0..2 {
             let done = contact(&world);
             assert_eq!(failures(&done), [""; 0]);
-            for step in ["login", "sender number", "acceptance", "delivery report", "lookup", "balance"] {
+            for step in [
+                "login",
+                "sender number",
+                "acceptance",
+                "delivery report",
+                "lookup",
+                "balance",
+            ] {
                 assert!(done.out.contains(&format!("\"{step}\"")), "{}", done.out);
             }
         }
-        assert_eq!((world.count("SENT"), world.vendor.ledger().totals().arrived), (2, 2));
+        assert_eq!(
+            (world.count("SENT"), world.vendor.ledger().totals().arrived),
+            (2, 2)
+        );
     });
 }
 
@@ -82,7 +115,10 @@ fn it_says_that_a_text_proves_no_alimtalk() {
     for_each(&ALL, |vendor| {
         let world = vendor.behind_nat();
         let _agent = world.start();
-        assert_eq!(grade(&contact(&world), "alimtalk").as_deref(), (vendor != TWILIO).then_some("warning"));
+        assert_eq!(
+            grade(&contact(&world), "alimtalk").as_deref(),
+            (vendor != TWILIO).then_some("warning")
+        );
     });
 }
 
@@ -107,7 +143,10 @@ fn it_tries_a_template_without_the_fallback_that_would_hide_a_failure() {
             world.faults(&[fault]);
             let done = contact_with(&world, &ALIMTALK);
             let failed = failures(&done);
-            assert!(failed.len() == 1 && !failed[0].contains("`from`"), "{failed:?}");
+            assert!(
+                failed.len() == 1 && !failed[0].contains("`from`"),
+                "{failed:?}"
+            );
             assert_ne!(grade(&done, "alimtalk").as_deref(), Some("ok"));
         }
     });
@@ -124,7 +163,11 @@ fn a_template_that_cannot_prove_an_alimtalk_sends_nothing() {
         let world = vendor.world(None, TEMPLATES);
         let _agent = world.start();
         let done = contact_with(&world, arguments);
-        assert!(done.code == 65 && done.text().contains(named), "{}", done.text());
+        assert!(
+            done.code == 65 && done.text().contains(named),
+            "{}",
+            done.text()
+        );
         assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox"), Some(0));
     }
 }
@@ -149,7 +192,11 @@ fn it_names_the_step_and_the_setting() {
         world.faults(&[unregistered]);
         let agent = world.start();
         fails_at(&world, "sender number", "`from`");
-        assert_eq!(world.count("PENDING"), 0, "the message must not arrive after the check");
+        assert_eq!(
+            world.count("PENDING"),
+            0,
+            "the message must not arrive after the check"
+        );
         drop(agent);
 
         let world = vendor.world(None, "reports = 'off'");
@@ -179,7 +226,10 @@ fn a_refusal_and_an_opt_out_fail_the_acceptance() {
     world.exits(0, &["suppress", "add", NUMBER]);
     fails_at(&world, "acceptance", "suppress list");
     assert_eq!(
-        world.ask("inbox", "SELECT group_concat(status || ' ' || destination || ' ' || kind) FROM inbox"),
+        world.ask(
+            "inbox",
+            "SELECT group_concat(status || ' ' || destination || ' ' || kind) FROM inbox"
+        ),
         Some("FAILED vendor ONCEWARD_CHECK,SKIPPED vendor ONCEWARD_CHECK".to_owned())
     );
 }
@@ -230,14 +280,21 @@ quick = { times = 2, every = '1m' }",
     let _agent = world.start();
     let done = world.command(&["check", "gateway", "--send-to", NUMBER, "--yes", "--json"]);
     let failed = failures(&done);
-    assert!(failed.len() == 1 && failed[0].starts_with("acceptance: the outcome is unknown"), "{failed:?}");
+    assert!(
+        failed.len() == 1 && failed[0].starts_with("acceptance: the outcome is unknown"),
+        "{failed:?}"
+    );
 }
 
 #[test]
 fn an_unlisted_code_stays_unknown_and_is_counted() {
     for_each(&ALL, |vendor| {
         let world = vendor.behind_nat();
-        world.faults(&[if vendor == BIZPPURIO { "code=1999" } else { "vendor_code=1999" }]);
+        world.faults(&[if vendor == BIZPPURIO {
+            "code=1999"
+        } else {
+            "vendor_code=1999"
+        }]);
         let _agent = world.start();
         assert!(!world.command(&["check"]).out.contains("does not know"));
         for recipient in ["01000000001", "01000000002"] {

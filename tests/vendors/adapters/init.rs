@@ -10,7 +10,11 @@ fn the_written_settings_send_through_the_sandbox() {
         assert_ne!(init(), 0, "the existing settings are for another vendor");
         std::fs::remove_file(world.path("onceward.toml")).expect("removed");
         assert_eq!([init(), init()], [0, 0]);
-        edit_settings(&world, "127.0.0.1:7790", &world.vendor.address().to_string());
+        edit_settings(
+            &world,
+            "127.0.0.1:7790",
+            &world.vendor.address().to_string(),
+        );
         let id = insert(&world, "01000000001", &text());
         let _agent = world.start();
         wait("it is sent", || world.status(&id) == "SENT");

@@ -1,4 +1,5 @@
-//! The vendor adapters: a conformance suite, the real program against the sandbox, and a comparison with the official SDKs.
+//! The vendor adapters: a conformance suite, the real program against the sandbox, and a comparison
+//! with the official SDKs.
 
 mod account;
 mod codes;
@@ -63,8 +64,15 @@ impl Vendor {
             TWILIO => "reports = { callback_url = 'https://shop.example/hook' }",
             _ => "reports = { webhook_secret = 'file:password' }",
         };
-        let secret = if self == BIZPPURIO { format!("/{SECRET}") } else { String::new() };
-        let world = self.world(Some(format!("http://{address}/v1/reports/vendor{secret}")), reports);
+        let secret = if self == BIZPPURIO {
+            format!("/{SECRET}")
+        } else {
+            String::new()
+        };
+        let world = self.world(
+            Some(format!("http://{address}/v1/reports/vendor{secret}")),
+            reports,
+        );
         edit_settings(&world, "[listen]", &format!("[listen]\nhttp = '{address}'"));
         world
     }
@@ -73,9 +81,13 @@ impl Vendor {
     fn world(self, webhook: Option<String>, more_keys: &str) -> World {
         let login = Some((self.user.to_owned(), SECRET.to_owned()));
         let mut world = World::new();
-        world.vendor =
-            Sandbox::start(Options { login, webhook, report_delay: Duration::ZERO, ..Options::default() })
-                .expect("it starts");
+        world.vendor = Sandbox::start(Options {
+            login,
+            webhook,
+            report_delay: Duration::ZERO,
+            ..Options::default()
+        })
+        .expect("it starts");
         world.vendor.set_webhook_secret(SECRET);
         std::fs::write(world.path("password"), SECRET).expect("written");
         world.configure(&format!(
@@ -122,14 +134,20 @@ fn alimtalk() -> Value {
 fn insert(world: &World, recipient: &str, payload: &Value) -> String {
     world.insert_with(
         recipient,
-        &[("recipient", &format!("'{recipient}'")), ("payload", &format!("'{payload}'"))],
+        &[
+            ("recipient", &format!("'{recipient}'")),
+            ("payload", &format!("'{payload}'")),
+        ],
     )
 }
 
 /// Waits for a status and a delivery, such as `SENT DELIVERED`.
 #[track_caller]
 fn reaches(world: &World, id: &str, result: &str) {
-    let sql = format!("SELECT concat_ws(' ', status, delivery) FROM inbox WHERE message_id = '{id}'");
+    let sql =
+        format!("SELECT concat_ws(' ', status, delivery) FROM inbox WHERE message_id = '{id}'");
     let inbox = world.open("inbox");
-    wait(&format!("{id} is {result}"), || rows_as_text(&inbox, &sql).as_deref() == Ok(result));
+    wait(&format!("{id} is {result}"), || {
+        rows_as_text(&inbox, &sql).as_deref() == Ok(result)
+    });
 }

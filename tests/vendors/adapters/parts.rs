@@ -1,4 +1,5 @@
-//! Every part that an Alimtalk's template can have reaches the vendor under the vendor's name for it.
+//! Every part that an Alimtalk's template can have reaches the vendor under the vendor's name for
+//! it.
 
 use super::*;
 
@@ -25,7 +26,8 @@ fn all_parts() -> Value {
 fn request(world: &World, payload: &Value) -> Result<Value, String> {
     let settings =
         onceward::config::Settings::load_with_secrets(&world.path("onceward.toml")).expect("valid");
-    let adapter = onceward::vendor::build(settings.destination("vendor").expect("there")).expect("built");
+    let adapter =
+        onceward::vendor::build(settings.destination("vendor").expect("there")).expect("built");
     let message = onceward::message::Message {
         recipient: "01000000001".into(),
         payload: payload.to_string(),
@@ -60,14 +62,25 @@ fn each_vendor_gets_every_part() {
                 }),
             ),
             // It fills in the registered template itself, so it needs the variables of every part.
-            _ => ("/messages/0/kakaoOptions", json!({"/variables/#{no}": "7", "/variables/#{sum}": "900"})),
+            _ => (
+                "/messages/0/kakaoOptions",
+                json!({"/variables/#{no}": "7", "/variables/#{sum}": "900"}),
+            ),
         };
         let body = request(&world, &all_parts()).expect("it fits");
         for (path, value) in expected.as_object().expect("an object") {
-            assert_eq!(body.pointer(&format!("{base}{path}")), Some(value), "{path} in {body}");
+            assert_eq!(
+                body.pointer(&format!("{base}{path}")),
+                Some(value),
+                "{path} in {body}"
+            );
         }
         let _agent = world.start();
-        reaches(&world, &insert(&world, "01000000001", &all_parts()), "SENT DELIVERED");
+        reaches(
+            &world,
+            &insert(&world, "01000000001", &all_parts()),
+            "SENT DELIVERED",
+        );
     });
 }
 
@@ -82,8 +95,16 @@ fn a_part_that_cannot_be_carried_parks_the_message_with_its_name() {
             "buttons[0].chat_extra",
         ),
         (SOLAPI, map, "buttons[0], of the type MP"),
-        (NHN, json!({"quick_replies": vec![json!({"name": "Yes", "type": "BK"}); 6]}), "quick_replies"),
-        (BIZPPURIO, json!({"items": [{"title": "Tea", "description": "400"}]}), "alimtalk.items"),
+        (
+            NHN,
+            json!({"quick_replies": vec![json!({"name": "Yes", "type": "BK"}); 6]}),
+            "quick_replies",
+        ),
+        (
+            BIZPPURIO,
+            json!({"items": [{"title": "Tea", "description": "400"}]}),
+            "alimtalk.items",
+        ),
         (
             BIZPPURIO,
             json!({"buttons": [{"name": "App", "type": "AL", "scheme_ios": "shop://"}]}),
@@ -92,8 +113,14 @@ fn a_part_that_cannot_be_carried_parks_the_message_with_its_name() {
     ] {
         let world = vendor.behind_nat();
         let _agent = world.start();
-        reaches(&world, &insert(&world, "01000000001", &with_parts(parts)), "PARKED");
-        let reason: String = world.ask("inbox", "SELECT reason FROM inbox").expect("stored");
+        reaches(
+            &world,
+            &insert(&world, "01000000001", &with_parts(parts)),
+            "PARKED",
+        );
+        let reason: String = world
+            .ask("inbox", "SELECT reason FROM inbox")
+            .expect("stored");
         assert!(reason.contains(named), "{reason}");
     }
 }
@@ -103,7 +130,8 @@ fn a_templates_parts_are_checked_with_the_settings_and_shown_as_what_they_are() 
     let world = NHN.behind_nat();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
     let with_item = |title: &str| {
-        let item = format!("{{ title = '{title}', description = '#{{a_long_name_of_a_variable}}' }}");
+        let item =
+            format!("{{ title = '{title}', description = '#{{a_long_name_of_a_variable}}' }}");
         let template = format!(
             "\n[[template]]\nname = 't'\ntext = 'x'\nalimtalk = {{ template = 't', header = 'Receipt', items = [{item}, {item}] }}"
         );
@@ -124,7 +152,15 @@ fn a_templates_parts_are_checked_with_the_settings_and_shown_as_what_they_are() 
     };
     with_item("Department");
     let done = world.command(&["check"]);
-    assert!(done.code == 78 && done.text().contains("6 are allowed"), "{}", done.text());
+    assert!(
+        done.code == 78 && done.text().contains("6 are allowed"),
+        "{}",
+        done.text()
+    );
     let done = with_item("Tea");
-    assert!(done.text().contains("Part \"Tea: 7\"") && !done.text().contains("Button"), "{}", done.text());
+    assert!(
+        done.text().contains("Part \"Tea: 7\"") && !done.text().contains("Button"),
+        "{}",
+        done.text()
+    );
 }

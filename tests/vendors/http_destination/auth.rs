@@ -11,16 +11,29 @@ use crate::support::wait;
 #[test]
 fn a_wrong_key_stops_the_destination_and_spares_the_backlog() {
     let receiver = Receiver::start(|head, _| {
-        Answer::json(if head.header("Authorization") == Some("Basic cmlnaHQ6") { 200 } else { 401 }, "{}")
+        Answer::json(
+            if head.header("Authorization") == Some("Basic cmlnaHQ6") {
+                200
+            } else {
+                401
+            },
+            "{}",
+        )
     });
-    let world = world_for(&receiver.url, "auth.basic = { user = 'file:key' }\nthreads = 1");
+    let world = world_for(
+        &receiver.url,
+        "auth.basic = { user = 'file:key' }\nthreads = 1",
+    );
     write_secret(&world, "key", "wrong");
     (0..20).for_each(|number| drop(world.insert(&number.to_string())));
     let agent = world.start();
     wait_until_denied(&world);
     agent.stop();
     assert_eq!(
-        (world.count("PENDING"), world.ask("inbox", "SELECT sum(attempts) FROM inbox")),
+        (
+            world.count("PENDING"),
+            world.ask("inbox", "SELECT sum(attempts) FROM inbox")
+        ),
         (20, Some(0))
     );
     let refused = receiver.bodies().len();
@@ -39,23 +52,38 @@ fn a_revoked_token_is_replaced_without_an_alarm() {
     let receiver = Receiver::start(move |head, _| {
         if head.path().ends_with("/token") {
             (token, uses) = (token + 1, 0);
-            return Answer::json(200, format!(r#"{{"access_token": "t{token}", "expires_in": "3600"}}"#));
+            return Answer::json(
+                200,
+                format!(r#"{{"access_token": "t{token}", "expires_in": "3600"}}"#),
+            );
         }
         uses += 1;
-        let is_valid = head.header("Authorization") == Some(&format!("Bearer t{token}")) && uses <= 2;
+        let is_valid =
+            head.header("Authorization") == Some(&format!("Bearer t{token}")) && uses <= 2;
         Answer::json(if is_valid { 200 } else { 401 }, "{}")
     });
-    let login =
-        format!("token_url = '{}/token', client_id = 'shop', client_secret = 'file:key'", receiver.url);
-    let world = world_for(&receiver.url, &format!("auth.oauth2 = {{ {login} }}\nthreads = 1"));
+    let login = format!(
+        "token_url = '{}/token', client_id = 'shop', client_secret = 'file:key'",
+        receiver.url
+    );
+    let world = world_for(
+        &receiver.url,
+        &format!("auth.oauth2 = {{ {login} }}\nthreads = 1"),
+    );
     (0..4).for_each(|number| drop(world.insert(&number.to_string())));
     let agent = world.start();
     wait("all are sent", || world.count("SENT") == 4);
     assert!(!agent.log().contains("check the credentials"));
     agent.stop();
     let login = "grant_type=client_credentials";
-    assert_eq!(receiver.bodies(), [login, "{}", "{}", "{}", login, "{}", "{}"]);
-    assert_eq!(world.ask("inbox", "SELECT sum(attempts) FROM inbox"), Some(4));
+    assert_eq!(
+        receiver.bodies(),
+        [login, "{}", "{}", "{}", login, "{}", "{}"]
+    );
+    assert_eq!(
+        world.ask("inbox", "SELECT sum(attempts) FROM inbox"),
+        Some(4)
+    );
 }
 
 #[test]
@@ -67,15 +95,28 @@ fn other_implementations_accept_our_requests_and_lookups() {
         oracle.url
     );
     for (scheme, settings, secret) in [
-        ("basic", "auth.basic = { user = 'shop', password = 'file:key' }", SECRET),
+        (
+            "basic",
+            "auth.basic = { user = 'shop', password = 'file:key' }",
+            SECRET,
+        ),
         ("oauth2", &format!("auth.oauth2 = {{ {login} }}"), SECRET),
-        ("oauth2", &format!("auth.oauth2 = {{ {login}, credentials_in_body = true }}"), SECRET),
-        ("naver", "auth.naver = { access_key = 'TESTKEY', secret_key = 'file:key' }", SECRET),
+        (
+            "oauth2",
+            &format!("auth.oauth2 = {{ {login}, credentials_in_body = true }}"),
+            SECRET,
+        ),
+        (
+            "naver",
+            "auth.naver = { access_key = 'TESTKEY', secret_key = 'file:key' }",
+            SECRET,
+        ),
         ("signed", "auth.signing_secret = 'file:key'", SIGNING_SECRET),
     ] {
         let url = format!("{}/{scheme}/ncp:sms:kr:1:test/messages", oracle.url);
-        let lookup =
-            format!("lookup = {{ url = '{url}?id={{message_id}}', accepted = {{ status = [200] }} }}");
+        let lookup = format!(
+            "lookup = {{ url = '{url}?id={{message_id}}', accepted = {{ status = [200] }} }}"
+        );
         let world = world_for(&url, &format!("{settings}\n{lookup}"));
         let id = world.insert_with("1", &[("payload", r#"'{"text": "주문"}'"#)]);
         write_secret(&world, "key", &SIGNING_SECRET.replace("dGV", "AAA"));
@@ -85,9 +126,13 @@ fn other_implementations_accept_our_requests_and_lookups() {
 
         write_secret(&world, "key", secret);
         let agent = world.start();
-        wait("the request is made", || ["ERROR", "SENT"].contains(&world.status(&id).as_str()));
+        wait("the request is made", || {
+            ["ERROR", "SENT"].contains(&world.status(&id).as_str())
+        });
         world.skip(Duration::from_secs(120));
-        wait(&format!("the lookup works with {settings}"), || world.status(&id) == "SENT");
+        wait(&format!("the lookup works with {settings}"), || {
+            world.status(&id) == "SENT"
+        });
         agent.stop();
     }
 }

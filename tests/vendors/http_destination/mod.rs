@@ -1,4 +1,5 @@
-//! `type = "http"` from outside: authentication, secrets, the shipped settings and delivery reports.
+//! `type = "http"` from outside: authentication, secrets, the shipped settings and delivery
+//! reports.
 
 mod auth;
 mod presets;
@@ -21,7 +22,11 @@ fn world_for(url: &str, settings: &str) -> World {
     }
     write_secret(&world, "signing", SIGNING_SECRET);
     world.configure(settings);
-    edit_settings(&world, &format!("http://{}/send", world.vendor.address()), url);
+    edit_settings(
+        &world,
+        &format!("http://{}/send", world.vendor.address()),
+        url,
+    );
     world
 }
 
@@ -43,12 +48,18 @@ fn wait_for_status(world: &World, id: &str, status: &str) {
 
 #[track_caller]
 fn wait_until_denied(world: &World) {
-    let denied = "SELECT count(*) FROM destination WHERE state = 'CLOSED' AND reason LIKE 'ACCESS_DENIED%'";
-    wait("the destination is denied", || world.ask("inbox", denied) == Some(1));
+    let denied =
+        "SELECT count(*) FROM destination WHERE state = 'CLOSED' AND reason LIKE 'ACCESS_DENIED%'";
+    wait("the destination is denied", || {
+        world.ask("inbox", denied) == Some(1)
+    });
 }
 
 fn column(world: &World, id: &str, name: &str) -> String {
     world
-        .ask("inbox", &format!("SELECT coalesce({name}, '') || '' FROM inbox WHERE message_id = '{id}'"))
+        .ask(
+            "inbox",
+            &format!("SELECT coalesce({name}, '') || '' FROM inbox WHERE message_id = '{id}'"),
+        )
         .unwrap()
 }

@@ -15,7 +15,13 @@ const PHONE: &str = "+82 10-0000-0001";
 
 fn insert(world: &World, to: &str, payload: Value) -> String {
     let key = fastrand::u64(..).to_string();
-    world.insert_with(&key, &[("recipient", &format!("'{to}'")), ("payload", &format!("'{payload}'"))])
+    world.insert_with(
+        &key,
+        &[
+            ("recipient", &format!("'{to}'")),
+            ("payload", &format!("'{payload}'")),
+        ],
+    )
 }
 
 #[track_caller]
@@ -31,9 +37,10 @@ fn sens_gets_its_format_and_nothing_that_it_would_truncate() {
         let body: Value = serde_json::from_str(body).unwrap();
         match body["content"].as_str().unwrap().parse() {
             Ok(status) => Answer::json(status, "{}"),
-            Err(_) => {
-                Answer::json(202, r#"{"requestId": "R1", "statusCode": "202", "statusName": "success"}"#)
-            }
+            Err(_) => Answer::json(
+                202,
+                r#"{"requestId": "R1", "statusCode": "202", "statusName": "success"}"#,
+            ),
         }
     });
     let last = || serde_json::from_str::<Value>(&receiver.bodies().pop().unwrap()).unwrap();
@@ -50,14 +57,32 @@ fn sens_gets_its_format_and_nothing_that_it_would_truncate() {
     );
     send(&world, PHONE, json!({"text": text + "!"}), "SENT");
     assert_eq!(last()["type"], "LMS");
-    send(&world, PHONE, json!({"text": "a", "subject": "\"주문\""}), "SENT");
+    send(
+        &world,
+        PHONE,
+        json!({"text": "a", "subject": "\"주문\""}),
+        "SENT",
+    );
     assert_eq!([&last()["type"], &last()["subject"]], ["LMS", "\"주문\""]);
     send(&world, "+1 415 555 2671", json!({"text": "Hello"}), "SENT");
-    assert_eq!([&last()["countryCode"], &last()["messages"][0]["to"]], ["1", "4155552671"]);
+    assert_eq!(
+        [&last()["countryCode"], &last()["messages"][0]["to"]],
+        ["1", "4155552671"]
+    );
 
     send(&world, PHONE, json!({"text": "가".repeat(1_001)}), "PARKED");
-    send(&world, PHONE, json!({"text": "a", "subject": "가".repeat(21)}), "PARKED");
-    send(&world, PHONE, json!({"alimtalk": {"template": "t", "text": "a"}}), "PARKED");
+    send(
+        &world,
+        PHONE,
+        json!({"text": "a", "subject": "가".repeat(21)}),
+        "PARKED",
+    );
+    send(
+        &world,
+        PHONE,
+        json!({"alimtalk": {"template": "t", "text": "a"}}),
+        "PARKED",
+    );
     assert_eq!(receiver.bodies().len(), 4);
 
     for (response, status) in [("400", "FAILED"), ("202", "ERROR"), ("503", "ERROR")] {
@@ -76,7 +101,12 @@ fn templates_and_advertising_marks_apply() {
     let world = world_for(&receiver.url, &format!("{SENS}{more}"));
     world.set_time_of_day(12);
     let agent = world.start();
-    send(&world, PHONE, json!({"template": "sale", "variables": {"off": "20%"}}), "SENT");
+    send(
+        &world,
+        PHONE,
+        json!({"template": "sale", "variables": {"off": "20%"}}),
+        "SENT",
+    );
     agent.stop();
     let body: Value = serde_json::from_str(&receiver.bodies()[0]).unwrap();
     assert_eq!(
@@ -86,7 +116,9 @@ fn templates_and_advertising_marks_apply() {
 }
 
 fn form(body: &str) -> BTreeMap<String, String> {
-    Head::form(body.as_bytes()).map(|(name, value)| (name.into(), value.into())).collect()
+    Head::form(body.as_bytes())
+        .map(|(name, value)| (name.into(), value.into()))
+        .collect()
 }
 
 /// Answers with the code that a message has as its text, and echoes the request.
@@ -109,7 +141,12 @@ fn aligo_gets_one_korean_recipient_and_only_confirmed_codes_count() {
     let world = world_for(&receiver.url, ALIGO);
     let agent = world.start();
     let text = "주문 1+1&receiver=01000000002";
-    let id = send(&world, PHONE, json!({"text": text, "subject": "안내"}), "SENT");
+    let id = send(
+        &world,
+        PHONE,
+        json!({"text": text, "subject": "안내"}),
+        "SENT",
+    );
     assert_eq!(column(&world, &id, "vendor_ref"), "77");
     assert_eq!(
         json!(form(&receiver.bodies()[0])),
@@ -118,7 +155,10 @@ fn aligo_gets_one_korean_recipient_and_only_confirmed_codes_count() {
     );
     for to in ["01000000001,01000000002", "+14155552671"] {
         let id = send(&world, to, json!({"text": "a"}), "PARKED");
-        assert!(column(&world, &id, "reason").starts_with("INVALID_RECIPIENT"), "{to}");
+        assert!(
+            column(&world, &id, "reason").starts_with("INVALID_RECIPIENT"),
+            "{to}"
+        );
     }
     for code in ["1", "-201"] {
         let id = send(&world, PHONE, json!({"text": code}), "ERROR");
@@ -136,11 +176,17 @@ fn a_secret_in_the_body_is_neither_shown_nor_stored() {
     let world = world_for(&receiver.url, ALIGO);
     let agent = world.start();
     let mut seen = String::new();
-    for (to, text, status) in
-        [(PHONE, "a", "SENT"), (PHONE, "echo", "ERROR"), ("+14155552671", "a", "PARKED")]
-    {
-        let shown =
-            world.command(&["show", &send(&world, to, json!({"text": text}), status), "--reveal", "--json"]);
+    for (to, text, status) in [
+        (PHONE, "a", "SENT"),
+        (PHONE, "echo", "ERROR"),
+        ("+14155552671", "a", "PARKED"),
+    ] {
+        let shown = world.command(&[
+            "show",
+            &send(&world, to, json!({"text": text}), status),
+            "--reveal",
+            "--json",
+        ]);
         assert_eq!(shown.code, 0, "{}", shown.text());
         seen += &shown.text();
     }
@@ -148,9 +194,18 @@ fn a_secret_in_the_body_is_neither_shown_nor_stored() {
         "new.jsonl",
         r#"{"dedup_key": "new", "kind": "K", "recipient": "01000000001", "payload": {"text": "a"}}"#,
     );
-    let dry_run = world.command(&["enqueue", world.path("new.jsonl").to_str().unwrap(), "--dry-run"]);
+    let dry_run = world.command(&[
+        "enqueue",
+        world.path("new.jsonl").to_str().unwrap(),
+        "--dry-run",
+    ]);
     assert_eq!(dry_run.code, 0, "{}", dry_run.text());
-    seen += &[dry_run.text(), world.command(&["check"]).text(), agent.log()].concat();
+    seen += &[
+        dry_run.text(),
+        world.command(&["check"]).text(),
+        agent.log(),
+    ]
+    .concat();
     agent.stop();
     for file in std::fs::read_dir(world.path("state/inbox")).unwrap() {
         seen += &String::from_utf8_lossy(&std::fs::read(file.unwrap().path()).unwrap());
@@ -165,7 +220,11 @@ fn init_writes_settings_that_send_through_the_sandbox() {
         std::fs::remove_file(world.path("onceward.toml")).unwrap();
         let init = world.command(&["init", "--vendor", vendor]);
         assert_eq!(init.code, 0, "{}", init.text());
-        edit_settings(&world, "127.0.0.1:7790", &world.vendor.address().to_string());
+        edit_settings(
+            &world,
+            "127.0.0.1:7790",
+            &world.vendor.address().to_string(),
+        );
         let agent = world.start();
         world.ends(&insert(&world, PHONE, json!({"text": "Hello"})), "SENT", 1);
         agent.stop();

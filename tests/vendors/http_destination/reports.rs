@@ -32,36 +32,59 @@ fn world_with(settings: &str) -> World {
 fn post(world: &World, secret: &str, body: impl ToString) -> u16 {
     let socket = UnixStream::connect(world.path("socket")).unwrap();
     let path = format!("/v1/reports/gateway/{secret}");
-    onceward_wire::post(socket, path.trim_end_matches('/'), &[], body.to_string().as_bytes()).unwrap().0
+    onceward_wire::post(
+        socket,
+        path.trim_end_matches('/'),
+        &[],
+        body.to_string().as_bytes(),
+    )
+    .unwrap()
+    .0
 }
 
 #[test]
 fn reports_record_deliveries_and_settle_unknown_outcomes() {
     let world = world_with("webhook_secret = 'file:hook'");
-    let [lost, failed, by_form, odd] = ["lost", "failed", "form", "odd"].map(|key| world.insert(key));
+    let [lost, failed, by_form, odd] =
+        ["lost", "failed", "form", "odd"].map(|key| world.insert(key));
     world.faults(&[&format!("id={lost},reset")]);
     let agent = world.start();
     world.ends(&lost, "ERROR", 1);
-    [&failed, &by_form, &odd].iter().for_each(|id| world.ends(id, "SENT", 1));
+    [&failed, &by_form, &odd]
+        .iter()
+        .for_each(|id| world.ends(id, "SENT", 1));
 
     let batch = json!([
         {"ref": lost, "state": "delivered"}, {"ref": failed, "state": "failed"},
         {"ref": odd, "state": "01000000001 is busy"}, {"event": "ping"},
     ]);
-    assert_eq!(["", "0123456789abcdeX"].map(|secret| post(&world, secret, &batch)), [404, 404]);
+    assert_eq!(
+        ["", "0123456789abcdeX"].map(|secret| post(&world, secret, &batch)),
+        [404, 404]
+    );
     for body in ["", "{", "{}", &format!("ref={lost}&state=failed&state=0")] {
         assert_eq!(post(&world, URL_SECRET, body), 422, "{body}");
     }
     assert_eq!(world.status(&lost), "ERROR");
 
-    for body in [batch.to_string(), batch.to_string(), format!("ref={by_form}&state=0")] {
+    for body in [
+        batch.to_string(),
+        batch.to_string(),
+        format!("ref={by_form}&state=0"),
+    ] {
         assert_eq!(post(&world, URL_SECRET, body), 200);
     }
     world.ends(&lost, "SENT", 1);
     let deliveries = [lost, failed, by_form, odd].map(|id| column(&world, &id, "delivery"));
     assert_eq!(deliveries, ["DELIVERED", "UNDELIVERED", "DELIVERED", ""]);
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM report"), Some(4));
-    assert_eq!(world.ask("inbox", "SELECT count(*) FROM report WHERE code LIKE '010%'"), Some(0));
+    assert_eq!(
+        world.ask(
+            "inbox",
+            "SELECT count(*) FROM report WHERE code LIKE '010%'"
+        ),
+        Some(0)
+    );
     agent.stop();
 }
 
@@ -72,10 +95,16 @@ fn an_opt_out_reported_by_the_vendors_id_stops_the_next_message() {
     let agent = world.start();
     world.ends(&id, "SENT", 1);
     assert_eq!(
-        post(&world, URL_SECRET, json!({"id": column(&world, &id, "vendor_ref"), "state": "stop"})),
+        post(
+            &world,
+            URL_SECRET,
+            json!({"id": column(&world, &id, "vendor_ref"), "state": "stop"})
+        ),
         200
     );
-    wait("the opt-out is stored", || world.ask("outbox", "SELECT count(*) FROM suppress") == Some(1));
+    wait("the opt-out is stored", || {
+        world.ask("outbox", "SELECT count(*) FROM suppress") == Some(1)
+    });
     world.ends(&world.insert("second"), "SKIPPED", 0);
     agent.stop();
 }
@@ -92,12 +121,20 @@ fn a_chunked_report_signed_by_the_reference_library_is_accepted() {
     let body = json!({"data": [{"ref": id, "state": "delivered"}]}).to_string();
     assert_eq!(post(&world, "", &body), 404);
     let url = format!("http://{address}/v1/reports/gateway");
-    for (secret, status, delivery) in
-        [(&*SIGNING_SECRET.replace("dGV", "AAA"), "404\n", ""), (SIGNING_SECRET, "200\n", "DELIVERED")]
-    {
-        let output =
-            Oracle::command().args(["report", &url, &body]).env("SIGNING_SECRET", secret).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), status, "{output:?}");
+    for (secret, status, delivery) in [
+        (&*SIGNING_SECRET.replace("dGV", "AAA"), "404\n", ""),
+        (SIGNING_SECRET, "200\n", "DELIVERED"),
+    ] {
+        let output = Oracle::command()
+            .args(["report", &url, &body])
+            .env("SIGNING_SECRET", secret)
+            .output()
+            .unwrap();
+        assert_eq!(
+            String::from_utf8_lossy(&output.stdout),
+            status,
+            "{output:?}"
+        );
         assert_eq!(column(&world, &id, "delivery"), delivery);
     }
     agent.stop();

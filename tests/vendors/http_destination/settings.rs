@@ -11,41 +11,69 @@ fn unsafe_and_ineffective_settings_are_refused() {
     let reports = "[destination.reports]\nstate = '/s'\ndelivered = [1]";
     for (settings, expected) in [
         ("denied = { status = [500] }", "could send it twice"),
-        ("not_sent = [{ status = [429] }, { status = [504] }]", "could send it twice"),
+        (
+            "not_sent = [{ status = [429] }, { status = [504] }]",
+            "could send it twice",
+        ),
         ("denied = { status = [404] }", "both rejected and denied"),
-        ("denied = { json = '/code', equals = [1] }", "denied.status is missing"),
+        (
+            "denied = { json = '/code', equals = [1] }",
+            "denied.status is missing",
+        ),
         ("denied = [401]", "expected a table"),
         ("denied = { status = [200], all = {} }", "denied.all"),
-        ("rejected = [{ status = [400], jsno = '/a' }]", "did you mean json"),
+        (
+            "rejected = [{ status = [400], jsno = '/a' }]",
+            "did you mean json",
+        ),
         ("accepted = []", "lists no status"),
         (
             "lookup = { url = 'https://d.example/{message_id}', never_received = [{ status = [200] }] }",
             "only for 404",
         ),
-        ("auth.basic = { user = 'a', password = 'hunter2' }", "reference to a secret"),
+        (
+            "auth.basic = { user = 'a', password = 'hunter2' }",
+            "reference to a secret",
+        ),
         ("auth.basic = { user = 'hunter2' }", "reference to a secret"),
         ("auth.basic = 'shop:hunter2'", "expected a table"),
         ("auth = 'Bearer hunter2'", "expected a table"),
         ("secrets = 'hunter2'", "expected a table"),
-        ("auth.basic.user = 'env:A'\nheaders.authorization = 'env:B'", "another setting also sets"),
+        (
+            "auth.basic.user = 'env:A'\nheaders.authorization = 'env:B'",
+            "another setting also sets",
+        ),
         (
             "auth.oauth2 = { token_url = 'http://d.example', client_id = 'a', client_secret = 'env:A' }",
             "unencrypted",
         ),
-        ("secrets.key = 'hunter2'\nbody = '{{ secrets.key }}'", "reference to a secret"),
-        ("secrets.key = 'env:A'\nbody = '{{ secrets.kye }}'", "undefined secret"),
+        (
+            "secrets.key = 'hunter2'\nbody = '{{ secrets.key }}'",
+            "reference to a secret",
+        ),
+        (
+            "secrets.key = 'env:A'\nbody = '{{ secrets.kye }}'",
+            "undefined secret",
+        ),
         ("secrets.key = 'env:A'", "requires a body"),
         ("payload = 'neutral'", "requires a body"),
         ("body = '{{ text }}'", "requires payload"),
         ("limits.subject = 44", "applies only"),
-        (&format!("{reports}\nmessage_id = '/id'"), "needs webhook_secret"),
+        (
+            &format!("{reports}\nmessage_id = '/id'"),
+            "needs webhook_secret",
+        ),
         (&format!("{reports}\nvendor_ref = '/id'"), "cannot identify"),
         (&format!("{reports}\nundelivered = ['1']"), "two meanings"),
     ] {
-        let text =
-            format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{settings}");
+        let text = format!(
+            "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{settings}"
+        );
         let error = text.parse::<Settings>().expect_err(settings).to_string();
-        assert!(error.contains(expected) && !error.contains("hunter2"), "{settings}: {error}");
+        assert!(
+            error.contains(expected) && !error.contains("hunter2"),
+            "{settings}: {error}"
+        );
     }
 }
 
@@ -64,7 +92,10 @@ fn a_payload_that_looks_neutral_is_untouched_by_default() {
 #[test]
 fn phone_filters_use_the_agents_region() {
     let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
-    let world = world_for(&receiver.url, "body = '[{{ recipient | e164 }}, {{ recipient | national }}]'");
+    let world = world_for(
+        &receiver.url,
+        "body = '[{{ recipient | e164 }}, {{ recipient | national }}]'",
+    );
     edit_settings(&world, "[agent]", "[agent]\nregion = 'US'");
     let id = world.insert_with("1", &[("recipient", "'(415) 555-2671'")]);
     let agent = world.start();

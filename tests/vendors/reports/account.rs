@@ -11,7 +11,10 @@ fn next_trial(world: &World) -> String {
     world.skip(Duration::from_secs(300));
     wait("a trial is sent", || world.count("SENT") > before);
     world
-        .ask("inbox", "SELECT message_id FROM inbox WHERE status = 'SENT' ORDER BY updated_at_ms DESC")
+        .ask(
+            "inbox",
+            "SELECT message_id FROM inbox WHERE status = 'SENT' ORDER BY updated_at_ms DESC",
+        )
         .expect("one")
 }
 
@@ -32,13 +35,24 @@ fn an_empty_balance_stops_sending_until_a_trial_is_delivered() {
             .expect("the log")
             .contains("biz is closed: prepaid balance used up")
     });
-    assert!(world.command(&["check"]).text().contains("prepaid balance used up"));
-    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE attempts = 0"), Some(10));
+    assert!(
+        world
+            .command(&["check"])
+            .text()
+            .contains("prepaid balance used up")
+    );
+    assert_eq!(
+        world.ask("inbox", "SELECT count(*) FROM inbox WHERE attempts = 0"),
+        Some(10)
+    );
     report(&world, &next_trial(&world), 9070);
     assert_eq!(world.command(&["check", "biz"]).code, 0);
     wait("a person has started a trial", || world.count("SENT") == 5);
     let trial = next_trial(&world);
-    assert_eq!((state(&world, "biz").as_str(), world.count("PENDING")), ("CLOSED", 7));
+    assert_eq!(
+        (state(&world, "biz").as_str(), world.count("PENDING")),
+        ("CLOSED", 7)
+    );
     report(&world, &trial, 4100);
     wait("the rest is sent", || world.count("SENT") == 13);
     drop(agent);
@@ -59,14 +73,17 @@ fn many_accepted_messages_bring_the_next_poll_forward() {
     send(&world, "burned", SMS);
     assert_eq!(state(&world, "biz"), "OPEN");
     world.skip(Duration::from_secs(601));
-    wait("the empty balance is noticed", || state(&world, "biz") == "CLOSED");
+    wait("the empty balance is noticed", || {
+        state(&world, "biz") == "CLOSED"
+    });
 }
 
 #[test]
 fn check_notices_a_new_password_and_nothing_else_with_a_relative_config() {
     let world = world(WEBHOOK);
     let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_onceward"));
-    run.args(["run", "--config", "onceward.toml"]).current_dir(world.path(""));
+    run.args(["run", "--config", "onceward.toml"])
+        .current_dir(world.path(""));
     let _agent = world.spawn(run);
     send(&world, "a", SMS);
     wait("it listens", || world.path("socket").exists());
@@ -84,15 +101,30 @@ fn a_wrong_key_uses_no_attempts_and_never_looks_ready() {
     let _agent = world.start();
     let is_idle = || state(&world, "gateway") == "CLOSED" && world.count("PENDING") == 20;
     wait("it is closed", is_idle);
-    let since = || world.ask::<i64>("inbox", "SELECT since_ms FROM destination WHERE name = 'gateway'");
+    let since = || {
+        world.ask::<i64>(
+            "inbox",
+            "SELECT since_ms FROM destination WHERE name = 'gateway'",
+        )
+    };
     let closed_at = since();
     for _ in 0..7 {
         let before = world.vendor.ledger().totals().arrived;
-        assert!(world.command(&["check", "gateway"]).text().contains("status 401"));
-        wait("a trial is refused", || world.vendor.ledger().totals().arrived > before && is_idle());
+        assert!(
+            world
+                .command(&["check", "gateway"])
+                .text()
+                .contains("status 401")
+        );
+        wait("a trial is refused", || {
+            world.vendor.ledger().totals().arrived > before && is_idle()
+        });
     }
     assert_eq!(since(), closed_at);
-    assert_eq!(world.ask("inbox", "SELECT sum(attempts) FROM inbox"), Some(0));
+    assert_eq!(
+        world.ask("inbox", "SELECT sum(attempts) FROM inbox"),
+        Some(0)
+    );
     world.faults(&[]);
     world.skip(Duration::from_secs(61));
     wait("all are sent", || world.count("SENT") == 20);
@@ -109,7 +141,10 @@ fn one_forbidden_message_does_not_block_the_others() {
     world.skip(Duration::from_secs(6));
     wait("the others are sent", || world.count("SENT") == 5);
     assert_eq!(state(&world, "gateway"), "OPEN");
-    assert_eq!(world.ask("inbox", "SELECT attempts > 0 FROM inbox WHERE priority = 0"), Some(true));
+    assert_eq!(
+        world.ask("inbox", "SELECT attempts > 0 FROM inbox WHERE priority = 0"),
+        Some(true)
+    );
 }
 
 #[test]
@@ -118,9 +153,14 @@ fn a_low_balance_is_shown_and_warned_about() {
     let says = |command: &str, text: &str| world.command(&[command]).text().contains(text);
     world.vendor.set_balance(499);
     let agent = world.start();
-    wait("the alert is raised", || agent.log().contains("The balance of sol is low: 499 KRW"));
+    wait("the alert is raised", || {
+        agent.log().contains("The balance of sol is low: 499 KRW")
+    });
     assert!(says("status", "is low: 499 KRW") && says("check", "is low: 499 KRW"));
-    assert!(says("metrics", r#"onceward_destination_balance{destination="sol",currency="KRW"} 499"#));
+    assert!(says(
+        "metrics",
+        r#"onceward_destination_balance{destination="sol",currency="KRW"} 499"#
+    ));
     world.vendor.set_balance(500);
     world.skip(Duration::from_secs(61));
     wait("it is read again", || says("status", "500 KRW"));
@@ -136,14 +176,27 @@ fn a_check_of_everything_risks_no_message_after_unknown_outcomes() {
     }
     let _agent = world.start();
     wait("the breaker trips", || {
-        world.ask("inbox", "SELECT state = 'CLOSED' FROM destination WHERE name = 'gateway'") == Some(true)
+        world.ask(
+            "inbox",
+            "SELECT state = 'CLOSED' FROM destination WHERE name = 'gateway'",
+        ) == Some(true)
     });
     let before = world.count("ERROR");
     for _ in 0..5 {
-        assert!(world.command(&["check"]).text().contains("sending has stopped"));
+        assert!(
+            world
+                .command(&["check"])
+                .text()
+                .contains("sending has stopped")
+        );
     }
-    assert!(world.count("ERROR") < before + 3, "only the breaker's own trials");
+    assert!(
+        world.count("ERROR") < before + 3,
+        "only the breaker's own trials"
+    );
     world.faults(&[]);
     world.command(&["check", "gateway"]);
-    wait("the rest is sent", || world.count("SENT") + world.count("ERROR") == 30);
+    wait("the rest is sent", || {
+        world.count("SENT") + world.count("ERROR") == 30
+    });
 }

@@ -3,7 +3,8 @@
 use super::result;
 use crate::support::{World, wait};
 
-/// The clock is not advanced, so this would time out at one lookup per second, or if the circuit breaker stayed tripped.
+/// The clock is not advanced, so this would time out at one lookup per second, or if the circuit
+/// breaker stayed tripped.
 #[test]
 fn two_hundred_lost_responses_settle_without_a_person() {
     let world = World::with(
@@ -35,12 +36,21 @@ fn release_after_a_restore_looks_the_message_up_first() {
     let world = World::with(
         "lookup = { url = 'http://VENDOR/messages/{message_id}', accepted = { status = [200] } }",
     );
-    let (id, backup) = (world.insert("order"), world.path("backup").display().to_string());
+    let (id, backup) = (
+        world.insert("order"),
+        world.path("backup").display().to_string(),
+    );
     assert_eq!(world.command(&["backup", &backup]).code, 0);
     let agent = world.start();
     world.ends(&id, "SENT", 1);
     agent.stop();
     assert_eq!(world.command(&["restore", &backup]).code, 0);
     assert_eq!(world.command(&["adopt"]).code, 0);
-    assert_eq!((world.command(&["release", &id]).code, world.status(&id).as_str()), (1, "SENT"));
+    assert_eq!(
+        (
+            world.command(&["release", &id]).code,
+            world.status(&id).as_str()
+        ),
+        (1, "SENT")
+    );
 }

@@ -37,22 +37,37 @@ fn a_failure_is_final_only_on_every_channel() {
     let silent = send(&world, "the fallback never reports", WITH_FALLBACK);
     report(&world, &silent, 7319);
     world.skip(Duration::from_secs(25 * 3_600));
-    wait("it is shown, without proof", || result(&world, &silent) == "SENT UNDELIVERED");
+    wait("it is shown, without proof", || {
+        result(&world, &silent) == "SENT UNDELIVERED"
+    });
 }
 
 #[test]
 fn the_vendors_id_is_enough_even_before_we_know_it() {
     let world = world(WEBHOOK);
     let _agent = world.start();
-    let by_ref = |key: &str| post(&world, &json!({"MSGID": key, "CMSGID": key, "RESULT": 4414}));
+    let by_ref = |key: &str| {
+        post(
+            &world,
+            &json!({"MSGID": key, "CMSGID": key, "RESULT": 4414}),
+        )
+    };
     let first = send(&world, "first", SMS);
-    let key: String = world.ask("inbox", "SELECT vendor_ref FROM inbox").expect("an id");
+    let key: String = world
+        .ask("inbox", "SELECT vendor_ref FROM inbox")
+        .expect("an id");
     by_ref(&key);
     // The sandbox counts its ids up.
-    let number: u64 = key.trim_start_matches("sandbox-").parse().expect("a number");
+    let number: u64 = key
+        .trim_start_matches("sandbox-")
+        .parse()
+        .expect("a number");
     by_ref(&format!("sandbox-{}", number + 1));
     let second = send(&world, "second", SMS);
-    assert_eq!([first, second].map(|id| result(&world, &id)), ["SENT UNDELIVERED final"; 2]);
+    assert_eq!(
+        [first, second].map(|id| result(&world, &id)),
+        ["SENT UNDELIVERED final"; 2]
+    );
 }
 
 #[test]
@@ -73,8 +88,14 @@ fn any_report_stops_a_retry_and_proves_nothing_about_one_that_was_made() {
     let world = world(WEBHOOK);
     world.faults(&["reset,once"]);
     let _agent = world.start();
-    let requeue =
-        |id: &str| assert_eq!(world.command(&["settle", id, "--not-sent", "--note", "asked"]).code, 0);
+    let requeue = |id: &str| {
+        assert_eq!(
+            world
+                .command(&["settle", id, "--not-sent", "--note", "asked"])
+                .code,
+            0
+        )
+    };
     let [retried, waiting] = ["retried", "waiting"].map(|key| insert(&world, key, SMS));
     wait("both are unknown", || world.count("ERROR") == 2);
     requeue(&retried);
@@ -92,24 +113,39 @@ fn any_report_stops_a_retry_and_proves_nothing_about_one_that_was_made() {
 fn a_missed_webhook_is_requested_again() {
     let proxy = TcpListener::bind("127.0.0.1:0").expect("a port");
     proxy.set_nonblocking(true).expect("set");
-    let webhook = Some(format!("http://{}/", proxy.local_addr().expect("an address")));
+    let webhook = Some(format!(
+        "http://{}/",
+        proxy.local_addr().expect("an address")
+    ));
     let mut world = world(WEBHOOK);
-    world.vendor = Sandbox::start(Options { webhook, report_delay: Duration::ZERO, ..Options::default() })
-        .expect("starts");
+    world.vendor = Sandbox::start(Options {
+        webhook,
+        report_delay: Duration::ZERO,
+        ..Options::default()
+    })
+    .expect("starts");
     world.configure(&settings(WEBHOOK));
     let receive = || -> Option<serde_json::Value> {
         let mut connection = Connection::new(proxy.accept().ok()?.0, SOON, SOON);
         let head = connection.head().ok()?;
         let report = serde_json::from_slice(connection.body(&head).ok()?).ok();
-        connection.answer(&Answer::text(200, "ok"), false).ok().and(report)
+        connection
+            .answer(&Answer::text(200, "ok"), false)
+            .ok()
+            .and(report)
     };
     let _agent = world.start();
     let id = send(&world, "order", SMS);
     wait("the proxy loses the report", || receive().is_some());
     world.skip(Duration::from_secs(301));
-    wait("it is posted again", || receive().inspect(|report| post(&world, report)).is_some());
+    wait("it is posted again", || {
+        receive().inspect(|report| post(&world, report)).is_some()
+    });
     assert_eq!(result(&world, &id), "SENT DELIVERED");
-    assert_eq!(world.ask("inbox", "SELECT count(*) FROM awaited_report"), Some(0));
+    assert_eq!(
+        world.ask("inbox", "SELECT count(*) FROM awaited_report"),
+        Some(0)
+    );
 }
 
 #[test]

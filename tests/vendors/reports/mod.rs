@@ -1,4 +1,5 @@
-//! What vendors say after a request, on the real program: reports, account trouble, lookups and opt-outs.
+//! What vendors say after a request, on the real program: reports, account trouble, lookups and
+//! opt-outs.
 
 mod account;
 mod failover;
@@ -17,7 +18,8 @@ use crate::support::{World, wait};
 
 const SECRET: &str = "a-secret-that-is-long";
 const WEBHOOK: &str = "{ webhook_secret = 'file:password' }";
-const SOLAPI: &str = "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'
+const SOLAPI: &str =
+    "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'
                       api_secret = 'file:password'\nfrom = '0212345678'";
 const SMS: &str = r#"{"text":"hello"}"#;
 
@@ -43,7 +45,13 @@ fn edit(world: &World, old: &str, new: &str) {
 }
 
 fn insert(world: &World, key: &str, payload: &str) -> String {
-    world.insert_with(key, &[("destination", "'biz'"), ("payload", &format!("'{payload}'"))])
+    world.insert_with(
+        key,
+        &[
+            ("destination", "'biz'"),
+            ("payload", &format!("'{payload}'")),
+        ],
+    )
 }
 
 fn send(world: &World, key: &str, payload: &str) -> String {
@@ -55,13 +63,20 @@ fn send(world: &World, key: &str, payload: &str) -> String {
 /// Returns once the report is on disk.
 fn post(world: &World, report: &Value) {
     let socket = UnixStream::connect(world.path("socket")).expect("the agent listens");
-    let answer =
-        onceward_wire::post(socket, &format!("/v1/reports/biz/{SECRET}"), &[], report.to_string().as_bytes());
+    let answer = onceward_wire::post(
+        socket,
+        &format!("/v1/reports/biz/{SECRET}"),
+        &[],
+        report.to_string().as_bytes(),
+    );
     assert_eq!(answer.expect("an answer").0, 200);
 }
 
 fn report(world: &World, id: &str, code: u16) {
-    post(world, &json!({"MSGID": id, "REFKEY": id, "MEDIA": "SMS", "RESULT": code}));
+    post(
+        world,
+        &json!({"MSGID": id, "REFKEY": id, "MEDIA": "SMS", "RESULT": code}),
+    );
 }
 
 /// Status and delivery, followed by `final` if a report proves the failure on every channel.
@@ -74,5 +89,10 @@ fn result(world: &World, id: &str) -> String {
 }
 
 fn state(world: &World, name: &str) -> String {
-    world.ask("inbox", &format!("SELECT state FROM destination WHERE name = '{name}'")).unwrap_or_default()
+    world
+        .ask(
+            "inbox",
+            &format!("SELECT state FROM destination WHERE name = '{name}'"),
+        )
+        .unwrap_or_default()
 }

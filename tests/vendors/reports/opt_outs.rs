@@ -22,10 +22,27 @@ fn a_reported_opt_out_survives_a_crash_and_stays_removed() {
     wait("only the hash remains", || {
         world.ask("inbox", "SELECT pending IS NULL FROM vendor_opt_out") == Some(true)
     });
-    let row = world.ask::<String>("outbox", "SELECT concat_ws(' ', recipient, class, note) FROM suppress");
-    assert_eq!(row.as_deref(), Some("01000000001 ADVERTISING reported by biz"));
+    let row = world.ask::<String>(
+        "outbox",
+        "SELECT concat_ws(' ', recipient, class, note) FROM suppress",
+    );
+    assert_eq!(
+        row.as_deref(),
+        Some("01000000001 ADVERTISING reported by biz")
+    );
 
-    assert_eq!(world.command(&["suppress", "remove", "01000000001", "--class", "ADVERTISING"]).code, 0);
+    assert_eq!(
+        world
+            .command(&[
+                "suppress",
+                "remove",
+                "01000000001",
+                "--class",
+                "ADVERTISING"
+            ])
+            .code,
+        0
+    );
     report(&world, &id, 6627);
     world.ends(&advertise("allowed"), "SENT", 1);
 }
@@ -38,7 +55,18 @@ fn reading_a_list_again_does_not_undo_a_removal() {
     let agent = world.start();
     wait("it is imported", || listed().is_some());
     agent.stop();
-    assert_eq!(world.command(&["suppress", "remove", "01020000001", "--class", "ADVERTISING"]).code, 0);
+    assert_eq!(
+        world
+            .command(&[
+                "suppress",
+                "remove",
+                "01020000001",
+                "--class",
+                "ADVERTISING"
+            ])
+            .code,
+        0
+    );
     world.vendor.set_opt_outs(&["01020000001", "01020000002"]);
     let _agent = world.start();
     wait("the list is read again", || listed().is_some());
@@ -52,10 +80,22 @@ fn an_opt_out_after_erasure_keeps_no_number_and_lasts_until_it_is_removed() {
         world.set_time_of_day(12);
         let agent = world.start();
         let id = send(&world, "first", SMS);
-        assert_eq!(world.command(&["erase", "--to", "01000000001", "--yes"]).code, 0);
+        assert_eq!(
+            world
+                .command(&["erase", "--to", "01000000001", "--yes"])
+                .code,
+            0
+        );
         report(&world, &id, 6626);
-        wait("it is copied", || world.ask("inbox", "SELECT is_copied FROM vendor_opt_out") == Some(true));
-        assert!(world.command(&["suppress", "list", "01000000001"]).text().contains("has opted out"));
+        wait("it is copied", || {
+            world.ask("inbox", "SELECT is_copied FROM vendor_opt_out") == Some(true)
+        });
+        assert!(
+            world
+                .command(&["suppress", "list", "01000000001"])
+                .text()
+                .contains("has opted out")
+        );
         assert_eq!(
             world.ask(
                 "inbox",
@@ -65,7 +105,15 @@ fn an_opt_out_after_erasure_keeps_no_number_and_lasts_until_it_is_removed() {
         );
         if is_removed {
             assert_eq!(
-                world.command(&["suppress", "remove", "01000000001", "--class", "ADVERTISING"]).code,
+                world
+                    .command(&[
+                        "suppress",
+                        "remove",
+                        "01000000001",
+                        "--class",
+                        "ADVERTISING"
+                    ])
+                    .code,
                 0
             );
             report(&world, &id, 6627);
@@ -77,9 +125,19 @@ fn an_opt_out_after_erasure_keeps_no_number_and_lasts_until_it_is_removed() {
         world.skip(std::time::Duration::from_secs(31 * 86_400));
         let _agent = world.start();
         wait("retention has run", || world.command(&["purge"]).code == 0);
-        assert_eq!(world.ask("inbox", "SELECT count(*) FROM wiped_recipient"), Some(0));
-        let advertise =
-            |to| world.insert_with(to, &[("class", "'ADVERTISING'"), ("recipient", &format!("'{to}'"))]);
+        assert_eq!(
+            world.ask("inbox", "SELECT count(*) FROM wiped_recipient"),
+            Some(0)
+        );
+        let advertise = |to| {
+            world.insert_with(
+                to,
+                &[
+                    ("class", "'ADVERTISING'"),
+                    ("recipient", &format!("'{to}'")),
+                ],
+            )
+        };
         world.ends(&advertise("01000000002"), "SENT", 1);
         world.ends(&advertise("+82 10-0000-0001"), status, requests);
     }

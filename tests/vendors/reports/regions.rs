@@ -7,7 +7,14 @@ const ABROAD: &str = "+12025550123";
 
 fn insert_abroad(world: &World, key: &str) -> String {
     let payload = r#"'{"text":"a","region":"US"}'"#;
-    world.insert_with(key, &[("destination", "'biz'"), ("recipient", "'2025550123'"), ("payload", payload)])
+    world.insert_with(
+        key,
+        &[
+            ("destination", "'biz'"),
+            ("recipient", "'2025550123'"),
+            ("payload", payload),
+        ],
+    )
 }
 
 #[test]
@@ -18,27 +25,49 @@ fn opt_outs_searches_and_erasure_use_the_region_of_the_payload() {
         let _agent = world.start();
         let id = insert_abroad(&world, "first");
         world.ends(&id, "SENT", 1);
-        assert!(world.command(&["queue", "--to", ABROAD, "--json"]).out.contains(&id));
+        assert!(
+            world
+                .command(&["queue", "--to", ABROAD, "--json"])
+                .out
+                .contains(&id)
+        );
         if is_erased {
             world.command(&["erase", "--to", ABROAD, "--yes"]);
-            assert_eq!(world.ask("inbox", "SELECT recipient = '' FROM inbox"), Some(true));
+            assert_eq!(
+                world.ask("inbox", "SELECT recipient = '' FROM inbox"),
+                Some(true)
+            );
         }
         report(&world, &id, 6626);
-        let next =
-            world.insert_with("next", &[("class", "'ADVERTISING'"), ("recipient", &format!("'{ABROAD}'"))]);
+        let next = world.insert_with(
+            "next",
+            &[
+                ("class", "'ADVERTISING'"),
+                ("recipient", &format!("'{ABROAD}'")),
+            ],
+        );
         world.ends(&next, "SKIPPED", 0);
-        wait("it is listed", || world.ask("outbox", "SELECT count(*) FROM suppress") == Some(1));
+        wait("it is listed", || {
+            world.ask("outbox", "SELECT count(*) FROM suppress") == Some(1)
+        });
     }
 }
 
 #[test]
 fn naming_the_origin_does_not_evade_same_text() {
-    let world = World::with(&format!("{}\n[limits]\nsame_text = '10m'", settings("'off'")));
+    let world = World::with(&format!(
+        "{}\n[limits]\nsame_text = '10m'",
+        settings("'off'")
+    ));
     let _agent = world.start();
     let native = r#"{"type":"sms","content":{"sms":{"message":"a"}}}"#;
     for (payload, origin) in [(SMS, r#"{"region":"KR","#), (native, r#"{"country":"82","#)] {
         send(&world, payload, payload);
-        world.ends(&insert(&world, origin, &payload.replacen('{', origin, 1)), "HELD", 0);
+        world.ends(
+            &insert(&world, origin, &payload.replacen('{', origin, 1)),
+            "HELD",
+            0,
+        );
     }
 }
 
@@ -47,7 +76,8 @@ fn a_test_system_checks_the_number_that_is_dialled() {
     for (allowed, status, requests) in [(ABROAD, "SENT", 1), ("2025550123", "SKIPPED", 0)] {
         let world = world(WEBHOOK);
         let text = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
-        let staging = format!("[agent]\nenvironment = 'staging'\nallowed_recipients = ['{allowed}']");
+        let staging =
+            format!("[agent]\nenvironment = 'staging'\nallowed_recipients = ['{allowed}']");
         world.write("onceward.toml", &text.replace("[agent]", &staging));
         let _agent = world.start();
         world.ends(&insert_abroad(&world, "a"), status, requests);
@@ -56,7 +86,11 @@ fn a_test_system_checks_the_number_that_is_dialled() {
 
 #[test]
 fn a_number_keeps_its_country_after_a_change_of_region() {
-    let world = World::with(&format!("{}\n{}", settings(WEBHOOK), "[[template]]\nname = 'old'\ntext = 'a'"));
+    let world = World::with(&format!(
+        "{}\n{}",
+        settings(WEBHOOK),
+        "[[template]]\nname = 'old'\ntext = 'a'"
+    ));
     std::fs::write(world.path("password"), super::SECRET).expect("written");
     edit(&world, "[agent]", "[agent]\nregion = 'US'");
     // Both the US and Germany have this number. Only Germany has the other.
@@ -64,7 +98,11 @@ fn a_number_keeps_its_country_after_a_change_of_region() {
     let insert_for = |key, to, payload: &str| {
         world.insert_with(
             key,
-            &[("destination", "'biz'"), ("recipient", to), ("payload", &format!("'{payload}'"))],
+            &[
+                ("destination", "'biz'"),
+                ("recipient", to),
+                ("payload", &format!("'{payload}'")),
+            ],
         )
     };
     let agent = world.start();
@@ -82,9 +120,11 @@ fn a_number_keeps_its_country_after_a_change_of_region() {
     edit(&world, "'US'", "'DE'");
     edit(&world, "'old'", "'new'");
     let _agent = world.start();
-    for command in
-        [&["release", "held", "unrendered", "invalid"][..], &["resend", "undelivered"], &["resume"]]
-    {
+    for command in [
+        &["release", "held", "unrendered", "invalid"][..],
+        &["resend", "undelivered"],
+        &["resume"],
+    ] {
         world.exits(0, command);
     }
     wait("all are sent", || world.count("SENT") == 5);

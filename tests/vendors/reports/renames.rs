@@ -15,9 +15,18 @@ fn run(world: &World, arguments: &[&str]) -> String {
 }
 
 fn to_customer(world: &World, key: &str, destination: &str) -> String {
-    let columns = [("destination", destination), ("recipient", CUSTOMER), ("payload", SMS)];
+    let columns = [
+        ("destination", destination),
+        ("recipient", CUSTOMER),
+        ("payload", SMS),
+    ];
     let quoted = columns.map(|(name, value)| (name, format!("'{value}'")));
-    world.insert_with(key, &quoted.each_ref().map(|(name, value)| (*name, value.as_str())))
+    world.insert_with(
+        key,
+        &quoted
+            .each_ref()
+            .map(|(name, value)| (*name, value.as_str())),
+    )
 }
 
 fn column(world: &World, sql: &str) -> String {
@@ -26,15 +35,23 @@ fn column(world: &World, sql: &str) -> String {
 
 #[test]
 fn opt_outs_pauses_and_waiting_messages_follow_the_new_name() {
-    let world =
-        World::with(&format!("{}\n{}", settings("'off'"), settings("'off'").replace("'biz'", "'twin'")));
+    let world = World::with(&format!(
+        "{}\n{}",
+        settings("'off'"),
+        settings("'off'").replace("'biz'", "'twin'")
+    ));
     run(&world, &["suppress", "add", CUSTOMER, "--dest", "biz"]);
     let waiting = insert(&world, "waiting", SMS);
     run(&world, &["pause", "biz"]);
     // As release 0.2.0 leaves the file.
     column(&world, "DELETE FROM meta WHERE key = 'destination names'");
     edit(&world, "'biz'", "'shop'");
-    assert!(!world.command(&["check"]).text().contains("not in the settings"));
+    assert!(
+        !world
+            .command(&["check"])
+            .text()
+            .contains("not in the settings")
+    );
 
     let _agent = world.start();
     world.ends(&to_customer(&world, "new name", "shop"), "SKIPPED", 0);
@@ -72,20 +89,35 @@ fn swapped_names_take_their_messages_along_unless_the_route_switches_vendors() {
     world.insert_with("routed", &[("payload", &format!("'{SMS}'"))]);
     run(&world, &["pause", "biz"]);
     for (old, new) in [("biz", "swap"), ("sol", "biz"), ("swap", "sol")] {
-        edit(&world, &format!("name = '{old}'"), &format!("name = '{new}'"));
+        edit(
+            &world,
+            &format!("name = '{old}'"),
+            &format!("name = '{new}'"),
+        );
     }
     let skipped = to_customer(&world, "skipped", "sol");
     let _agent = world.start();
     world.ends(&skipped, "SKIPPED", 0);
-    assert_eq!(column(&world, "SELECT destination FROM inbox WHERE status = 'PENDING'"), "sol\nsol");
-    assert_eq!(column(&world, "SELECT name FROM destination WHERE paused_at_ms"), "sol");
+    assert_eq!(
+        column(
+            &world,
+            "SELECT destination FROM inbox WHERE status = 'PENDING'"
+        ),
+        "sol\nsol"
+    );
+    assert_eq!(
+        column(&world, "SELECT name FROM destination WHERE paused_at_ms"),
+        "sol"
+    );
 }
 
 #[test]
 fn a_batch_keeps_its_destination() {
     let world = World::with(&settings("'off'"));
     let file = world.path("list.csv").display().to_string();
-    let upload = ["send", &file, "--batch", "visit", "--text", "hello", "--yes"];
+    let upload = [
+        "send", &file, "--batch", "visit", "--text", "hello", "--yes",
+    ];
     world.write("list.csv", "mobile\n01020000001\n");
     run(&world, &[&upload[..], &["--dest", "biz"]].concat());
     edit(&world, "'biz'", "'shop'");
@@ -104,9 +136,17 @@ fn a_report_to_the_old_address_counts_once() {
     agent.stop();
     edit(&world, "'biz'", "'shop'");
     let _agent = world.start();
-    [&early, &late].iter().for_each(|id| report(&world, id, 4100));
+    [&early, &late]
+        .iter()
+        .for_each(|id| report(&world, id, 4100));
     assert_eq!(result(&world, &late), "SENT DELIVERED");
-    assert_eq!(column(&world, "SELECT destination, count(*) FROM report GROUP BY 1"), "shop|2");
+    assert_eq!(
+        column(
+            &world,
+            "SELECT destination, count(*) FROM report GROUP BY 1"
+        ),
+        "shop|2"
+    );
 }
 
 #[test]
@@ -141,8 +181,17 @@ fn a_backup_from_before_the_rename_can_be_restored_repeatedly() {
         run(&world, &["restore", &backups[backup]]);
         run(&world, &["adopt"]);
         world.start().stop();
-        assert_eq!(column(&world, "SELECT destination, count(*) FROM report GROUP BY 1"), "shop|1");
-        assert_eq!(column(&world, "SELECT name FROM destination WHERE paused_at_ms"), "shop");
+        assert_eq!(
+            column(
+                &world,
+                "SELECT destination, count(*) FROM report GROUP BY 1"
+            ),
+            "shop|1"
+        );
+        assert_eq!(
+            column(&world, "SELECT name FROM destination WHERE paused_at_ms"),
+            "shop"
+        );
         assert_eq!(result(&world, &id), "SENT DELIVERED");
         run(&world, &["check", "--ledger"]);
     }

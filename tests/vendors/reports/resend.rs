@@ -7,7 +7,10 @@ const UNDELIVERED: u16 = 4410;
 const DELIVERED: u16 = 4100;
 
 fn copy_of(world: &World, key: &str) -> Option<String> {
-    world.ask("inbox", &format!("SELECT message_id FROM inbox WHERE dedup_key = '{key}#resend'"))
+    world.ask(
+        "inbox",
+        &format!("SELECT message_id FROM inbox WHERE dedup_key = '{key}#resend'"),
+    )
 }
 
 #[track_caller]
@@ -32,17 +35,33 @@ fn only_proven_failures_are_copied_and_only_once() {
     succeeds(&world, &["settle", "by hand", "--failed"]);
     let retried = failing("retried", "reset", "ERROR");
     world.faults(&["code=2000"]);
-    succeeds(&world, &["settle", "retried", "--not-sent", "--note", "a guess"]);
-    wait("the retry is refused", || world.status(&retried) == "FAILED");
+    succeeds(
+        &world,
+        &["settle", "retried", "--not-sent", "--note", "a guess"],
+    );
+    wait("the retry is refused", || {
+        world.status(&retried) == "FAILED"
+    });
     world.faults(&[]);
     send(&world, "no report", SMS);
     report(&world, &send(&world, "undelivered", SMS), UNDELIVERED);
     report(&world, &send(&world, "uncertain", SMS), 7305);
-    let open =
-        send(&world, "open fallback", r#"{"text":"hello","alimtalk":{"template":"t","text":"hello"}}"#);
-    super::post(&world, &serde_json::json!({"MSGID": open, "REFKEY": open, "MEDIA": "AT", "RESULT": 7308}));
+    let open = send(
+        &world,
+        "open fallback",
+        r#"{"text":"hello","alimtalk":{"template":"t","text":"hello"}}"#,
+    );
+    super::post(
+        &world,
+        &serde_json::json!({"MSGID": open, "REFKEY": open, "MEDIA": "AT", "RESULT": 7308}),
+    );
 
-    assert!(world.command(&["resend", "--all", "--dry-run"]).out.starts_with("2 messages"));
+    assert!(
+        world
+            .command(&["resend", "--all", "--dry-run"])
+            .out
+            .starts_with("2 messages")
+    );
     assert_eq!(world.command(&["resend", "--all"]).code, 64);
     assert_eq!(copy_of(&world, "refused"), None);
     for _ in 0..2 {
@@ -56,10 +75,22 @@ fn only_proven_failures_are_copied_and_only_once() {
             assert!(succeeds(&world, &["show", key]).contains(&copy));
         }
     }
-    for key in ["by hand", "retried", "no report", "uncertain", "open fallback"] {
+    for key in [
+        "by hand",
+        "retried",
+        "no report",
+        "uncertain",
+        "open fallback",
+    ] {
         assert_eq!(world.command(&["resend", key]).code, 1, "{key}");
     }
-    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE dedup_key GLOB '*#resend'"), Some(2));
+    assert_eq!(
+        world.ask(
+            "inbox",
+            "SELECT count(*) FROM inbox WHERE dedup_key GLOB '*#resend'"
+        ),
+        Some(2)
+    );
     succeeds(&world, &["check", "--ledger"]);
 }
 
@@ -76,7 +107,11 @@ fn a_late_delivery_stops_a_copy_that_waits_or_needs_a_retry() {
     let copy = copy_of(&world, "retries").expect("a copy");
     world.ends(&copy, "ERROR", 1);
     report(&world, &retries, DELIVERED);
-    assert!(world.exits(1, &["settle", &copy, "--not-sent", "--note", "asked"]).contains("delivered"));
+    assert!(
+        world
+            .exits(1, &["settle", &copy, "--not-sent", "--note", "asked"])
+            .contains("delivered")
+    );
     world.ends(&copy, "ERROR", 1);
 
     succeeds(&world, &["pause"]);
@@ -119,15 +154,22 @@ fn a_schema_repair_traces_a_second_copy_to_its_row() {
     wait("it is ingested", || world.told(&lookalike) == "PUBLISHED");
     agent.stop();
 
-    let drift = "CREATE TABLE copy AS SELECT * FROM outbox WHERE dedup_key = 'a'; DROP TABLE outbox;
+    let drift =
+        "CREATE TABLE copy AS SELECT * FROM outbox WHERE dedup_key = 'a'; DROP TABLE outbox;
                  CREATE TABLE outbox AS SELECT * FROM copy; DROP TABLE copy";
-    world.open("outbox").execute_batch(drift).expect("recreated");
+    world
+        .open("outbox")
+        .execute_batch(drift)
+        .expect("recreated");
     succeeds(&world, &["migrate"]);
     succeeds(&world, &["resume"]);
     world.faults(&[]);
     let _agent = world.start();
     let ids = [copy_of(&world, "a#resend").expect("a copy"), lookalike];
-    wait("nothing is queued", || ids.iter().all(|id| ["SENT", "HELD"].contains(&world.status(id).as_str())));
+    wait("nothing is queued", || {
+        ids.iter()
+            .all(|id| ["SENT", "HELD"].contains(&world.status(id).as_str()))
+    });
     assert_eq!(ids.map(|id| world.status(&id)), ["SENT", "HELD"]);
 }
 
@@ -152,7 +194,11 @@ fn a_failure_is_explained_and_a_dry_run_predicts_the_refusal_during_an_outage() 
     world.configure(&super::settings("{ poll = '30s' }").replace("VENDOR", &address));
     for arguments in [&["resend", "a", "--dry-run"][..], &["resend", "a"]] {
         let done = world.command(arguments);
-        assert!(done.code == 1 && done.error.contains("cannot be fetched"), "{}", done.text());
+        assert!(
+            done.code == 1 && done.error.contains("cannot be fetched"),
+            "{}",
+            done.text()
+        );
     }
 }
 
@@ -162,13 +208,20 @@ fn a_cancelled_batch_is_not_resent() {
     let _agent = world.start();
     world.write("list.csv", "mobile\n01020000001\n01020000002\n");
     let file = world.path("list.csv").display().to_string();
-    succeeds(&world, &["send", &file, "--batch", "visit", "--text", "hello", "--dest", "biz", "--yes"]);
+    succeeds(
+        &world,
+        &[
+            "send", &file, "--batch", "visit", "--text", "hello", "--dest", "biz", "--yes",
+        ],
+    );
     wait("both are sent", || world.count("SENT") == 2);
     let ids = world.rows("inbox", "SELECT message_id FROM inbox");
     let (early, late) = ids.split_once('\n').expect("two rows");
     report(&world, early, UNDELIVERED);
     succeeds(&world, &["cancel", "--batch", "visit", "--dry-run"]);
-    assert!(succeeds(&world, &["resend", "--batch", "visit", "--dry-run"]).starts_with("1 message"));
+    assert!(
+        succeeds(&world, &["resend", "--batch", "visit", "--dry-run"]).starts_with("1 message")
+    );
 
     assert!(succeeds(&world, &["cancel", "--batch", "visit"]).contains("no longer be resent"));
     report(&world, late, UNDELIVERED);
@@ -200,7 +253,10 @@ fn copies_keep_their_order_and_do_not_wait_for_a_later_message() {
     wait("it is queued", || world.status(&later) == "PENDING");
     succeeds(&world, &["pause"]);
     succeeds(&world, &["resend", "--since", "1h"]);
-    assert_eq!(world.rows("inbox", "SELECT dedup_key FROM inbox WHERE behind & 1"), "b#resend");
+    assert_eq!(
+        world.rows("inbox", "SELECT dedup_key FROM inbox WHERE behind & 1"),
+        "b#resend"
+    );
     succeeds(&world, &["resume"]);
     for key in ["a", "b"] {
         world.ends(&copy_of(&world, key).expect("a copy"), "SENT", 1);

@@ -48,13 +48,23 @@ impl Brokers {
         Self::start_with(count, "", "")
     }
 
-    /// `listeners` begins with a comma, and follows the plain one. `properties` override the others.
+    /// `listeners` begins with a comma, and follows the plain one. `properties` override the
+    /// others.
     pub fn start_with(count: usize, listeners: &str, properties: &str) -> Self {
-        let nodes = Vec::from_iter((0..count).map(|_| Node { port: ports::reserve().port(), process: None }));
-        let mut brokers = Self { nodes, folder: tempfile::tempdir().expect("a folder") };
+        let nodes = Vec::from_iter((0..count).map(|_| Node {
+            port: ports::reserve().port(),
+            process: None,
+        }));
+        let mut brokers = Self {
+            nodes,
+            folder: tempfile::tempdir().expect("a folder"),
+        };
 
         let controllers = Vec::from_iter((0..count).map(|_| ports::reserve()));
-        let voters = controllers.iter().enumerate().map(|(node, address)| format!("{node}@{address}"));
+        let voters = controllers
+            .iter()
+            .enumerate()
+            .map(|(node, address)| format!("{node}@{address}"));
         let voters = Vec::from_iter(voters).join(",");
         let in_sync = count.min(2);
 
@@ -81,7 +91,11 @@ impl Brokers {
             );
             let file = brokers.path(node, "properties");
             std::fs::write(&file, text).expect("written");
-            succeed(java("kafka.tools.StorageTool").args(["format", "-t", CLUSTER_ID, "-c"]).arg(file));
+            succeed(
+                java("kafka.tools.StorageTool")
+                    .args(["format", "-t", CLUSTER_ID, "-c"])
+                    .arg(file),
+            );
         }
 
         (0..count).for_each(|node| brokers.spawn(node));
@@ -90,7 +104,12 @@ impl Brokers {
     }
 
     pub fn addresses(&self) -> String {
-        Vec::from_iter(self.nodes.iter().map(|node| format!("127.0.0.1:{}", node.port))).join(",")
+        Vec::from_iter(
+            self.nodes
+                .iter()
+                .map(|node| format!("127.0.0.1:{}", node.port)),
+        )
+        .join(",")
     }
 
     pub fn count(&self) -> usize {
@@ -113,9 +132,16 @@ impl Brokers {
     }
 
     fn spawn(&mut self, node: usize) {
-        let log = File::options().create(true).append(true).open(self.path(node, "log")).expect("a log");
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(self.path(node, "log"))
+            .expect("a log");
         let mut broker = java("kafka.Kafka");
-        broker.arg(self.path(node, "properties")).stdout(log.try_clone().expect("a copy")).stderr(log);
+        broker
+            .arg(self.path(node, "properties"))
+            .stdout(log.try_clone().expect("a copy"))
+            .stderr(log);
         self.nodes[node].process = Some(broker.spawn().expect("it runs"));
     }
 
@@ -123,7 +149,14 @@ impl Brokers {
     fn wait_for(&mut self, node: usize) {
         let Node { port, process } = &mut self.nodes[node];
         wait("the broker listens", || {
-            assert_eq!(process.as_mut().expect("started").try_wait().expect("a child"), None);
+            assert_eq!(
+                process
+                    .as_mut()
+                    .expect("started")
+                    .try_wait()
+                    .expect("a child"),
+                None
+            );
             TcpStream::connect(("127.0.0.1", *port)).is_ok()
         });
     }
@@ -134,7 +167,10 @@ impl Drop for Brokers {
         for node in 0..self.count() {
             self.kill(node);
             let log = std::fs::read_to_string(self.path(node, "log")).unwrap_or_default();
-            log.lines().rev().take(15).for_each(|line| println!("broker {node}: {line}"));
+            log.lines()
+                .rev()
+                .take(15)
+                .for_each(|line| println!("broker {node}: {line}"));
         }
     }
 }

@@ -62,7 +62,13 @@ impl Cluster {
             std::process::id(),
             STARTED.fetch_add(1, Ordering::Relaxed)
         );
-        let cluster = Self { client: consumer(&brokers, &topic), brokers, topic, mock, apache };
+        let cluster = Self {
+            client: consumer(&brokers, &topic),
+            brokers,
+            topic,
+            mock,
+            apache,
+        };
         for suffix in ["", ".parked", ".results"] {
             cluster.create_topic(&format!("{}{suffix}", cluster.topic));
         }
@@ -74,13 +80,22 @@ impl Cluster {
             return mock.create_topic(name, PARTITIONS, 3).expect("created");
         }
         let replicas = self.apache.as_ref().map_or(1, Brokers::count);
-        let topics = [NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(replicas as i32))];
+        let topics = [NewTopic::new(
+            name,
+            PARTITIONS,
+            TopicReplication::Fixed(replicas as i32),
+        )];
 
-        // Some brokers create topics only on first use, and a new cluster may not have all its brokers yet.
+        // Some brokers create topics only on first use, and a new cluster may not have all its
+        // brokers yet.
         wait("the topic exists", || {
             let outcome = block_on(self.admin().create_topics(&topics, &AdminOptions::new()));
             println!("creating {name}: {outcome:?}");
-            self.leaders(name).iter().filter(|leader| **leader >= 0).count() == PARTITIONS as usize
+            self.leaders(name)
+                .iter()
+                .filter(|leader| **leader >= 0)
+                .count()
+                == PARTITIONS as usize
         });
     }
 
@@ -92,8 +107,15 @@ impl Cluster {
 
     /// The leader of each partition, or -1.
     pub fn leaders(&self, name: &str) -> Vec<i32> {
-        let metadata = self.client.fetch_metadata(Some(name), SOON).expect("metadata");
-        metadata.topics()[0].partitions().iter().map(|partition| partition.leader()).collect()
+        let metadata = self
+            .client
+            .fetch_metadata(Some(name), SOON)
+            .expect("metadata");
+        metadata.topics()[0]
+            .partitions()
+            .iter()
+            .map(|partition| partition.leader())
+            .collect()
     }
 
     /// Waits until every broker has every partition again.
@@ -101,13 +123,19 @@ impl Cluster {
         wait("all replicas are in sync", || {
             std::thread::sleep(Duration::from_millis(200));
             let metadata = self.client.fetch_metadata(None, SOON).expect("metadata");
-            let mut partitions = metadata.topics().iter().flat_map(|topic| topic.partitions());
+            let mut partitions = metadata
+                .topics()
+                .iter()
+                .flat_map(|topic| topic.partitions());
             partitions.all(|partition| partition.isr().len() == partition.replicas().len())
         });
     }
 
     fn admin(&self) -> AdminClient<DefaultClientContext> {
-        ClientConfig::new().set("bootstrap.servers", &self.brokers).create().expect("a client")
+        ClientConfig::new()
+            .set("bootstrap.servers", &self.brokers)
+            .create()
+            .expect("a client")
     }
 
     /// Produces one record for each line.
@@ -115,22 +143,41 @@ impl Cluster {
         self.produce_with(partition, lines, &[] as &[&str]);
     }
 
-    pub fn produce_with(&self, partition: i32, lines: impl AsRef<[u8]>, options: &[impl AsRef<OsStr>]) {
+    pub fn produce_with(
+        &self,
+        partition: i32,
+        lines: impl AsRef<[u8]>,
+        options: &[impl AsRef<OsStr>],
+    ) {
         let mut kcat = Command::new(programs::find("kcat"))
-            .args(["-P", "-b", &self.brokers, "-t", &self.topic, "-p", &partition.to_string()])
+            .args([
+                "-P",
+                "-b",
+                &self.brokers,
+                "-t",
+                &self.topic,
+                "-p",
+                &partition.to_string(),
+            ])
             .args(options)
             .stdin(Stdio::piped())
             .spawn()
             .expect("kcat runs");
-        kcat.stdin.take().expect("a pipe").write_all(&[lines.as_ref(), b"\n"].concat()).expect("written");
+        kcat.stdin
+            .take()
+            .expect("a pipe")
+            .write_all(&[lines.as_ref(), b"\n"].concat())
+            .expect("written");
         assert!(kcat.wait().expect("kcat exits").success());
     }
 
-    /// Appends a batch of one record to partition 0. No client library writes such a batch, and only the mock accepts it.
+    /// Appends a batch of one record to partition 0. No client library writes such a batch, and
+    /// only the mock accepts it.
     pub fn produce_with_wrong_checksum(&self) {
         let sized = |bytes: &[u8]| [&(bytes.len() as i32).to_be_bytes(), bytes].concat();
         let (one, record) = (1_i32.to_be_bytes(), [12, 0, 0, 0, 1, 1, 0]);
-        // Leader epoch and format version 2; checksum, attributes, last offset and timestamps; no producer id, epoch or sequence.
+        // Leader epoch and format version 2; checksum, attributes, last offset and timestamps; no
+        // producer id, epoch or sequence.
         let body = [&[0, 0, 0, 0, 2][..], &[0; 26], &[0xff; 14], &one, &record].concat();
         let batch = [&[0; 8][..], &sized(&body)].concat();
         let request = [
@@ -170,8 +217,15 @@ impl Cluster {
     /// The sum of the group's offsets.
     pub fn committed(&self) -> i64 {
         // A coordinator that has just started may still be loading them.
-        let Ok(offsets) = self.client.committed_offsets(self.partitions(""), SOON) else { return -1 };
-        offsets.elements().iter().filter_map(|entry| entry.offset().to_raw()).filter(|raw| *raw > 0).sum()
+        let Ok(offsets) = self.client.committed_offsets(self.partitions(""), SOON) else {
+            return -1;
+        };
+        offsets
+            .elements()
+            .iter()
+            .filter_map(|entry| entry.offset().to_raw())
+            .filter(|raw| *raw > 0)
+            .sum()
     }
 
     #[track_caller]
@@ -190,7 +244,9 @@ impl Cluster {
             entry.set_offset(Offset::Offset(offset)).expect("set");
             entry.set_metadata(metadata);
         }
-        self.client.commit(&list, CommitMode::Sync).expect("committed");
+        self.client
+            .commit(&list, CommitMode::Sync)
+            .expect("committed");
     }
 
     fn partitions(&self, suffix: &str) -> TopicPartitionList {
@@ -203,7 +259,10 @@ impl Cluster {
 fn block_on<T>(request: impl Future<Output = T>) -> T {
     let mut request = std::pin::pin!(request);
     loop {
-        match request.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+        match request
+            .as_mut()
+            .poll(&mut Context::from_waker(Waker::noop()))
+        {
             Poll::Ready(outcome) => return outcome,
             Poll::Pending => std::thread::sleep(Duration::from_millis(50)),
         }
@@ -222,7 +281,14 @@ fn consumer(brokers: &str, group: &str) -> BaseConsumer {
 }
 
 pub fn header<'a>(record: &'a OwnedMessage, name: &str) -> Option<&'a str> {
-    str::from_utf8(record.headers()?.iter().find(|header| header.key == name)?.value?).ok()
+    str::from_utf8(
+        record
+            .headers()?
+            .iter()
+            .find(|header| header.key == name)?
+            .value?,
+    )
+    .ok()
 }
 
 pub fn json(record: &OwnedMessage) -> serde_json::Value {

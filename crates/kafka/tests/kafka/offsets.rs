@@ -15,7 +15,10 @@ fn binding(world: &World, partitions: i32) -> String {
 fn the_start_is_chosen_once_and_binds_the_group_to_one_outbox() {
     let (cluster, world, other_world) = (Cluster::start(), World::new(), World::new());
     let _agents = (world.start(), other_world.start());
-    let (program, other) = (Program::new(&cluster, &world, ""), Program::new(&cluster, &other_world, ""));
+    let (program, other) = (
+        Program::new(&cluster, &world, ""),
+        Program::new(&cluster, &other_world, ""),
+    );
     cluster.produce(0, message("old"));
     program.refuses("run", "no offsets");
     program.succeeds("init --from latest");
@@ -69,7 +72,8 @@ fn an_offset_beyond_the_end_stops_until_the_operator_chooses() {
     cluster.produce(0, message("a"));
     cluster.commit(&[0, 1, 2, 3], 50, &binding(&world, 4));
     program.refuses("run", "offset 50 of partition 0 is out of range");
-    // New records bring the offsets back into range, but continuing there would skip the first of them.
+    // New records bring the offsets back into range, but continuing there would skip the first of
+    // them.
     (0..4).for_each(|partition| cluster.produce(partition, vec![message("b"); 60].join("\n")));
     program.refuses("run", "truncated or re-created");
     program.refuses("adopt", "out of range");
@@ -84,7 +88,11 @@ fn another_record_at_a_consumed_offset_stops_until_the_operator_chooses() {
     let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
     cluster.produce(0, [message("a"), message("b")].join("\n"));
     cluster.commit(&[1, 2, 3], 0, &binding(&world, 4));
-    cluster.commit(&[0], 1, &binding(&world, 4).replace('}', r#", "last": {"offset": 0, "digest": 7}}"#));
+    cluster.commit(
+        &[0],
+        1,
+        &binding(&world, 4).replace('}', r#", "last": {"offset": 0, "digest": 7}}"#),
+    );
 
     program.refuses("adopt", "another record");
     program.refuses("run", "another record");
@@ -111,6 +119,10 @@ fn records_that_retention_deletes_under_a_running_consumer_stop_it() {
     running.signal(rustix::process::Signal::STOP);
     cluster.produce(0, vec!["x".repeat(10_000); 800].join("\n")); // the mock retains 5 MiB
     running.signal(rustix::process::Signal::CONT);
-    assert!(running.exits_with(78).contains("deleted before they were consumed"));
+    assert!(
+        running
+            .exits_with(78)
+            .contains("deleted before they were consumed")
+    );
     program.refuses("run", "deleted before they were consumed");
 }

@@ -54,7 +54,9 @@ fn rejected_writes_and_commits_are_retried() {
     cluster.wait_until_committed(3);
     sent_once(&world, &["a", "b"]);
     assert_eq!(cluster.read(".parked").len(), 1);
-    wait("both results are published", || cluster.read(".results").len() >= 2);
+    wait("both results are published", || {
+        cluster.read(".results").len() >= 2
+    });
 }
 
 #[test]

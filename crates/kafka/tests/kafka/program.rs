@@ -20,7 +20,8 @@ impl Program {
         Self { settings }
     }
 
-    /// Consumes, and publishes the results of the world's agent. `consume` has further settings of that section.
+    /// Consumes, and publishes the results of the world's agent. `consume` has further settings of
+    /// that section.
     pub fn new(cluster: &Cluster, world: &World, consume: &str) -> Self {
         let Cluster { brokers, topic, .. } = cluster;
         let session_ms = if cluster.mock.is_some() { 3_000 } else { 6_000 }; // Kafka's minimum
@@ -55,7 +56,10 @@ impl Program {
             .stdout(output())
             .stderr(output())
             .spawn();
-        Process { child: child.expect("it runs"), log }
+        Process {
+            child: child.expect("it runs"),
+            log,
+        }
     }
 
     #[track_caller]
@@ -103,7 +107,9 @@ impl Process {
 
     #[track_caller]
     pub fn log_when_ended(&mut self) -> String {
-        wait("the program exits", || self.child.try_wait().expect("a child").is_some());
+        wait("the program exits", || {
+            self.child.try_wait().expect("a child").is_some()
+        });
         self.log()
     }
 

@@ -16,17 +16,27 @@ const TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-
 fn invalid_records_are_parked_and_block_nothing() {
     let (cluster, world) = (Cluster::start(), World::new());
     let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
-    let with = |field: &str| message("bad").replacen('{', &format!("{{{field},"), 1).into_bytes();
+    let with = |field: &str| {
+        message("bad")
+            .replacen('{', &format!("{{{field},"), 1)
+            .into_bytes()
+    };
     let cases = [
         (Vec::new(), "tombstone"),
         (b"{\"kind\": \"\xff\"}".to_vec(), "UTF-8"),
         (br#"["a", "K", "01000000001", {}]"#.to_vec(), "JSON object"),
-        (br#"{"kind": "K", "recipient": "01000000001", "payload": {}}"#.to_vec(), "dedup_key"),
+        (
+            br#"{"kind": "K", "recipient": "01000000001", "payload": {}}"#.to_vec(),
+            "dedup_key",
+        ),
         (with(r#""recipient": "01000000002""#), "recipient"),
         (with(r#""destination": "nowhere""#), "destination"),
         (vec![b'x'; 300_000], "too long"),
     ];
-    let lines: Vec<_> = cases.iter().map(|(value, _)| [b"key|", &value[..]].concat()).collect();
+    let lines: Vec<_> = cases
+        .iter()
+        .map(|(value, _)| [b"key|", &value[..]].concat())
+        .collect();
     cluster.produce_with(0, lines.join(&b'\n'), &["-K|", "-Z", "-Htenant=7"]);
     cluster.produce(0, vec![b'y'; 500_000]);
     cluster.produce_with(0, message("odd-header"), &[OsStr::from_bytes(b"-H\xff=1")]);
@@ -48,7 +58,10 @@ fn invalid_records_are_parked_and_block_nothing() {
         let reason = header(record, "x-failure-reason").expect("a reason");
         assert!(reason.contains(cause), "{cause}: {reason}");
         assert_eq!(record.payload().unwrap_or_default(), value);
-        assert_eq!((record.key(), header(record, "tenant")), (Some(&b"key"[..]), Some("7")));
+        assert_eq!(
+            (record.key(), header(record, "tenant")),
+            (Some(&b"key"[..]), Some("7"))
+        );
     }
     assert!(!running.log().contains("0100000000"));
 }
@@ -57,10 +70,16 @@ fn invalid_records_are_parked_and_block_nothing() {
 fn results_carry_key_and_trace_context_and_continue_from_a_checked_cursor() {
     let (cluster, world) = (Cluster::start(), World::new());
     let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
-    cluster.produce_with(0, message("주문:1"), &[format!("-Htraceparent={TRACEPARENT}")]);
+    cluster.produce_with(
+        0,
+        message("주문:1"),
+        &[format!("-Htraceparent={TRACEPARENT}")],
+    );
     program.succeeds("init --from earliest");
     let running = program.spawn("run");
-    wait("the result is published", || !cluster.read(".results").is_empty());
+    wait("the result is published", || {
+        !cluster.read(".results").is_empty()
+    });
     running.stop();
     let result = cluster.read(".results").remove(0);
     assert_eq!(
@@ -74,11 +93,16 @@ fn results_carry_key_and_trace_context_and_continue_from_a_checked_cursor() {
 
     world.insert_with("long-trace", &[("traceparent", "hex(zeroblob(250000))")]);
     let running = program.spawn("run");
-    wait("the next result is published", || cluster.read(".results").len() >= 2);
+    wait("the next result is published", || {
+        cluster.read(".results").len() >= 2
+    });
     running.stop();
     assert_eq!(cluster.read(".results").len(), 2);
 
-    for (cursor, cause) in [("00000000-1-0000000000000000", "another server"), ("", "damaged")] {
+    for (cursor, cause) in [
+        ("00000000-1-0000000000000000", "another server"),
+        ("", "damaged"),
+    ] {
         world.write(&format!("kafka/{}.results.cursor", cluster.topic), cursor);
         program.refuses("run", cause);
     }

@@ -17,17 +17,32 @@ fn unsafe_and_ineffective_settings_are_refused() {
         ))
     };
     for (lines, cause) in [
-        ("enable.auto.commit = true", "enable.auto.commit cannot be set"),
-        ("'auto.offset.reset' = 'latest'", "auto.offset.reset cannot be set"),
+        (
+            "enable.auto.commit = true",
+            "enable.auto.commit cannot be set",
+        ),
+        (
+            "'auto.offset.reset' = 'latest'",
+            "auto.offset.reset cannot be set",
+        ),
         ("topic.request.required.acks = 0", "acks cannot be set"),
-        ("isolation.level = 'read_uncommitted'", "isolation.level cannot be set"),
+        (
+            "isolation.level = 'read_uncommitted'",
+            "isolation.level cannot be set",
+        ),
         ("debug = 'broker, Conf'", "log secrets"),
         ("client.id = 'a'\n'client.id' = 'b'", "set twice"),
         ("sasl.password = 'hunter2'", "security.protocol"),
         ("sasl.pasword = 'hunter2'", "sasl.pasword"),
         ("sasl.password = hunter2", "line 7"),
-        ("security.protocol = 'SASL_PLAINTEXT'\nssl.key.password = 'hunter2'", "security.protocol"),
-        ("security.protocol = 'SSL'\nssl.ca.pem = 'hunter2'", "ssl.ca.pem"),
+        (
+            "security.protocol = 'SASL_PLAINTEXT'\nssl.key.password = 'hunter2'",
+            "security.protocol",
+        ),
+        (
+            "security.protocol = 'SSL'\nssl.ca.pem = 'hunter2'",
+            "ssl.ca.pem",
+        ),
         ("[results]\ntopic = 't'", "must differ"),
         ("[result]\ntopic = 'r'", "unknown field"),
     ] {

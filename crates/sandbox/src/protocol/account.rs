@@ -30,7 +30,11 @@ pub struct Request {
 impl Request {
     /// The fields of a JSON body or of a form. Null if the body is neither.
     pub fn fields(&self) -> Value {
-        match self.head.header("Content-Type").and_then(|media| media.split(';').next()) {
+        match self
+            .head
+            .header("Content-Type")
+            .and_then(|media| media.split(';').next())
+        {
             Some("application/json") => serde_json::from_slice(&self.body).unwrap_or_default(),
             Some("application/x-www-form-urlencoded") => Head::form(&self.body).collect(),
             _ => Value::Null,
@@ -64,7 +68,11 @@ pub(crate) struct Record {
 
 impl Record {
     pub fn delivery(&self) -> Delivery {
-        if self.finished <= Timestamp::now() { self.result } else { Delivery::Open }
+        if self.finished <= Timestamp::now() {
+            self.result
+        } else {
+            Delivery::Open
+        }
     }
 }
 
@@ -126,12 +134,19 @@ impl Account {
                 .find(|known| known.number == number)
                 .map_or_else(Timestamp::now, |known| known.since)
         };
-        state.opt_outs =
-            numbers.map(|number| OptOut { number: number.to_owned(), since: since(number) }).collect();
+        state.opt_outs = numbers
+            .map(|number| OptOut {
+                number: number.to_owned(),
+                since: since(number),
+            })
+            .collect();
     }
 
     pub fn has_opted_out(&self, number: &str) -> bool {
-        self.state().opt_outs.iter().any(|entry| entry.number == number)
+        self.state()
+            .opt_outs
+            .iter()
+            .any(|entry| entry.number == number)
     }
 
     pub fn add(
@@ -150,11 +165,20 @@ impl Account {
             _ => Delivery::Delivered,
         };
         let created = Timestamp::now();
-        let finished = created.checked_add(self.report_delay).unwrap_or(Timestamp::MAX);
+        let finished = created
+            .checked_add(self.report_delay)
+            .unwrap_or(Timestamp::MAX);
         let mut state = self.state();
         state.serial += 1;
-        let record =
-            Arc::new(Record { protocol, serial: state.serial, message, request, created, finished, result });
+        let record = Arc::new(Record {
+            protocol,
+            serial: state.serial,
+            message,
+            request,
+            created,
+            finished,
+            result,
+        });
         state.records.truncate(RECORDS_MAX - 1);
         state.records.push_front(record.clone());
         record
@@ -185,7 +209,8 @@ impl Account {
             _ => 1,
         };
         for post in std::iter::repeat_n(post, copies) {
-            self.poster.post_at(Instant::now() + self.report_delay, post);
+            self.poster
+                .post_at(Instant::now() + self.report_delay, post);
         }
     }
 }

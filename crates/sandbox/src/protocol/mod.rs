@@ -1,4 +1,5 @@
-//! Vendors that keep a searchable history of their messages. Each is a [`Protocol`] over one shared [`Account`].
+//! Vendors that keep a searchable history of their messages. Each is a [`Protocol`] over one shared
+//! [`Account`].
 
 mod account;
 mod nhn;
@@ -41,7 +42,10 @@ pub(crate) fn of(path: &str) -> Option<&'static dyn Protocol> {
         ("/alimtalk/v2.3/appkeys/", &nhn::Nhn::Alimtalk),
         ("/2010-04-01/Accounts/", &twilio::Twilio),
     ];
-    protocols.into_iter().find(|(prefix, _)| path.starts_with(prefix)).map(|(_, protocol)| protocol)
+    protocols
+        .into_iter()
+        .find(|(prefix, _)| path.starts_with(prefix))
+        .map(|(_, protocol)| protocol)
 }
 
 /// An error response, which each protocol expresses with its own code.
@@ -59,7 +63,9 @@ pub(crate) enum Refusal {
 impl Refusal {
     /// Faults name BizPpurio's codes, so that one fault works with every vendor.
     fn of(fault: &Fault) -> Option<Self> {
-        let Action::Code(code) = fault.action else { return None };
+        let Action::Code(code) = fault.action else {
+            return None;
+        };
         Some(match code {
             _ if let Some(code) = fault.vendor_code => Self::Code(code),
             1000 => return None,
@@ -87,7 +93,10 @@ impl Call<'_> {
             Some(refusal) => Some(self.protocol.refused(&refusal)),
             None => self.protocol.query(head, self.account),
         };
-        (answer.unwrap_or_else(|| Answer::text(404, "Not found.\n")), fault)
+        (
+            answer.unwrap_or_else(|| Answer::text(404, "Not found.\n")),
+            fault,
+        )
     }
 
     pub fn submit(&self, request: Request) -> (Answer, Fault) {
@@ -95,30 +104,47 @@ impl Call<'_> {
         let id = message.id.clone();
         message.arrived = self.ledger.arrive(&id);
         let fault = self.faults.find(request.head.path(), Some(&message));
-        let result =
-            if fault.accepts() { self.accept(request, message, &fault) } else { Err(Refusal::Server) };
+        let result = if fault.accepts() {
+            self.accept(request, message, &fault)
+        } else {
+            Err(Refusal::Server)
+        };
         let is_accepted = result.is_ok();
         let result = Refusal::of(&fault).map_or(result, Err);
         let says_no = match fault.action {
             Action::Status(status) => matches!(status, 307 | 308 | 400..=407 | 409..500),
-            _ => fault.answers() && result.as_ref().is_err_and(|refusal| *refusal != Refusal::Server),
+            _ => {
+                fault.answers()
+                    && result
+                        .as_ref()
+                        .is_err_and(|refusal| *refusal != Refusal::Server)
+            }
         };
         if says_no && !is_accepted {
             self.ledger.change(&id, |counts| counts.refused += 1);
         }
-        (result.unwrap_or_else(|refusal| self.protocol.refused(&refusal)), fault)
+        (
+            result.unwrap_or_else(|refusal| self.protocol.refused(&refusal)),
+            fault,
+        )
     }
 
     fn authorize(&self, head: &Head) -> Result<(), Refusal> {
-        require(self.protocol.is_authorized(head, self.account), Refusal::Login)
+        require(
+            self.protocol.is_authorized(head, self.account),
+            Refusal::Login,
+        )
     }
 
     fn accept(&self, request: Request, message: Message, fault: &Fault) -> Result<Answer, Refusal> {
         self.authorize(&request.head)?;
         self.protocol.validate(&request, self.account)?;
         require(self.account.state().balance > 0, Refusal::Credit)?;
-        self.ledger.change(&message.id, |counts| counts.accepted += 1);
-        let record = self.account.add(self.protocol.name(), request, message, fault);
+        self.ledger
+            .change(&message.id, |counts| counts.accepted += 1);
+        let record = self
+            .account
+            .add(self.protocol.name(), request, message, fault);
         if let Some(post) = self.protocol.webhook(&record, self.account) {
             self.account.post(post, fault.report);
         }
@@ -145,7 +171,9 @@ fn fits(value: &Value, bytes_max: usize) -> bool {
 }
 
 fn number(head: &Head, name: &str, default: usize) -> usize {
-    head.parameter(name).and_then(|value| value.parse().ok()).unwrap_or(default)
+    head.parameter(name)
+        .and_then(|value| value.parse().ok())
+        .unwrap_or(default)
 }
 
 /// Whether a filter in the query is absent or has this value.

@@ -27,7 +27,8 @@ impl Protocol for Nhn {
     }
 
     fn is_authorized(&self, head: &Head, account: &Account) -> bool {
-        head.header("X-Secret-Key").is_some_and(|secret| account.accepts_login(app_key(head), secret))
+        head.header("X-Secret-Key")
+            .is_some_and(|secret| account.accepts_login(app_key(head), secret))
     }
 
     fn read(&self, request: &Request) -> Message {
@@ -36,7 +37,9 @@ impl Protocol for Nhn {
             id: text(&fields["senderGroupingKey"]).into(),
             recipient: text(&fields["recipientList"][0]["recipientNo"]).into(),
             // The list that shows the message.
-            kind: endpoint(&request.head).replace("ad-", "").replace("raw-", ""),
+            kind: endpoint(&request.head)
+                .replace("ad-", "")
+                .replace("raw-", ""),
             ..Message::default()
         }
     }
@@ -56,12 +59,21 @@ impl Protocol for Nhn {
             _ => false,
         };
         let has_sender = fields[self.pick("sendNo", "senderKey")].is_string();
-        require(has_content && has_sender && is_digits(text(&to["recipientNo"])), Refusal::Invalid)?;
+        require(
+            has_content && has_sender && is_digits(text(&to["recipientNo"])),
+            Refusal::Invalid,
+        )?;
         if endpoint(&request.head).contains("/ad-") {
             let body = text(body).replace(' ', "");
             let has_opt_out = body.contains("무료수신거부080") || body.contains("무료거부080");
-            require(body.starts_with("(광고)") && has_opt_out, Refusal::Code(-6003))?;
-            require(!account.has_opted_out(text(&to["recipientNo"])), Refusal::OptOut)?;
+            require(
+                body.starts_with("(광고)") && has_opt_out,
+                Refusal::Code(-6003),
+            )?;
+            require(
+                !account.has_opted_out(text(&to["recipientNo"])),
+                Refusal::OptOut,
+            )?;
         }
         Ok(())
     }
@@ -73,7 +85,12 @@ impl Protocol for Nhn {
     fn refused(&self, refusal: &Refusal) -> Answer {
         let code = match refusal {
             Refusal::Rate => return Answer::text(429, "Too many requests.\n"),
-            Refusal::Invalid => return answer(self.pick(0, -1031), self.receipt(0, self.pick(-2019, -4019))),
+            Refusal::Invalid => {
+                return answer(
+                    self.pick(0, -1031),
+                    self.receipt(0, self.pick(-2019, -4019)),
+                );
+            }
             Refusal::OptOut => return answer(0, self.receipt(0, -6001)),
             Refusal::Login => self.pick(-1000, -1001),
             Refusal::Credit => self.pick(-2052, -4005),
@@ -94,15 +111,21 @@ impl Protocol for Nhn {
             }
             (Self::Sms, other) => {
                 let serial = other.strip_prefix("sender/sms/F")?.parse().ok();
-                let record =
-                    account.search(Self::Alimtalk.name(), |record| Some(record.serial) == serial).pop()?;
+                let record = account
+                    .search(Self::Alimtalk.name(), |record| {
+                        Some(record.serial) == serial
+                    })
+                    .pop()?;
                 Some(
                     json!({"body": {"data": {"requestId": format!("F{}", record.serial), "msgStatus": "3", "resultCode": "1000"}}}),
                 )
             }
             _ => return None,
         };
-        Some(body.map_or_else(|| answer(self.pick(-1005, -4000), json!({})), |body| answer(0, body)))
+        Some(body.map_or_else(
+            || answer(self.pick(-1005, -4000), json!({})),
+            |body| answer(0, body),
+        ))
     }
 
     fn webhook(&self, record: &Record, account: &Account) -> Option<Post> {
@@ -114,8 +137,14 @@ impl Protocol for Nhn {
             "senderGroupingKey": record.message.id,
         });
         let body = json!({"event": "MESSAGE_RESULT_UPDATE", "appKey": app_key(&record.request.head), "hooks": [hook]});
-        let mut post = Post { chunked: true, ..Post::json(url, &body) };
-        post.headers.push(("X-Toast-Webhook-Signature", account.state().webhook_secret.clone()));
+        let mut post = Post {
+            chunked: true,
+            ..Post::json(url, &body)
+        };
+        post.headers.push((
+            "X-Toast-Webhook-Signature",
+            account.state().webhook_secret.clone(),
+        ));
         Some(post)
     }
 }
@@ -126,7 +155,10 @@ impl Nhn {
     }
 
     fn receipt(self, serial: u64, code: i32) -> Value {
-        let (id, results) = (serial.to_string(), json!([{"recipientSeq": 1, "resultCode": code}]));
+        let (id, results) = (
+            serial.to_string(),
+            json!([{"recipientSeq": 1, "resultCode": code}]),
+        );
         match self {
             Self::Sms => {
                 json!({"body": {"data": {"requestId": id, "statusCode": "2", "sendResultList": results}}})
@@ -140,7 +172,9 @@ impl Nhn {
         let format = self.pick("%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M");
         let time = |side: &str| {
             let text = head.parameter(&format!("{side}{name}"))?;
-            KOREA.to_timestamp(DateTime::strptime(format, &*text).ok()?).ok()
+            KOREA
+                .to_timestamp(DateTime::strptime(format, &*text).ok()?)
+                .ok()
         };
         let (start, end) = (time("start")?, time("end")?);
         (start <= end && end.duration_since(start) <= SignedDuration::from_hours(24 * days_max))
@@ -149,8 +183,9 @@ impl Nhn {
 
     fn results(self, head: &Head, account: &Account) -> Option<Value> {
         let period = self.period(head, "UpdateDate", self.pick(1, 30))?;
-        let is_updated =
-            |record: &Record| period.contains(&record.finished) && record.delivery() != Delivery::Open;
+        let is_updated = |record: &Record| {
+            period.contains(&record.finished) && record.delivery() != Delivery::Open
+        };
         let rows = page(head, &account.search(self.name(), is_updated), |record| {
             let mut row = self.row(record);
             if row["resendStatus"] == "RSC05" {
@@ -170,11 +205,16 @@ impl Nhn {
     fn messages(self, head: &Head, account: &Account) -> Option<Value> {
         let period = self.period(head, "CreateDate", 30)?;
         let (key, list) = (head.parameter("senderGroupingKey"), endpoint(head));
-        let records = account.search(self.name(), |Record { message, created, .. }| {
-            key.as_ref().is_none_or(|key| *key == message.id)
-                && message.kind == list
-                && period.contains(created)
-        });
+        let records = account.search(
+            self.name(),
+            |Record {
+                 message, created, ..
+             }| {
+                key.as_ref().is_none_or(|key| *key == message.id)
+                    && message.kind == list
+                    && period.contains(created)
+            },
+        );
         let rows = page(head, &records, |record| {
             let mut row = self.row(record);
             row["senderGroupingKey"] = record.message.id.as_str().into();
@@ -190,7 +230,8 @@ impl Nhn {
     /// A row of `message-results`. For Alimtalk it has no grouping key.
     fn row(self, record: &Record) -> Value {
         let delivery = record.delivery();
-        let mut row = json!({"requestId": record.serial.to_string(), "resultCode": self.code(delivery)});
+        let mut row =
+            json!({"requestId": record.serial.to_string(), "resultCode": self.code(delivery)});
         match self {
             Self::Sms => row["senderGroupingKey"] = record.message.id.as_str().into(),
             Self::Alimtalk => row["resendStatus"] = fallback_status(record, delivery).into(),
@@ -214,7 +255,9 @@ impl Nhn {
 
 fn fallback_status(record: &Record, delivery: Delivery) -> &'static str {
     match delivery {
-        _ if record.request.fields()["recipientList"][0]["resendParameter"]["isResend"] != true => "RSC01",
+        _ if record.request.fields()["recipientList"][0]["resendParameter"]["isResend"] != true => {
+            "RSC01"
+        }
         Delivery::Open | Delivery::Delivered => "RSC02",
         Delivery::ByFallback => "RSC04",
         _ => "RSC05",
@@ -222,7 +265,10 @@ fn fallback_status(record: &Record, delivery: Delivery) -> &'static str {
 }
 
 fn opt_out_row(entry: &OptOut) -> Value {
-    let since = KOREA.to_datetime(entry.since).strftime("%Y-%m-%d %H:%M:%S.0").to_string();
+    let since = KOREA
+        .to_datetime(entry.since)
+        .strftime("%Y-%m-%d %H:%M:%S.0")
+        .to_string();
     json!({"recipientNo": entry.number, "requestDate": since})
 }
 
@@ -237,7 +283,12 @@ fn endpoint(head: &Head) -> &str {
 
 fn page<T>(head: &Head, all: &[T], row: impl Fn(&T) -> Value) -> Value {
     let mut pages = all.chunks(number(head, "pageSize", 15).clamp(1, 1000));
-    pages.nth(number(head, "pageNum", 1).saturating_sub(1)).unwrap_or_default().iter().map(row).collect()
+    pages
+        .nth(number(head, "pageNum", 1).saturating_sub(1))
+        .unwrap_or_default()
+        .iter()
+        .map(row)
+        .collect()
 }
 
 fn answer(code: i32, mut body: Value) -> Answer {

@@ -20,19 +20,29 @@ impl Protocol for Solapi {
     }
 
     fn is_authorized(&self, head: &Head, account: &Account) -> bool {
-        let Some(header) =
-            head.header("Authorization").and_then(|header| header.strip_prefix("HMAC-SHA256 "))
+        let Some(header) = head
+            .header("Authorization")
+            .and_then(|header| header.strip_prefix("HMAC-SHA256 "))
         else {
             return false;
         };
-        let Some((key, secret)) = &account.login else { return true };
+        let Some((key, secret)) = &account.login else {
+            return true;
+        };
         // The official SDKs capitalize the names differently.
         let field = |wanted: &str| {
-            let mut fields = header.split(',').filter_map(|field| field.trim().split_once('='));
-            fields.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map_or("", |(_, value)| value)
+            let mut fields = header
+                .split(',')
+                .filter_map(|field| field.trim().split_once('='));
+            fields
+                .find(|(name, _)| name.eq_ignore_ascii_case(wanted))
+                .map_or("", |(_, value)| value)
         };
         let signed = [field("date"), field("salt")].concat();
-        let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()), signed.as_bytes());
+        let signature = hmac::sign(
+            &hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()),
+            signed.as_bytes(),
+        );
         field("apiKey") == key
             && field("signature") == hex::encode(signature)
             && (12..=64).contains(&field("salt").len())
@@ -52,7 +62,11 @@ impl Protocol for Solapi {
 
     fn validate(&self, request: &Request, account: &Account) -> Result<(), Refusal> {
         let message = &request.fields()["messages"][0];
-        let (body, subject, kakao) = (&message["text"], &message["subject"], &message["kakaoOptions"]);
+        let (body, subject, kakao) = (
+            &message["text"],
+            &message["subject"],
+            &message["kakaoOptions"],
+        );
         let has_content = match text(&message["type"]) {
             "ATA" => kakao["pfId"].is_string() && kakao["templateId"].is_string(),
             "SMS" if !matches!(text(&message["country"]), "" | "82") => body.is_string(),
@@ -74,15 +88,17 @@ impl Protocol for Solapi {
     fn accepted(&self, record: &Record) -> Answer {
         let mut body = json!({"failedMessageList": [], "groupInfo": group(0)});
         if record.request.fields()["showMessageList"] == true {
-            body["messageList"] =
-                json!([{"messageId": id(record), "statusCode": "2000", "statusMessage": "accepted"}]);
+            body["messageList"] = json!([{"messageId": id(record), "statusCode": "2000", "statusMessage": "accepted"}]);
         }
         Answer::json(200, body.to_string())
     }
 
     fn refused(&self, refusal: &Refusal) -> Answer {
         let error = |status, code| {
-            Answer::json(status, json!({"errorCode": code, "errorMessage": "refused"}).to_string())
+            Answer::json(
+                status,
+                json!({"errorCode": code, "errorMessage": "refused"}).to_string(),
+            )
         };
         let code = match refusal {
             Refusal::Login => return error(403, "SignatureDoesNotMatch"),
@@ -97,7 +113,10 @@ impl Protocol for Solapi {
             "messageId": "M4V0", "statusCode": code.to_string(), "statusMessage": "refused",
             "to": "", "from": "", "type": "SMS", "country": "82", "accountId": "sandbox",
         });
-        Answer::json(200, json!({"failedMessageList": [failed], "groupInfo": group(1)}).to_string())
+        Answer::json(
+            200,
+            json!({"failedMessageList": [failed], "groupInfo": group(1)}).to_string(),
+        )
     }
 
     fn query(&self, head: &Head, account: &Account) -> Option<Answer> {
@@ -111,7 +130,9 @@ impl Protocol for Solapi {
             ),
             "/messages/v4/list" | "/messages/v4/list-old" => {
                 let records = account.search(self.name(), filter(head));
-                page(head, "messageList", &records, |record| (id(record), row(record, record.delivery())))
+                page(head, "messageList", &records, |record| {
+                    (id(record), row(record, record.delivery()))
+                })
             }
             _ => return None,
         };
@@ -119,9 +140,14 @@ impl Protocol for Solapi {
     }
 
     fn webhook(&self, record: &Record, account: &Account) -> Option<Post> {
-        let mut post = Post::json(account.webhook.as_ref()?, &json!([{"data": row(record, record.result)}]));
-        let hash =
-            digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, account.state().webhook_secret.as_bytes());
+        let mut post = Post::json(
+            account.webhook.as_ref()?,
+            &json!([{"data": row(record, record.result)}]),
+        );
+        let hash = digest::digest(
+            &digest::SHA1_FOR_LEGACY_USE_ONLY,
+            account.state().webhook_secret.as_bytes(),
+        );
         post.headers.push(("X-Solapi-Secret", hex::encode(hash)));
         Some(post)
     }
@@ -132,10 +158,15 @@ fn id(record: &Record) -> String {
 }
 
 fn filter(head: &Head) -> impl Fn(&Record) -> bool {
-    let ids = head.parameters().filter(|(name, _)| name == "messageId" || name == "messageIds");
-    let serials: Vec<Option<u64>> = ids.map(|(_, id)| id.strip_prefix("M4V")?.parse().ok()).collect();
+    let ids = head
+        .parameters()
+        .filter(|(name, _)| name == "messageId" || name == "messageIds");
+    let serials: Vec<Option<u64>> = ids
+        .map(|(_, id)| id.strip_prefix("M4V")?.parse().ok())
+        .collect();
     let time = |name| head.parameter(name)?.parse::<Timestamp>().ok();
-    let period = time("startDate").unwrap_or(Timestamp::MIN)..=time("endDate").unwrap_or(Timestamp::MAX);
+    let period =
+        time("startDate").unwrap_or(Timestamp::MIN)..=time("endDate").unwrap_or(Timestamp::MAX);
     let to = head.parameter("to");
     move |record| {
         (serials.is_empty() || serials.contains(&Some(record.serial)))
@@ -148,7 +179,10 @@ fn page<T, Row>(head: &Head, name: &str, all: &[T], row: impl Fn(&T) -> Row) -> 
 where
     Value: FromIterator<Row>,
 {
-    let (start, limit) = (number(head, "startKey", 0).min(all.len()), number(head, "limit", 20).min(500));
+    let (start, limit) = (
+        number(head, "startKey", 0).min(all.len()),
+        number(head, "limit", 20).min(500),
+    );
     let rows: Value = all[start..].iter().take(limit).map(row).collect();
     json!({name: rows, "limit": limit, "nextKey": (start + limit < all.len()).then(|| (start + limit).to_string())})
 }

@@ -26,11 +26,16 @@ impl Protocol for Twilio {
         })
     }
 
-    /// A request without a callback has no message id, so the ledger counts it under its recipient and text.
+    /// A request without a callback has no message id, so the ledger counts it under its recipient
+    /// and text.
     fn read(&self, request: &Request) -> Message {
         let fields = request.fields();
-        let (_, query) = text(&fields["StatusCallback"]).split_once('?').unwrap_or_default();
-        let id = Head::form(query.as_bytes()).find(|(name, _)| name == "id").map(|(_, id)| id.into_owned());
+        let (_, query) = text(&fields["StatusCallback"])
+            .split_once('?')
+            .unwrap_or_default();
+        let id = Head::form(query.as_bytes())
+            .find(|(name, _)| name == "id")
+            .map(|(_, id)| id.into_owned());
         let recipient = text(&fields["To"]).to_owned();
         Message {
             id: id.unwrap_or_else(|| format!("{recipient} {}", text(&fields["Body"]))),
@@ -41,13 +46,22 @@ impl Protocol for Twilio {
 
     fn validate(&self, request: &Request, account: &Account) -> Result<(), Refusal> {
         let fields = request.fields();
-        require(endpoint(&request.head) == "Messages.json", Refusal::Code(20404))?;
-        require(text(&fields["To"]).strip_prefix('+').is_some_and(is_digits), Refusal::Invalid)?;
+        require(
+            endpoint(&request.head) == "Messages.json",
+            Refusal::Code(20404),
+        )?;
+        require(
+            text(&fields["To"]).strip_prefix('+').is_some_and(is_digits),
+            Refusal::Invalid,
+        )?;
         require(
             fields["From"].is_string() || fields["MessagingServiceSid"].is_string(),
             Refusal::Code(21603),
         )?;
-        require((1..=1600).contains(&text(&fields["Body"]).encode_utf16().count()), Refusal::Code(21617))?;
+        require(
+            (1..=1600).contains(&text(&fields["Body"]).encode_utf16().count()),
+            Refusal::Code(21617),
+        )?;
         require(!account.has_opted_out(text(&fields["To"])), Refusal::OptOut)
     }
 
@@ -66,7 +80,10 @@ impl Protocol for Twilio {
             Refusal::Code(20404) => (404, 20404),
             Refusal::Code(code) => (400, *code),
         };
-        Answer::json(status, json!({"code": code, "message": "refused", "status": status}).to_string())
+        Answer::json(
+            status,
+            json!({"code": code, "message": "refused", "status": status}).to_string(),
+        )
     }
 
     fn query(&self, head: &Head, account: &Account) -> Option<Answer> {
@@ -76,8 +93,15 @@ impl Protocol for Twilio {
             }
             "Messages.json" => self.list(head, account),
             other => {
-                let serial = other.strip_prefix("Messages/SM")?.strip_suffix(".json")?.parse().ok();
-                match account.search(self.name(), |record| Some(record.serial) == serial).first() {
+                let serial = other
+                    .strip_prefix("Messages/SM")?
+                    .strip_suffix(".json")?
+                    .parse()
+                    .ok();
+                match account
+                    .search(self.name(), |record| Some(record.serial) == serial)
+                    .first()
+                {
                     Some(record) => resource(record, record.delivery()),
                     None => return Some(self.refused(&Refusal::Code(20404))),
                 }
@@ -86,7 +110,8 @@ impl Protocol for Twilio {
         Some(Answer::json(200, body.to_string()))
     }
 
-    /// The request names the URL, so only this machine is called. `Options::webhook` stands in for a reverse proxy.
+    /// The request names the URL, so only this machine is called. `Options::webhook` stands in for
+    /// a reverse proxy.
     fn webhook(&self, record: &Record, account: &Account) -> Option<Post> {
         let request = record.request.fields();
         let public_url = request["StatusCallback"].as_str()?;
@@ -103,23 +128,44 @@ impl Protocol for Twilio {
             ("AccountSid", account_sid),
         ];
         fields.extend(error.map(|code| ("ErrorCode", code.to_string())));
-        let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(&fields).finish();
+        let body = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(&fields)
+            .finish();
         fields.sort();
-        let signed = fields.iter().fold(public_url.to_owned(), |signed, (name, value)| signed + name + value);
+        let signed = fields
+            .iter()
+            .fold(public_url.to_owned(), |signed, (name, value)| {
+                signed + name + value
+            });
         let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, token.as_bytes());
         let headers = vec![
-            ("Content-Type", "application/x-www-form-urlencoded".to_owned()),
-            ("X-Twilio-Signature", BASE64.encode(hmac::sign(&key, signed.as_bytes()))),
+            (
+                "Content-Type",
+                "application/x-www-form-urlencoded".to_owned(),
+            ),
+            (
+                "X-Twilio-Signature",
+                BASE64.encode(hmac::sign(&key, signed.as_bytes())),
+            ),
         ];
-        Some(Post { url, headers, body, chunked: false })
+        Some(Post {
+            url,
+            headers,
+            body,
+            chunked: false,
+        })
     }
 }
 
 impl Twilio {
     fn list(&self, head: &Head, account: &Account) -> Value {
-        let records = account.search(self.name(), |record| passes(head, "To", &record.message.recipient));
+        let records = account.search(self.name(), |record| {
+            passes(head, "To", &record.message.recipient)
+        });
         let page = number(head, "Page", 0);
-        let mut pages = records.chunks(number(head, "PageSize", 50).clamp(1, 1000)).skip(page);
+        let mut pages = records
+            .chunks(number(head, "PageSize", 50).clamp(1, 1000))
+            .skip(page);
         let rows: Value = pages
             .next()
             .unwrap_or_default()
@@ -137,9 +183,14 @@ impl Twilio {
 
 /// The account SID and the token.
 fn login(head: &Head) -> Option<(String, String)> {
-    let text =
-        String::from_utf8(BASE64.decode(head.header("Authorization")?.strip_prefix("Basic ")?).ok()?).ok()?;
-    text.split_once(':').map(|(sid, token)| (sid.to_owned(), token.to_owned()))
+    let text = String::from_utf8(
+        BASE64
+            .decode(head.header("Authorization")?.strip_prefix("Basic ")?)
+            .ok()?,
+    )
+    .ok()?;
+    text.split_once(':')
+        .map(|(sid, token)| (sid.to_owned(), token.to_owned()))
 }
 
 /// The path after the account SID.
@@ -151,7 +202,10 @@ fn is_loopback(url: &str) -> bool {
     let uri: ureq::http::Uri = url.parse().unwrap_or_default();
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     uri.scheme_str() == Some("http")
-        && (host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback()))
+        && (host == "localhost"
+            || host
+                .parse()
+                .is_ok_and(|address: IpAddr| address.is_loopback()))
 }
 
 fn sid(record: &Record) -> String {

@@ -1,7 +1,8 @@
 //! Validates a payload and encodes it as the body of `/v3/message`.
 //!
-//! The payload uses the vendor's field names: `{"type": "at", "content": {"at": {…}}, …}`. This module adds `account`, `from`, `to` and
-//! `refkey`. Limits are from BIZAPI v3.11.1 (2026-07-20). Errors name fields and sizes, never a text or a phone number.
+//! The payload uses the vendor's field names: `{"type": "at", "content": {"at": {…}}, …}`. This
+//! module adds `account`, `from`, `to` and `refkey`. Limits are from BIZAPI v3.11.1 (2026-07-20).
+//! Errors name fields and sizes, never a text or a phone number.
 
 use serde_json::{Map, Value};
 
@@ -30,7 +31,10 @@ enum Channel {
 
 const TYPES: [(Channel, &[&str]); 4] = [
     (Channel::Text, &["sms", "lms", "mms"]),
-    (Channel::Kakao, &["at", "ai", "ut", "ui", "uw", "ul", "uc", "um", "up", "ua"]),
+    (
+        Channel::Kakao,
+        &["at", "ai", "ut", "ui", "uw", "ul", "uc", "um", "up", "ua"],
+    ),
     (Channel::Rcs, &["rcs"]),
     (Channel::Talktalk, &["ntalk"]),
 ];
@@ -39,26 +43,43 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
     let message = &*super::neutral::to_native(settings, message)?;
     let refkey = message.message_id.as_str();
     if refkey.len() > REFKEY_BYTES_MAX {
-        return Err(too_long("message id", refkey.len(), "bytes", REFKEY_BYTES_MAX));
+        return Err(too_long(
+            "message id",
+            refkey.len(),
+            "bytes",
+            REFKEY_BYTES_MAX,
+        ));
     }
     let mut payload: Value = serde_json::from_str(&message.payload).map_err(|error| {
-        Unfit::new(ReasonCode::InvalidJson.with(format_args!("payload is not JSON: {}", json::place(&error))))
+        Unfit::new(
+            ReasonCode::InvalidJson
+                .with(format_args!("payload is not JSON: {}", json::place(&error))),
+        )
     })?;
     super::text::normalize(&mut payload);
-    let payload = payload.as_object().ok_or_else(|| Unfit::payload("payload is not a JSON object"))?;
+    let payload = payload
+        .as_object()
+        .ok_or_else(|| Unfit::payload("payload is not a JSON object"))?;
     known_fields(payload)?;
 
-    let kind = text(payload, "type")?.ok_or_else(|| Unfit::missing_field("payload has no \"type\""))?;
+    let kind =
+        text(payload, "type")?.ok_or_else(|| Unfit::missing_field("payload has no \"type\""))?;
     let channel = channel(kind)?;
-    let contents =
-        object(payload, "content")?.ok_or_else(|| Unfit::missing_field("payload has no \"content\""))?;
+    let contents = object(payload, "content")?
+        .ok_or_else(|| Unfit::missing_field("payload has no \"content\""))?;
     let part = match (contents.len(), contents.get(kind)) {
         (1, Some(Value::Object(part))) => part,
-        _ => return Err(Unfit::payload(format!("\"content\" must hold exactly one object, named {kind:?}"))),
+        _ => {
+            return Err(Unfit::payload(format!(
+                "\"content\" must hold exactly one object, named {kind:?}"
+            )));
+        }
     };
     let country = text(payload, "country")?;
     if country.is_some_and(|code| !(1..=COUNTRY_CHARS_MAX).contains(&code.chars().count())) {
-        return Err(Unfit::payload(format!("\"country\" has 1 to {COUNTRY_CHARS_MAX} characters")));
+        return Err(Unfit::payload(format!(
+            "\"country\" has 1 to {COUNTRY_CHARS_MAX} characters"
+        )));
     }
     let abroad = frozen::abroad(country).is_some();
     content::check(kind, part, abroad)?;
@@ -66,24 +87,42 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
     if let Some(info) = text(payload, "userinfo")?
         && info.len() > USERINFO_BYTES_MAX
     {
-        return Err(too_long("userinfo", info.len(), "bytes", USERINFO_BYTES_MAX));
+        return Err(too_long(
+            "userinfo",
+            info.len(),
+            "bytes",
+            USERINFO_BYTES_MAX,
+        ));
     }
     if let Some(code) = text(payload, "resellercode")?
         && !(code.len() == RESELLERCODE_DIGITS && code.bytes().all(|byte| byte.is_ascii_digit()))
     {
-        return Err(Unfit::payload(format!("\"resellercode\" has {RESELLERCODE_DIGITS} digits")));
+        return Err(Unfit::payload(format!(
+            "\"resellercode\" has {RESELLERCODE_DIGITS} digits"
+        )));
     }
 
     let mut body = Map::new();
-    for key in ["type", "content", "resend", "recontent", "country", "userinfo", "resellercode"] {
+    for key in [
+        "type",
+        "content",
+        "resend",
+        "recontent",
+        "country",
+        "userinfo",
+        "resellercode",
+    ] {
         if let Some(value) = payload.get(key) {
             body.insert(key.to_owned(), value.clone());
         }
     }
     let from = frozen::sender(text(payload, "from")?.unwrap_or(&settings.from))
         .map_err(|why| Unfit::new(ReasonCode::InvalidSender.with(why)))?;
-    let to = frozen::recipient(&recipient::for_korean_vendor(&message.recipient, country), country)
-        .map_err(Unfit::recipient)?;
+    let to = frozen::recipient(
+        &recipient::for_korean_vendor(&message.recipient, country),
+        country,
+    )
+    .map_err(Unfit::recipient)?;
     body.insert("account".to_owned(), settings.account.clone().into());
     body.insert("from".to_owned(), from.into());
     body.insert("to".to_owned(), to.into());
@@ -93,11 +132,15 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
 
 fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
     let is_native = payload.contains_key("type") || payload.contains_key("content");
-    let hint = if is_native { "" } else { r#"; for a text message, use {"text": "Hello"}"# };
+    let hint = if is_native {
+        ""
+    } else {
+        r#"; for a text message, use {"text": "Hello"}"#
+    };
     for key in payload.keys() {
         match key.as_str() {
-            "type" | "content" | "resend" | "recontent" | "country" | "userinfo" | "resellercode"
-            | "from" => {}
+            "type" | "content" | "resend" | "recontent" | "country" | "userinfo"
+            | "resellercode" | "from" => {}
             // A message scheduled at the vendor cannot be cancelled, and a past time sends at once.
             "sendtime" => {
                 return Err(Unfit::payload(
@@ -111,7 +154,9 @@ fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
             }
             // A key could be a phone number by mistake, so only an identifier is quoted.
             name if name.len() <= 30
-                && name.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_') =>
+                && name
+                    .bytes()
+                    .all(|byte| byte.is_ascii_alphabetic() || byte == b'_') =>
             {
                 return Err(Unfit::payload(format!(
                     "payload has a field {name:?} that the vendor does not know{hint}"
@@ -149,13 +194,18 @@ fn fallbacks(
     let recontent = object(payload, "recontent")?;
     for (kind, part) in recontent.into_iter().flatten() {
         channel(kind)?;
-        let part =
-            part.as_object().ok_or_else(|| Unfit::payload(format!("recontent.{kind} must be an object")))?;
+        let part = part
+            .as_object()
+            .ok_or_else(|| Unfit::payload(format!("recontent.{kind} must be an object")))?;
         content::check_fallback(kind, part, abroad)?;
     }
-    let Some(resend) = object(payload, "resend")? else { return Ok(()) };
+    let Some(resend) = object(payload, "resend")? else {
+        return Ok(());
+    };
     if resend.keys().any(|key| key != "first" && key != "second") {
-        return Err(Unfit::payload("\"resend\" has only \"first\" and \"second\""));
+        return Err(Unfit::payload(
+            "\"resend\" has only \"first\" and \"second\"",
+        ));
     }
     let (first, second) = (text(resend, "first")?, text(resend, "second")?);
     let Some(first) = first else {
@@ -191,7 +241,8 @@ fn fallbacks(
             ));
         }
     }
-    // An SMS fallback without its own text reuses the main text, and is silently dropped if that is too long.
+    // An SMS fallback without its own text reuses the main text, and is silently dropped if that is
+    // too long.
     for kind in [Some(first), second].into_iter().flatten() {
         if kind == "sms" && recontent.is_none_or(|recontent| !recontent.contains_key("sms")) {
             content::check_reused_as_sms(main_part, abroad)?;
@@ -200,7 +251,10 @@ fn fallbacks(
     Ok(())
 }
 
-pub(super) fn text<'a>(object: &'a Map<String, Value>, key: &str) -> Result<Option<&'a str>, Unfit> {
+pub(super) fn text<'a>(
+    object: &'a Map<String, Value>,
+    key: &str,
+) -> Result<Option<&'a str>, Unfit> {
     match object.get(key) {
         None => Ok(None),
         Some(Value::String(text)) => Ok(Some(text)),
@@ -208,7 +262,10 @@ pub(super) fn text<'a>(object: &'a Map<String, Value>, key: &str) -> Result<Opti
     }
 }
 
-fn object<'a>(payload: &'a Map<String, Value>, key: &str) -> Result<Option<&'a Map<String, Value>>, Unfit> {
+fn object<'a>(
+    payload: &'a Map<String, Value>,
+    key: &str,
+) -> Result<Option<&'a Map<String, Value>>, Unfit> {
     match payload.get(key) {
         None => Ok(None),
         Some(Value::Object(object)) => Ok(Some(object)),
@@ -217,7 +274,9 @@ fn object<'a>(payload: &'a Map<String, Value>, key: &str) -> Result<Option<&'a M
 }
 
 pub(super) fn too_long(what: &str, measured: usize, unit: &str, allowed: usize) -> Unfit {
-    Unfit::new(ReasonCode::TooLong.with(format_args!("{what} has {measured} {unit}, {allowed} are allowed")))
+    Unfit::new(ReasonCode::TooLong.with(format_args!(
+        "{what} has {measured} {unit}, {allowed} are allowed"
+    )))
 }
 
 #[cfg(test)]

@@ -17,7 +17,11 @@ fn encode_as(id: &str, recipient: &str, payload: &str) -> Result<Value, String> 
         from: "02-1234-5678".into(),
         reports: Reports::Off,
     };
-    let message = Message { recipient: recipient.into(), payload: payload.into(), ..Message::for_tests(id) };
+    let message = Message {
+        recipient: recipient.into(),
+        payload: payload.into(),
+        ..Message::for_tests(id)
+    };
     body(&settings, &message)
         .map(|bytes| serde_json::from_slice(&bytes).expect("JSON"))
         .map_err(|unfit| unfit.reason)
@@ -53,7 +57,10 @@ fn fits(payload: &Value) {
 fn refused(payload: &Value, because: &str) {
     let reason = encode(payload).expect_err("must be refused");
     assert!(reason.contains(because), "{reason}");
-    assert!(!reason.contains(TO) && !reason.contains("가"), "the reason repeats a value: {reason}");
+    assert!(
+        !reason.contains(TO) && !reason.contains("가"),
+        "the reason repeats a value: {reason}"
+    );
 }
 
 #[test]
@@ -61,21 +68,33 @@ fn the_reference_has_32_bytes() {
     let sms = of("sms", json!({"message": "a"})).to_string();
     assert!(encode_as(&"r".repeat(32), TO, &sms).is_ok());
     let because = |id: &str| encode_as(id, TO, &sms).expect_err("too long");
-    assert_eq!(because(&"r".repeat(33)), "TOO_LONG: message id has 33 bytes, 32 are allowed");
+    assert_eq!(
+        because(&"r".repeat(33)),
+        "TOO_LONG: message id has 33 bytes, 32 are allowed"
+    );
     // Eleven Korean characters are 33 bytes.
-    assert_eq!(because(&"가".repeat(11)), "TOO_LONG: message id has 33 bytes, 32 are allowed");
+    assert_eq!(
+        because(&"가".repeat(11)),
+        "TOO_LONG: message id has 33 bytes, 32 are allowed"
+    );
 }
 
 #[test]
 fn texts_are_measured_as_the_network_counts() {
     let sms = |text: &str| of("sms", json!({ "message": text }));
     fits(&sms(&"가".repeat(45)));
-    refused(&sms(&"가".repeat(46)), "TOO_LONG: sms has 92 bytes, 90 are allowed");
+    refused(
+        &sms(&"가".repeat(46)),
+        "TOO_LONG: sms has 92 bytes, 90 are allowed",
+    );
     fits(&sms(&("a".repeat(88) + "\n")));
     refused(&sms(&("a".repeat(89) + "\n")), "91 bytes");
     refused(&sms("가😀"), "sms has U+1F600");
     refused(&sms(""), "sms has no \"message\"");
-    refused(&of("sms", json!({"message": 7})), "\"message\" must be text");
+    refused(
+        &of("sms", json!({"message": 7})),
+        "\"message\" must be text",
+    );
 
     let lms = |subject: &str, text: &str| of("lms", json!({"subject": subject, "message": text}));
     fits(&lms(&"가".repeat(32), &"가".repeat(1000)));
@@ -90,15 +109,35 @@ fn abroad_the_gsm_alphabet_counts() {
     fits(&abroad(&"é".repeat(140)));
     fits(&abroad(&"가".repeat(70)));
     refused(&abroad(&("a".repeat(70) + "가")), "142 bytes, 140");
-    let lms = |bytes| with(of("lms", json!({"message": "a".repeat(bytes)})), "country", json!("1"));
+    let lms = |bytes| {
+        with(
+            of("lms", json!({"message": "a".repeat(bytes)})),
+            "country",
+            json!("1"),
+        )
+    };
     fits(&lms(420));
     refused(&lms(421), "421 bytes, 420");
     refused(
-        &with(alimtalk(json!({"message": "a".repeat(1001)})), "country", json!("1")),
+        &with(
+            alimtalk(json!({"message": "a".repeat(1001)})),
+            "country",
+            json!("1"),
+        ),
         "1001 characters, 1000",
     );
-    assert_eq!(encode_as(ID, "+1 212 555 0100", &abroad("a").to_string()).expect("fits")["to"], "2125550100");
-    refused(&with(of("sms", json!({"message": "a"})), "country", json!("123456")), "country");
+    assert_eq!(
+        encode_as(ID, "+1 212 555 0100", &abroad("a").to_string()).expect("fits")["to"],
+        "2125550100"
+    );
+    refused(
+        &with(
+            of("sms", json!({"message": "a"})),
+            "country",
+            json!("123456"),
+        ),
+        "country",
+    );
 }
 
 #[test]
@@ -106,29 +145,65 @@ fn alimtalk_limits() {
     fits(&alimtalk(
         json!({"message": "가".repeat(1300), "title": "가".repeat(50), "header": "가".repeat(16)}),
     ));
-    refused(&alimtalk(json!({"message": "가".repeat(1301)})), "at message has 1301 characters, 1300");
-    refused(&alimtalk(json!({"title": "가".repeat(51)})), "at title has 51 characters, 50");
-    refused(&alimtalk(json!({"header": "가".repeat(17)})), "at header has 17 characters, 16");
+    refused(
+        &alimtalk(json!({"message": "가".repeat(1301)})),
+        "at message has 1301 characters, 1300",
+    );
+    refused(
+        &alimtalk(json!({"title": "가".repeat(51)})),
+        "at title has 51 characters, 50",
+    );
+    refused(
+        &alimtalk(json!({"header": "가".repeat(17)})),
+        "at header has 17 characters, 16",
+    );
     refused(&alimtalk(json!({"senderkey": ""})), "no \"senderkey\"");
-    refused(&alimtalk(json!({"senderkey": "s".repeat(41)})), "41 characters, 40");
-    refused(&alimtalk(json!({"templatecode": "t".repeat(33)})), "33 characters, 32");
-    refused(&of("ai", json!({"senderkey": "s", "message": "a"})), "ai has no \"templatecode\"");
+    refused(
+        &alimtalk(json!({"senderkey": "s".repeat(41)})),
+        "41 characters, 40",
+    );
+    refused(
+        &alimtalk(json!({"templatecode": "t".repeat(33)})),
+        "33 characters, 32",
+    );
+    refused(
+        &of("ai", json!({"senderkey": "s", "message": "a"})),
+        "ai has no \"templatecode\"",
+    );
 
-    let button =
-        |name: usize| json!({"name": "가".repeat(name), "type": "WL", "url_mobile": "https://example.org"});
-    fits(&alimtalk(json!({"button": vec![button(28); 5], "quickreply": vec![button(14); 10]})));
-    refused(&alimtalk(json!({"button": vec![button(1); 6]})), "at has 6 of button, 5");
-    refused(&alimtalk(json!({"button": [button(1), button(29)]})), "at button 2 name has 29 characters, 28");
-    refused(&alimtalk(json!({"quickreply": vec![button(1); 11]})), "at has 11 of quickreply, 10");
-    refused(&alimtalk(json!({"quickreply": [button(15)]})), "at quickreply 1 name has 15 characters, 14");
-    refused(&alimtalk(json!({"button": {"name": "a"}})), "at button must be a list");
-    refused(&alimtalk(json!({"button": [{"name": "a"}]})), "at button 1 has no \"type\"");
+    let button = |name: usize| json!({"name": "가".repeat(name), "type": "WL", "url_mobile": "https://example.org"});
+    fits(&alimtalk(
+        json!({"button": vec![button(28); 5], "quickreply": vec![button(14); 10]}),
+    ));
+    refused(
+        &alimtalk(json!({"button": vec![button(1); 6]})),
+        "at has 6 of button, 5",
+    );
+    refused(
+        &alimtalk(json!({"button": [button(1), button(29)]})),
+        "at button 2 name has 29 characters, 28",
+    );
+    refused(
+        &alimtalk(json!({"quickreply": vec![button(1); 11]})),
+        "at has 11 of quickreply, 10",
+    );
+    refused(
+        &alimtalk(json!({"quickreply": [button(15)]})),
+        "at quickreply 1 name has 15 characters, 14",
+    );
+    refused(
+        &alimtalk(json!({"button": {"name": "a"}})),
+        "at button must be a list",
+    );
+    refused(
+        &alimtalk(json!({"button": [{"name": "a"}]})),
+        "at button 1 has no \"type\"",
+    );
 }
 
 #[test]
 fn each_required_field_is_checked() {
-    let ntalk =
-        json!({"partnerid": "i", "partnerkey": "k", "productcode": "INFORMATION", "templatecode": "t"});
+    let ntalk = json!({"partnerid": "i", "partnerkey": "k", "productcode": "INFORMATION", "templatecode": "t"});
     let brand = json!({"senderkey": "s", "brandmessagetype": "BASIC", "templatecode": "t", "sendtarget": "marketing", "targeting": "M"});
     let rcs = json!({"messagebaseid": "m", "chatbotid": "c", "header": "0"});
     for (kind, part) in [("ntalk", &ntalk), ("ut", &brand), ("rcs", &rcs)] {
@@ -140,8 +215,14 @@ fn each_required_field_is_checked() {
             refused(&of(kind, rest.into()), &format!("{kind} has no {key:?}"));
         }
     }
-    refused(&of("ut", with(brand, "sendtarget", json!("all"))), "must be marketing or friend");
-    refused(&of("mms", json!({"file": [{"key": "k"}]})), "mms file 1 has no \"type\"");
+    refused(
+        &of("ut", with(brand, "sendtarget", json!("all"))),
+        "must be marketing or friend",
+    );
+    refused(
+        &of("mms", json!({"file": [{"key": "k"}]})),
+        "mms file 1 has no \"type\"",
+    );
     refused(
         &with(of("ntalk", ntalk), "resend", json!({"first": "sms"})),
         "Talktalk message can have no fallback",
@@ -155,35 +236,67 @@ fn mms_needs_pictures() {
     fits(&mms(json!([file, file, file])));
     refused(&mms(json!([])), "mms has 0 files");
     refused(&mms(json!([file, file, file, file])), "mms has 4 files");
-    refused(&mms(json!([{"type": "IMG", "key": "k".repeat(41)}])), "mms file 1 key has 41");
+    refused(
+        &mms(json!([{"type": "IMG", "key": "k".repeat(41)}])),
+        "mms file 1 key has 41",
+    );
     refused(&of("mms", json!({"message": "a"})), "mms has 0 files");
 }
 
 #[test]
 fn removed_and_unknown_types_and_fields() {
     for kind in ["ft", "fi"] {
-        refused(&of(kind, json!({"message": "a"})), "removed from the vendor's API on 2026-05-18");
+        refused(
+            &of(kind, json!({"message": "a"})),
+            "removed from the vendor's API on 2026-05-18",
+        );
     }
     refused(&of("fax", json!({"message": "a"})), "the type is none of");
-    refused(&json!({"content": {"sms": {"message": "a"}}}), "no \"type\"");
+    refused(
+        &json!({"content": {"sms": {"message": "a"}}}),
+        "no \"type\"",
+    );
     refused(&json!({"type": "sms"}), "no \"content\"");
     refused(
         &json!({"type": "sms", "content": {"lms": {"message": "a"}}}),
         "exactly one object, named \"sms\"",
     );
-    refused(&json!({"type": "sms", "content": {"sms": {"message": "a"}, "lms": {}}}), "exactly one");
+    refused(
+        &json!({"type": "sms", "content": {"sms": {"message": "a"}, "lms": {}}}),
+        "exactly one",
+    );
     let sms = of("sms", json!({"message": "a"}));
     refused(&with(sms.clone(), "sendtime", json!("1")), "not_before_ms");
     for key in ["account", "to", "refkey"] {
         refused(&with(sms.clone(), key, json!("x")), "added by the agent");
     }
-    refused(&with(sms.clone(), "가", json!("x")), "a field that the vendor does not know");
-    refused(&with(sms.clone(), "message", json!("x")), "a field \"message\"");
-    refused(&with(sms.clone(), "userinfo", json!("u".repeat(51))), "userinfo has 51 bytes, 50");
-    refused(&with(sms.clone(), "resellercode", json!("12")), "resellercode");
+    refused(
+        &with(sms.clone(), "가", json!("x")),
+        "a field that the vendor does not know",
+    );
+    refused(
+        &with(sms.clone(), "message", json!("x")),
+        "a field \"message\"",
+    );
+    refused(
+        &with(sms.clone(), "userinfo", json!("u".repeat(51))),
+        "userinfo has 51 bytes, 50",
+    );
+    refused(
+        &with(sms.clone(), "resellercode", json!("12")),
+        "resellercode",
+    );
     refused(&with(sms, "from", json!("office")), "from: ");
-    assert!(encode_as(ID, TO, "{").expect_err("cut").contains("payload is not JSON"));
-    assert!(encode_as(ID, TO, "[1]").expect_err("a list").contains("not a JSON object"));
+    assert!(
+        encode_as(ID, TO, "{")
+            .expect_err("cut")
+            .contains("payload is not JSON")
+    );
+    assert!(
+        encode_as(ID, TO, "[1]")
+            .expect_err("a list")
+            .contains("not a JSON object")
+    );
 }
 
 #[test]
@@ -198,38 +311,84 @@ fn fallbacks_that_could_never_go_out_are_refused() {
         fits(&again(resend));
     }
     refused(&again(json!({"first": "ai"})), "cannot follow");
-    refused(&again(json!({"first": "sms", "second": "lms"})), "resend.second");
-    refused(&again(json!({"first": "rcs", "second": "ai"})), "resend.second");
+    refused(
+        &again(json!({"first": "sms", "second": "lms"})),
+        "resend.second",
+    );
+    refused(
+        &again(json!({"first": "rcs", "second": "ai"})),
+        "resend.second",
+    );
     refused(&again(json!({"second": "sms"})), "no first");
     refused(&again(json!({"first": "ft"})), "2026-05-18");
-    refused(&again(json!({"third": "sms"})), "only \"first\" and \"second\"");
     refused(
-        &with(of("sms", json!({"message": "a"})), "resend", json!({"first": "lms"})),
+        &again(json!({"third": "sms"})),
+        "only \"first\" and \"second\"",
+    );
+    refused(
+        &with(
+            of("sms", json!({"message": "a"})),
+            "resend",
+            json!({"first": "lms"}),
+        ),
         "can have no fallback",
     );
-    let rcs = of("rcs", json!({"messagebaseid": "m", "chatbotid": "c", "header": "0", "message": "a"}));
-    fits(&with(rcs.clone(), "resend", json!({"first": "at", "second": "lms"})));
-    refused(&with(rcs, "resend", json!({"first": "sms", "second": "lms"})), "resend.second");
+    let rcs = of(
+        "rcs",
+        json!({"messagebaseid": "m", "chatbotid": "c", "header": "0", "message": "a"}),
+    );
+    fits(&with(
+        rcs.clone(),
+        "resend",
+        json!({"first": "at", "second": "lms"}),
+    ));
+    refused(
+        &with(rcs, "resend", json!({"first": "sms", "second": "lms"})),
+        "resend.second",
+    );
 
-    let recontent =
-        |text: &str| with(again(json!({"first": "sms"})), "recontent", json!({"sms": {"message": text}}));
+    let recontent = |text: &str| {
+        with(
+            again(json!({"first": "sms"})),
+            "recontent",
+            json!({"sms": {"message": text}}),
+        )
+    };
     fits(&recontent(&"가".repeat(45)));
-    refused(&recontent(&"가".repeat(46)), "recontent.sms has 92 bytes, 90");
+    refused(
+        &recontent(&"가".repeat(46)),
+        "recontent.sms has 92 bytes, 90",
+    );
     refused(&recontent("😀"), "recontent.sms has U+1F600");
     // Without a text of its own, the SMS takes the main one.
-    let long = with(alimtalk(json!({"message": "가".repeat(46)})), "resend", json!({"first": "sms"}));
+    let long = with(
+        alimtalk(json!({"message": "가".repeat(46)})),
+        "resend",
+        json!({"first": "sms"}),
+    );
     refused(&long, "which the sms fallback takes over, has 92 bytes, 90");
-    fits(&with(long, "recontent", json!({"sms": {"message": "짧게"}})));
+    fits(&with(
+        long,
+        "recontent",
+        json!({"sms": {"message": "짧게"}}),
+    ));
 }
 
 #[test]
 fn each_type_has_its_golden_body() {
     let goldens: Value =
-        serde_json::from_str(include_str!("../../../../tests/data/bizppurio/bodies.json")).expect("JSON");
+        serde_json::from_str(include_str!("../../../../tests/data/bizppurio/bodies.json"))
+            .expect("JSON");
     let goldens = goldens.as_object().expect("by type");
-    let types: Vec<_> = TYPES.iter().flat_map(|(_, kinds)| *kinds).copied().collect();
+    let types: Vec<_> = TYPES
+        .iter()
+        .flat_map(|(_, kinds)| *kinds)
+        .copied()
+        .collect();
     for kind in &types {
-        let golden = goldens.get(*kind).unwrap_or_else(|| panic!("no golden body of {kind}"));
+        let golden = goldens
+            .get(*kind)
+            .unwrap_or_else(|| panic!("no golden body of {kind}"));
         let recipient = golden["recipient"].as_str().expect("a recipient");
         let body = encode_as(ID, recipient, &golden["payload"].to_string()).expect(kind);
         assert_eq!(body, golden["body"], "{kind}: {body}");

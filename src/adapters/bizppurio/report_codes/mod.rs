@@ -1,4 +1,5 @@
-//! The result codes in BizPpurio's delivery reports. Responses reuse the numbers with other meanings: see [`super::codes`].
+//! The result codes in BizPpurio's delivery reports. Responses reuse the numbers with other
+//! meanings: see [`super::codes`].
 
 mod table;
 
@@ -66,7 +67,8 @@ impl ReportCode {
         matches!(self.code, 7436 | 9070 | 9071)
     }
 
-    /// A block in KakaoTalk does not count: an opt-out would also stop the text fallback, and outlive the block.
+    /// A block in KakaoTalk does not count: an opt-out would also stop the text fallback, and
+    /// outlive the block.
     pub(super) fn opt_out(&self) -> Option<OptOutScope> {
         matches!(self.code, 4431 | 6626 | 6627).then_some(OptOutScope::ADVERTISING)
     }
@@ -78,13 +80,21 @@ const UNCERTAIN: Option<Delivery> = None;
 
 /// Sorted by code. An operator has to look up an unlisted code.
 pub const REPORT_CODES: &[ReportCode] = &{
-    let mut rows = [ReportCode { code: 0, delivery: UNCERTAIN, meaning: "" }; count()];
+    let mut rows = [ReportCode {
+        code: 0,
+        delivery: UNCERTAIN,
+        meaning: "",
+    }; count()];
     let (mut range, mut at) = (0, 0);
     while range < RANGES.len() {
         let (codes, delivery, meaning) = &RANGES[range];
         let mut code = *codes.start();
         while code <= *codes.end() {
-            rows[at] = ReportCode { code, delivery: *delivery, meaning };
+            rows[at] = ReportCode {
+                code,
+                delivery: *delivery,
+                meaning,
+            };
             (code, at) = (code + 1, at + 1);
         }
         range += 1;
@@ -124,7 +134,10 @@ pub(super) fn rows() -> Vec<CodeRow> {
 /// Finds a report's result code in [`REPORT_CODES`].
 pub fn look_up(code: &str) -> Option<&'static ReportCode> {
     let code: u16 = code.trim().parse().ok()?;
-    REPORT_CODES.binary_search_by_key(&code, |row| row.code).ok().map(|index| &REPORT_CODES[index])
+    REPORT_CODES
+        .binary_search_by_key(&code, |row| row.code)
+        .ok()
+        .map(|index| &REPORT_CODES[index])
 }
 
 #[cfg(test)]
@@ -143,8 +156,14 @@ mod tests {
 
     #[test]
     fn five_channels_deliver_and_5000_is_one_of_them() {
-        let delivered = REPORT_CODES.iter().filter(|row| row.delivery == DELIVERED).map(|row| row.code);
-        assert_eq!(delivered.collect::<Vec<_>>(), [4100, 5000, 5001, 5002, 5003, 6600, 7000, 8000]);
+        let delivered = REPORT_CODES
+            .iter()
+            .filter(|row| row.delivery == DELIVERED)
+            .map(|row| row.code);
+        assert_eq!(
+            delivered.collect::<Vec<_>>(),
+            [4100, 5000, 5001, 5002, 5003, 6600, 7000, 8000]
+        );
         assert_ne!(
             crate::adapters::bizppurio::codes::look_up(5000).map(|row| row.class),
             Some(crate::adapters::bizppurio::codes::Class::Accepted)

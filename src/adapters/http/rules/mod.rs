@@ -1,4 +1,5 @@
-//! What a response means by the rules of the settings: `denied`, `not_sent`, `rejected` and `accepted` in this order, else unknown.
+//! What a response means by the rules of the settings: `denied`, `not_sent`, `rejected` and
+//! `accepted` in this order, else unknown.
 
 use super::HttpSettings;
 use super::auth::Scheme;
@@ -38,27 +39,43 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
                 unknown("the text is neither in UTF-8 nor in its declared charset")
             }
             Matched::No => continue,
-            Matched::Undecidable(need) => unknown(&format!("the rule {} needs {need}", rules.verdict.key())),
+            Matched::Undecidable(need) => {
+                unknown(&format!("the rule {} needs {need}", rules.verdict.key()))
+            }
             Matched::Yes { .. } if contradicts(rules, accepted, status, body) => {
                 let name = rules.verdict.key();
-                unknown(&format!("the response matches both {name} and accepted; correct the rules"))
+                unknown(&format!(
+                    "the response matches both {name} and accepted; correct the rules"
+                ))
             }
             Matched::Yes { code, .. }
-                if rules.verdict == Verdict::Accepted && !settings.has_accepted_rule && answer.is_html() =>
+                if rules.verdict == Verdict::Accepted
+                    && !settings.has_accepted_rule
+                    && answer.is_html() =>
             {
                 Outcome::Unknown {
                     code: Some(code),
-                    reason: ReasonCode::HtmlResponse
-                        .with(format_args!("status {status} with a web page; check for a captive portal")),
+                    reason: ReasonCode::HtmlResponse.with(format_args!(
+                        "status {status} with a web page; check for a captive portal"
+                    )),
                 }
             }
-            Matched::Yes { code, captured } => {
-                outcome(settings, rules.verdict, &code, named_code.or(captured), answer, body)
-            }
+            Matched::Yes { code, captured } => outcome(
+                settings,
+                rules.verdict,
+                &code,
+                named_code.or(captured),
+                answer,
+                body,
+            ),
         };
     }
-    let code = unlisted_code(accepted, body).map(|code| format!(" (code {code})")).unwrap_or_default();
-    unknown(&format!("no rule in the settings matches this response{code}"))
+    let code = unlisted_code(accepted, body)
+        .map(|code| format!(" (code {code})"))
+        .unwrap_or_default();
+    unknown(&format!(
+        "no rule in the settings matches this response{code}"
+    ))
 }
 
 fn outcome(
@@ -72,41 +89,63 @@ fn outcome(
     let status = answer.status;
     let code = vendor_code.unwrap_or_else(|| listed.to_owned());
     let why = || {
-        let rule = if listed == status.to_string() { String::new() } else { format!(" and code {listed}") };
+        let rule = if listed == status.to_string() {
+            String::new()
+        } else {
+            format!(" and code {listed}")
+        };
         // The reason can reach logs and alerts.
         let own = if code != listed && identifier::is_plain(&code) {
             format!(" (code {code})")
         } else {
             String::new()
         };
-        format!("status {status}{rule}{own}, which the settings list as {}", verdict.key())
+        format!(
+            "status {status}{rule}{own}, which the settings list as {}",
+            verdict.key()
+        )
     };
     let (kind, reason) = match verdict {
         Verdict::Accepted => {
-            return Outcome::Accepted { code, vendor_ref: body.field(settings.vendor_ref.as_deref()) };
+            return Outcome::Accepted {
+                code,
+                vendor_ref: body.field(settings.vendor_ref.as_deref()),
+            };
         }
         Verdict::Rejected => {
-            return Outcome::Rejected { reason: ReasonCode::VendorRejected.with(why()), code };
+            return Outcome::Rejected {
+                reason: ReasonCode::VendorRejected.with(why()),
+                code,
+            };
         }
-        Verdict::Denied if status == 402 => (NotSentKind::Denied, ReasonCode::NoBalance.with(why())),
+        Verdict::Denied if status == 402 => {
+            (NotSentKind::Denied, ReasonCode::NoBalance.with(why()))
+        }
         Verdict::Denied => {
             let is_timed = settings.auth.iter().any(Scheme::signs_the_time);
-            let clock = if is_timed { ", and this server's clock" } else { "" };
+            let clock = if is_timed {
+                ", and this server's clock"
+            } else {
+                ""
+            };
             let detail = format!("{}; check the credentials and the account{clock}", why());
             (NotSentKind::Denied, ReasonCode::AccessDenied.with(detail))
         }
-        _ if status == 429 => {
-            (NotSentKind::Throttled(pace::wait_after_refusal(answer)), ReasonCode::VendorBusy.with(why()))
-        }
+        _ if status == 429 => (
+            NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            ReasonCode::VendorBusy.with(why()),
+        ),
         _ => (NotSentKind::Refused, refusal_code(status).with(why())),
     };
     not_sent(kind, Some(code), reason)
 }
 
-/// Whether a refusal is in doubt, because the body also says that the message was accepted. A denied message is retried without limit,
-/// and a pattern is easily too wide. Between other rules, their order decides.
+/// Whether a refusal is in doubt, because the body also says that the message was accepted. A
+/// denied message is retried without limit, and a pattern is easily too wide. Between other rules,
+/// their order decides.
 fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
-    let is_match = |rules: RuleSet<'_>, body: &Body| matches!(rules.test(status, body), Matched::Yes { .. });
+    let is_match =
+        |rules: RuleSet<'_>, body: &Body| matches!(rules.test(status, body), Matched::Yes { .. });
     let is_risky = match matching.verdict {
         Verdict::Accepted => false,
         Verdict::Denied => true,
@@ -115,7 +154,8 @@ fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: 
     is_risky && is_match(accepted, body) && !is_match(accepted, &Body::default())
 }
 
-/// The vendor's code, if it is a small number. Any other value could be an echo of a secret or of the recipient.
+/// The vendor's code, if it is a small number. Any other value could be an echo of a secret or of
+/// the recipient.
 fn unlisted_code(accepted: RuleSet<'_>, body: &Body) -> Option<i32> {
     let code = body.field(accepted.first_pointer())?;
     code.parse().ok().filter(|_| code.len() <= 5)

@@ -5,9 +5,12 @@ use crate::config::{Settings, VendorSettings};
 use crate::model::reports::LookedUp;
 
 fn with_rules(rules: &str) -> HttpSettings {
-    let text = format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{rules}");
+    let text =
+        format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{rules}");
     let mut settings: Settings = text.parse().unwrap();
-    let VendorSettings::Http(http) = settings.destinations.remove(0).vendor else { panic!("not http") };
+    let VendorSettings::Http(http) = settings.destinations.remove(0).vendor else {
+        panic!("not http")
+    };
     http
 }
 
@@ -29,7 +32,12 @@ fn settings() -> HttpSettings {
 
 fn answer(status: u16, body: &str, framed: bool) -> Answer {
     let headers = vec![("retry-after".to_owned(), "5".to_owned())];
-    Answer { status, body: body.into(), framed, headers }
+    Answer {
+        status,
+        body: body.into(),
+        framed,
+        headers,
+    }
 }
 
 #[track_caller]
@@ -50,8 +58,16 @@ fn check_with(settings: &HttpSettings, status: u16, body: &str, wanted: &str) {
 
 #[test]
 fn rules_are_read_in_their_order() {
-    check(200, r#"{"code":1000,"id":"v1"}"#, r#"accepted 1000 Some("v1")"#);
-    check(200, r#"{"code":"1000","id":7}"#, r#"accepted 1000 Some("7")"#);
+    check(
+        200,
+        r#"{"code":1000,"id":"v1"}"#,
+        r#"accepted 1000 Some("v1")"#,
+    );
+    check(
+        200,
+        r#"{"code":"1000","id":7}"#,
+        r#"accepted 1000 Some("7")"#,
+    );
     check(200, r#"{"code":1000.0}"#, "accepted 1000.0 None");
     check(200, r#"{"code":9}"#, "rejected 9");
     check(200, r#"{"code":8}"#, "unknown");
@@ -77,8 +93,14 @@ fn redirects_follow_f15_whatever_the_rules_say() {
 #[test]
 fn a_body_without_a_length_is_believed_if_its_json_is_whole() {
     let read = |status, body| read(&settings(), &answer(status, body, false));
-    assert!(matches!(read(200, r#"{"code":1000}"#), Outcome::Accepted { .. }));
-    assert!(matches!(read(200, r#"{"code":1000"#), Outcome::Unknown { .. }));
+    assert!(matches!(
+        read(200, r#"{"code":1000}"#),
+        Outcome::Accepted { .. }
+    ));
+    assert!(matches!(
+        read(200, r#"{"code":1000"#),
+        Outcome::Unknown { .. }
+    ));
     assert!(
         matches!(read(401, r#"{"code"#), Outcome::NotSent { .. }),
         "the status alone is this rule's evidence"
@@ -92,19 +114,34 @@ fn a_look_up_is_believed_only_where_exactly_one_rule_holds() {
         let mut answer = answer(status, body, true);
         answer.framed = framed;
         match lookup.judge(&self::settings(), &answer) {
-            Some(LookedUp { status, code, vendor_ref }) => {
+            Some(LookedUp {
+                status,
+                code,
+                vendor_ref,
+            }) => {
                 format!("{status} {code} {}", vendor_ref.unwrap_or_default())
             }
             None => "unclear".to_owned(),
         }
     };
-    assert_eq!(check(200, r#"{"state":"taken","id":"v1"}"#, true), "SENT taken v1");
+    assert_eq!(
+        check(200, r#"{"state":"taken","id":"v1"}"#, true),
+        "SENT taken v1"
+    );
     assert_eq!(check(204, "", true), "SENT 204 ");
     assert_eq!(check(409, r#"{"code":9}"#, true), "FAILED 9 ");
     assert_eq!(check(404, "<html>", true), "PENDING 404 ");
-    assert_eq!(check(200, r#"{"state":"taken","code":9}"#, true), "unclear", "two rules hold");
+    assert_eq!(
+        check(200, r#"{"state":"taken","code":9}"#, true),
+        "unclear",
+        "two rules hold"
+    );
     assert_eq!(check(200, r#"{"state":"taken""#, false), "unclear", "cut");
-    assert_eq!(check(200, r#"{"state":"never","state":"taken"}"#, true), "unclear", "it says two things");
+    assert_eq!(
+        check(200, r#"{"state":"never","state":"taken"}"#, true),
+        "unclear",
+        "it says two things"
+    );
     for status in [200, 302, 401, 429, 500, 503] {
         assert_eq!(check(status, "", true), "unclear", "{status}");
     }
@@ -116,13 +153,33 @@ fn a_wrong_key_is_denied_unless_the_rules_say_otherwise() {
         ("", 401, "not sent Denied"),
         ("", 403, "not sent Denied"),
         ("accepted = { status = [202] }", 401, "not sent Denied"),
-        ("not_sent = { status = [401, 403, 429] }", 401, "not sent Refused"),
+        (
+            "not_sent = { status = [401, 403, 429] }",
+            401,
+            "not sent Refused",
+        ),
         ("not_sent = { status = [429] }", 403, "unknown"),
-        ("not_sent = { json = '/code', equals = [1] }", 403, "not sent Refused"),
-        ("not_sent = { status = [429] }\nrejected = { status = [403] }", 403, "rejected 403"),
-        ("not_sent = { status = [401] }\ndenied = { status = [401] }", 401, "not sent Denied"),
+        (
+            "not_sent = { json = '/code', equals = [1] }",
+            403,
+            "not sent Refused",
+        ),
+        (
+            "not_sent = { status = [429] }\nrejected = { status = [403] }",
+            403,
+            "rejected 403",
+        ),
+        (
+            "not_sent = { status = [401] }\ndenied = { status = [401] }",
+            401,
+            "not sent Denied",
+        ),
         ("denied = []", 401, "not sent Refused"),
-        ("denied = { status = [200], json = '/code', equals = [1] }", 200, "not sent Denied"),
+        (
+            "denied = { status = [200], json = '/code', equals = [1] }",
+            200,
+            "not sent Denied",
+        ),
     ] {
         check_with(&with_rules(rules), status, r#"{"code":1}"#, wanted);
     }
@@ -180,7 +237,13 @@ fn a_text_that_may_be_damaged_neither_proves_nor_rules_out_a_refusal() {
         (only_refusals, b"ERR", false),
         (only_refusals, &encoding_rs::EUC_KR.encode("실패").0, true),
     ] {
-        let outcome = read(&with_rules(rules), &Answer { body: body.into(), ..answer(200, "", framed) });
+        let outcome = read(
+            &with_rules(rules),
+            &Answer {
+                body: body.into(),
+                ..answer(200, "", framed)
+            },
+        );
         assert!(matches!(outcome, Outcome::Unknown { .. }), "{body:?}");
     }
     check_with(&with_rules(only_refusals), 200, "fine", "accepted 200 None");
@@ -191,11 +254,19 @@ fn an_unsafe_pattern_is_refused() {
     for (rule, wanted) in [
         ("not_sent = { status = [502], matches = '.+' }", "twice"),
         ("denied = { status = [200], matches = '(NO)?' }", "twice"),
-        ("accepted = { status = [200], matches = 'a)|(b' }", "not a regular expression"),
+        (
+            "accepted = { status = [200], matches = 'a)|(b' }",
+            "not a regular expression",
+        ),
         ("rejected = { matches = 'NO' }", "is missing"),
-        ("accepted = { status = [200], matches = 'OK', json = '/a', equals = [1] }", "two rules"),
+        (
+            "accepted = { status = [200], matches = 'OK', json = '/a', equals = [1] }",
+            "two rules",
+        ),
     ] {
-        let text = format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{rule}");
+        let text = format!(
+            "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{rule}"
+        );
         let error = text.parse::<Settings>().unwrap_err().to_string();
         assert!(error.contains(wanted), "{error}");
     }
@@ -205,13 +276,22 @@ fn an_unsafe_pattern_is_refused() {
 fn the_named_code_is_kept_unless_it_may_be_personal() {
     let settings = with_rules("vendor_code = '/error/code'");
     let body = r#"{"error":{"code":"CARD_EXPIRED"}}"#;
-    let Outcome::Rejected { code, reason } = read(&settings, &answer(400, body, true)) else { panic!() };
-    assert!(code == "CARD_EXPIRED" && reason.contains(&code), "{code} {reason}");
-    let Outcome::Unknown { code, .. } = read(&settings, &answer(500, body, true)) else { panic!() };
+    let Outcome::Rejected { code, reason } = read(&settings, &answer(400, body, true)) else {
+        panic!()
+    };
+    assert!(
+        code == "CARD_EXPIRED" && reason.contains(&code),
+        "{code} {reason}"
+    );
+    let Outcome::Unknown { code, .. } = read(&settings, &answer(500, body, true)) else {
+        panic!()
+    };
     assert_eq!(code.as_deref(), Some("CARD_EXPIRED"));
-    for body in
-        ["no JSON", r#"{"error":{"code":"010-1234-5678"}}"#, r#"{"error":{"code":"Kim has no funds"}}"#]
-    {
+    for body in [
+        "no JSON",
+        r#"{"error":{"code":"010-1234-5678"}}"#,
+        r#"{"error":{"code":"Kim has no funds"}}"#,
+    ] {
         check_with(&settings, 400, body, "rejected 400");
     }
 }
@@ -220,7 +300,11 @@ fn the_named_code_is_kept_unless_it_may_be_personal() {
 fn json_is_read_after_a_byte_order_mark_and_in_its_declared_charset() {
     let settings = with_rules("accepted = { status = [200], json = '/code', equals = ['성공'] }");
     let text = r#"{"code":"성공"}"#;
-    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    let utf16 = |text: &str| {
+        text.encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect::<Vec<u8>>()
+    };
     let korean = encoding_rs::EUC_KR.encode(text).0.into_owned();
     for (charset, body, is_read) in [
         ("utf-8", format!("\u{feff}{text}").into_bytes(), true),
@@ -231,9 +315,24 @@ fn json_is_read_after_a_byte_order_mark_and_in_its_declared_charset() {
         ("iso-8859-1", text.into(), true),
         ("utf-8", korean, false),
     ] {
-        let headers = vec![("content-type".into(), format!("application/json; Charset={charset}"))];
-        let outcome = read(&settings, &Answer { status: 200, body, framed: true, headers });
-        assert_eq!(matches!(outcome, Outcome::Accepted { .. }), is_read, "{charset}");
+        let headers = vec![(
+            "content-type".into(),
+            format!("application/json; Charset={charset}"),
+        )];
+        let outcome = read(
+            &settings,
+            &Answer {
+                status: 200,
+                body,
+                framed: true,
+                headers,
+            },
+        );
+        assert_eq!(
+            matches!(outcome, Outcome::Accepted { .. }),
+            is_read,
+            "{charset}"
+        );
     }
 }
 
@@ -245,7 +344,13 @@ fn a_lookup_settles_nothing_by_a_text_that_may_be_truncated() {
          accepted = { status = [200] }
          rejected = { status = [200], matches = 'FAILED' }",
     );
-    let judge = |body, framed| settings.lookup.as_ref().unwrap().judge(&settings, &answer(200, body, framed));
+    let judge = |body, framed| {
+        settings
+            .lookup
+            .as_ref()
+            .unwrap()
+            .judge(&settings, &answer(200, body, framed))
+    };
     assert!(judge("FAI", false).is_none());
     assert!(judge("SENT", true).is_some());
 }

@@ -1,21 +1,27 @@
 //! Escapes inserted values, so that nothing in a message can change the structure of a body.
 //!
-//! In JSON, each inserted value is marked, and a second pass escapes a string inside quotes or adds quotes outside them. So `"{{ recipient
-//! }}"` and `{{ recipient }}` both work.
+//! In JSON, each inserted value is marked, and a second pass escapes a string inside quotes or adds
+//! quotes outside them. So `"{{ recipient }}"` and `{{ recipient }}` both work.
 
 use minijinja::value::{Value, ValueKind};
 use minijinja::{Error, ErrorKind, HtmlEscape, Output};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-/// Delimit inserted values during rendering. Escaped data never contains control characters, and a template with a mark is refused.
+/// Delimit inserted values during rendering. Escaped data never contains control characters, and a
+/// template with a mark is refused.
 const TEXT: char = '\u{1}';
 const STRUCTURE: char = '\u{2}';
 const SCALAR: char = '\u{3}';
 const END: char = '\u{4}';
 pub(super) const MARKS: [char; 4] = [TEXT, STRUCTURE, SCALAR, END];
 
-/// Characters to percent-encode in a form or URL. Unreserved ones are exempt, because some servers do not decode them.
-pub const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+/// Characters to percent-encode in a form or URL. Unreserved ones are exempt, because some servers
+/// do not decode them.
+pub const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
 
 /// How inserted values are escaped, decided by the content type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,7 +39,12 @@ pub enum Escaping {
 impl Escaping {
     /// Chooses by media type, ignoring its parameters.
     pub fn of(content_type: &str) -> Self {
-        let media = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+        let media = content_type
+            .split(';')
+            .next()
+            .unwrap_or_default()
+            .trim()
+            .to_ascii_lowercase();
         match media.as_str() {
             "application/json" | "text/json" => Escaping::Json,
             "application/x-www-form-urlencoded" => Escaping::Form,
@@ -69,7 +80,9 @@ pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> 
 }
 
 fn write(output: &mut Output, text: &str) -> Result<(), Error> {
-    output.write_str(text).map_err(|_| Error::from(ErrorKind::WriteFailure))
+    output
+        .write_str(text)
+        .map_err(|_| Error::from(ErrorKind::WriteFailure))
 }
 
 /// The `tojson` filter: a whole JSON value, quotes included.
@@ -77,7 +90,8 @@ pub(super) fn to_json(value: &Value, escaping: Escaping) -> Result<Value, Error>
     if value.is_undefined() {
         return Err(Error::from(ErrorKind::UndefinedError));
     }
-    let json = serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
+    let json =
+        serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
     Ok(match escaping {
         Escaping::Json => Value::from_safe_string(format!("{STRUCTURE}{json}{END}")),
         // In other formats, JSON is ordinary text and still needs escaping.
@@ -86,11 +100,13 @@ pub(super) fn to_json(value: &Value, escaping: Escaping) -> Result<Value, Error>
 }
 
 fn marked(value: &Value) -> Result<String, Error> {
-    // Marks come from invalid data, or from a `set` block that was joined with other text and would be escaped twice.
+    // Marks come from invalid data, or from a `set` block that was joined with other text and would
+    // be escaped twice.
     if value.as_str().is_some_and(|text| text.contains(MARKS)) {
         return Err(Error::from(ErrorKind::BadSerialization));
     }
-    let json = serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
+    let json =
+        serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
     Ok(match value.kind() {
         ValueKind::String => format!("{TEXT}{}{END}", &json[1..json.len() - 1]),
         ValueKind::Number | ValueKind::Bool => format!("{SCALAR}{json}{END}"),
@@ -109,7 +125,9 @@ pub(super) fn walk(rendered: &str) -> Result<String, &'static str> {
             (TEXT | STRUCTURE | SCALAR, _) if piece.is_some() || escaped => {
                 return Err("has a value right after a backslash or inside another value");
             }
-            (STRUCTURE, _) if inside_quotes => return Err("has an object, a list or null inside quotes"),
+            (STRUCTURE, _) if inside_quotes => {
+                return Err("has an object, a list or null inside quotes");
+            }
             (TEXT | STRUCTURE | SCALAR, _) => {
                 piece = Some(character);
                 if character == TEXT && !inside_quotes {

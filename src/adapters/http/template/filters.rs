@@ -1,4 +1,5 @@
-//! The filters and tests of body templates. They are listed one by one, so that none can bypass the escaping.
+//! The filters and tests of body templates. They are listed one by one, so that none can bypass the
+//! escaping.
 
 use std::error::Error as _;
 
@@ -52,11 +53,14 @@ pub(super) fn add_all(environment: &mut Environment<'static>, escaping: Escaping
     environment.add_filter("tojson", move |value: Value| to_json(&value, escaping));
     environment.add_filter("default", filters::default);
     for (name, filter) in checked_filters() {
-        environment.add_filter(name, move |state: &mut State, arguments: Rest<ValueOrKwargs>| {
-            let arguments = arguments.into_values();
-            arguments.iter().try_for_each(check_argument)?;
-            filter.call(state, &arguments)
-        });
+        environment.add_filter(
+            name,
+            move |state: &mut State, arguments: Rest<ValueOrKwargs>| {
+                let arguments = arguments.into_values();
+                arguments.iter().try_for_each(check_argument)?;
+                filter.call(state, &arguments)
+            },
+        );
     }
     environment.add_test("defined", tests::is_defined);
     environment.add_test("undefined", tests::is_undefined);
@@ -91,8 +95,14 @@ fn checked_filters() -> Vec<(&'static str, Value)> {
         ("title", Value::from_function(filters::title)),
         ("trim", Value::from_function(filters::trim)),
         ("upper", Value::from_function(filters::upper)),
-        ("base64", Value::from_function(|text: String| STANDARD.encode(text))),
-        ("urlencode", Value::from_function(|text: String| utf8_percent_encode(&text, ENCODED).to_string())),
+        (
+            "base64",
+            Value::from_function(|text: String| STANDARD.encode(text)),
+        ),
+        (
+            "urlencode",
+            Value::from_function(|text: String| utf8_percent_encode(&text, ENCODED).to_string()),
+        ),
         ("digits", Value::from_function(digits)),
         ("int", Value::from_function(int)),
         ("thousands", Value::from_function(thousands)),
@@ -108,7 +118,9 @@ fn checked_filters() -> Vec<(&'static str, Value)> {
 fn check_argument(value: &Value) -> Result<(), Error> {
     match value.kind() {
         ValueKind::Undefined | ValueKind::None => Err(ErrorKind::UndefinedError.into()),
-        ValueKind::Seq | ValueKind::Iterable => value.try_iter()?.try_for_each(|item| check_argument(&item)),
+        ValueKind::Seq | ValueKind::Iterable => {
+            value.try_iter()?.try_for_each(|item| check_argument(&item))
+        }
         _ if value.is_safe() => Err(BadInput::Escaped.into()),
         _ => Ok(()),
     }
@@ -121,12 +133,19 @@ fn digits(text: String) -> String {
 /// Jinja's `int` returns 0 for anything that it cannot parse.
 fn int(text: String) -> Result<i64, Error> {
     let text = text.trim();
-    Ok(text.strip_suffix(".0").unwrap_or(text).parse().map_err(|_| BadInput::NotInteger)?)
+    Ok(text
+        .strip_suffix(".0")
+        .unwrap_or(text)
+        .parse()
+        .map_err(|_| BadInput::NotInteger)?)
 }
 
 fn thousands(mut number: String) -> Result<String, Error> {
     let start = usize::from(number.starts_with('-'));
-    if !number[start..].splitn(2, '.').all(|part| part.parse::<u128>().is_ok() && !part.starts_with('+')) {
+    if !number[start..]
+        .splitn(2, '.')
+        .all(|part| part.parse::<u128>().is_ok() && !part.starts_with('+'))
+    {
         return Err(BadInput::NotNumber.into());
     }
     let mut end = number.find('.').unwrap_or(number.len());
@@ -143,7 +162,11 @@ fn truncate(text: String, length: usize, end: Option<&str>) -> String {
         return text;
     }
     let end = end.unwrap_or("...").chars();
-    text.chars().take(length.saturating_sub(end.clone().count())).chain(end).take(length).collect()
+    text.chars()
+        .take(length.saturating_sub(end.clone().count()))
+        .chain(end)
+        .take(length)
+        .collect()
 }
 
 fn e164(state: &State, text: String) -> Result<String, Error> {
@@ -158,14 +181,21 @@ fn without_country(state: &State, text: String) -> Result<String, Error> {
     Ok(phone_number(state, &text)?.national())
 }
 
-/// For a vendor that serves one country, where a foreign number without its country code could reach a stranger.
+/// For a vendor that serves one country, where a foreign number without its country code could
+/// reach a stranger.
 fn national(state: &State, text: String, region: Option<&str>) -> Result<String, Error> {
-    let region = region.map_or(Ok(agent_region(state)), str::parse).map_err(|_| BadInput::UnknownRegion)?;
+    let region = region
+        .map_or(Ok(agent_region(state)), str::parse)
+        .map_err(|_| BadInput::UnknownRegion)?;
     let number = phone_number(state, &text)?;
     let national = number.national();
     let reaches_the_same =
         recipient::for_sending(&national, region).is_some_and(|e164| e164 == number.e164());
-    if reaches_the_same { Ok(national) } else { Err(BadInput::Abroad.into()) }
+    if reaches_the_same {
+        Ok(national)
+    } else {
+        Err(BadInput::Abroad.into())
+    }
 }
 
 fn phone_number(state: &State, text: &str) -> Result<Number, BadInput> {
@@ -173,5 +203,8 @@ fn phone_number(state: &State, text: &str) -> Result<Number, BadInput> {
 }
 
 fn agent_region(state: &State) -> Region {
-    state.lookup("_region").and_then(|region| region.as_str()?.parse().ok()).unwrap_or_default()
+    state
+        .lookup("_region")
+        .and_then(|region| region.as_str()?.parse().ok())
+        .unwrap_or_default()
 }

@@ -25,7 +25,10 @@ pub(crate) struct RenderError {
 
 impl RenderError {
     fn payload(detail: String) -> Self {
-        Self { code: ReasonCode::InvalidPayload, detail }
+        Self {
+            code: ReasonCode::InvalidPayload,
+            detail,
+        }
     }
 }
 
@@ -48,46 +51,78 @@ impl PartialEq for Template {
 impl fmt::Debug for Template {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let template = self.environment.get_template("body");
-        write!(f, "{:?} {:?}", self.escaping, template.map(|template| template.source().to_owned()).ok())
+        write!(
+            f,
+            "{:?} {:?}",
+            self.escaping,
+            template.map(|template| template.source().to_owned()).ok()
+        )
     }
 }
 
 impl Template {
-    pub(crate) fn compile_in(source: &str, escaping: Escaping, scope: Scope<'_>) -> Result<Self, String> {
+    pub(crate) fn compile_in(
+        source: &str,
+        escaping: Escaping,
+        scope: Scope<'_>,
+    ) -> Result<Self, String> {
         if source.contains(MARKS) {
             return Err("contains a control character".to_owned());
         }
         let mut environment = Environment::empty();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        // The formatter does the escaping. This only makes the engine treat `set` blocks as already escaped.
+        // The formatter does the escaping. This only makes the engine treat `set` blocks as already
+        // escaped.
         environment.set_auto_escape_callback(|_| AutoEscape::Custom("row".into()));
         environment.set_formatter(move |output, _, value| insert(output, value, escaping));
         filters::add_all(&mut environment, escaping);
         environment
             .add_template_owned("body", source.to_owned())
-            .map_err(|error| format!("is not a valid template: {}", without_values(&error, source)))?;
-        let reads_numbers =
-            is_match!(r"(\||filter)\s*(e164|national|country_code|without_country)\b", source);
-        let template = Self { environment, escaping, reads_numbers };
+            .map_err(|error| {
+                format!(
+                    "is not a valid template: {}",
+                    without_values(&error, source)
+                )
+            })?;
+        let reads_numbers = is_match!(
+            r"(\||filter)\s*(e164|national|country_code|without_country)\b",
+            source
+        );
+        let template = Self {
+            environment,
+            escaping,
+            reads_numbers,
+        };
         template.try_out(source, scope)?;
         Ok(template)
     }
 
-    /// Renders a sample message. Only errors that are independent of the payload count: a real payload may take another branch, or have a
-    /// number where the sample has a string.
+    /// Renders a sample message. Only errors that are independent of the payload count: a real
+    /// payload may take another branch, or have a number where the sample has a string.
     fn try_out(&self, source: &str, scope: Scope<'_>) -> Result<(), String> {
-        let template =
-            self.environment.get_template("body").map_err(|error| without_values(&error, source))?;
+        let template = self
+            .environment
+            .get_template("body")
+            .map_err(|error| without_values(&error, source))?;
         let made_up = scope.sample(&template.undeclared_variables(true))?;
-        use ErrorKind::{TemplateNotFound, UnknownFilter, UnknownFunction, UnknownMethod, UnknownTest};
+        use ErrorKind::{
+            TemplateNotFound, UnknownFilter, UnknownFunction, UnknownMethod, UnknownTest,
+        };
         match template.render(made_up) {
             Err(error)
                 if matches!(
                     error.kind(),
-                    TemplateNotFound | UnknownFilter | UnknownFunction | UnknownMethod | UnknownTest
+                    TemplateNotFound
+                        | UnknownFilter
+                        | UnknownFunction
+                        | UnknownMethod
+                        | UnknownTest
                 ) =>
             {
-                Err(format!("cannot be rendered for any message: {}", without_values(&error, source)))
+                Err(format!(
+                    "cannot be rendered for any message: {}",
+                    without_values(&error, source)
+                ))
             }
             Ok(body) if !source.contains("{%") => self.finish(&body).map(drop),
             _ => Ok(()),
@@ -96,7 +131,10 @@ impl Template {
 
     pub(crate) fn fill(&self, variables: &Variables<'_>) -> Result<Vec<u8>, RenderError> {
         let context = variables.context().map_err(RenderError::payload)?;
-        let template = self.environment.get_template("body").expect("`compile` has added it");
+        let template = self
+            .environment
+            .get_template("body")
+            .expect("`compile` has added it");
         let body = template.render(context).map_err(|error| RenderError {
             code: BadInput::behind(&error).map_or(ReasonCode::InvalidPayload, BadInput::code),
             detail: format!(
@@ -104,7 +142,8 @@ impl Template {
                 without_values(&error, template.source())
             ),
         })?;
-        self.finish(&body).map_err(|what| RenderError::payload(format!("the body template {what}")))
+        self.finish(&body)
+            .map_err(|what| RenderError::payload(format!("the body template {what}")))
     }
 
     fn finish(&self, body: &str) -> Result<Vec<u8>, String> {
@@ -126,10 +165,13 @@ fn without_values(error: &Error, source: &str) -> String {
         ErrorKind::BadSerialization => "a value is not allowed at this position".to_owned(),
         kind => BadInput::behind(error).map_or_else(|| kind.to_string(), |input| input.to_string()),
     };
-    let place = error.range().and_then(|range| source.get(..range.end)).and_then(|before| {
-        let tag = before.rfind("{{").max(before.rfind("{%"))?;
-        Some(before[tag + 2..].trim_start_matches(['-', ' ']))
-    });
+    let place = error
+        .range()
+        .and_then(|range| source.get(..range.end))
+        .and_then(|before| {
+            let tag = before.rfind("{{").max(before.rfind("{%"))?;
+            Some(before[tag + 2..].trim_start_matches(['-', ' ']))
+        });
     match (place, error.line()) {
         (Some(place), Some(line)) => format!("{what}: {place} (line {line})"),
         (None, Some(line)) => format!("{what} (line {line})"),

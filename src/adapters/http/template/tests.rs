@@ -24,15 +24,26 @@ fn render(source: &str, content_type: &str, payload: &str) -> Result<String, Str
 
 #[track_caller]
 fn json_is(source: &str, payload: &serde_json::Value, wanted: serde_json::Value) {
-    let body = render(source, "application/json; charset=utf-8", &payload.to_string()).expect("fits");
-    assert_eq!(serde_json::from_str::<serde_json::Value>(&body).expect("JSON"), wanted);
+    let body = render(
+        source,
+        "application/json; charset=utf-8",
+        &payload.to_string(),
+    )
+    .expect("fits");
+    assert_eq!(
+        serde_json::from_str::<serde_json::Value>(&body).expect("JSON"),
+        wanted
+    );
 }
 
 #[track_caller]
 fn refused(source: &str, payload: &str, because: &str) {
     let reason = render(source, "application/json", payload).expect_err("must be unfit");
     assert!(reason.contains(because), "{reason}");
-    assert!(!reason.contains("Hong"), "the reason repeats a value: {reason}");
+    assert!(
+        !reason.contains("Hong"),
+        "the reason repeats a value: {reason}"
+    );
 }
 
 #[test]
@@ -48,7 +59,14 @@ fn every_field_of_the_row_is_there() {
 
 #[test]
 fn no_value_can_break_out_of_its_place() {
-    for evil in ["\",\"to\":\"x", "\\", "a\nb\u{7}", "}{", "{{ recipient }}", "1, 2"] {
+    for evil in [
+        "\",\"to\":\"x",
+        "\\",
+        "a\nb\u{7}",
+        "}{",
+        "{{ recipient }}",
+        "1, 2",
+    ] {
         let payload = json!({"name": evil, "list": [evil, ",", ":"]});
         json_is(
             r#"{"quoted":"Dear {{ payload.name }}!","bare":{{ payload.name }},"json":{{ payload.name | tojson }},
@@ -59,11 +77,31 @@ fn no_value_can_break_out_of_its_place() {
         );
     }
     // The values that would close the quotes and open others.
-    refused(r#"{"m":"{{ payload.list }}"}"#, r#"{"list":[",",":","]}"]}"#, "inside quotes");
-    refused(r#"{"m":"{{ payload.list | tojson }}"}"#, r#"{"list":[",",":"]}"#, "inside quotes");
-    refused(r#"{"m":"{{ payload.name }}"}"#, r#"{"name":null}"#, "inside quotes");
-    refused(r#"{"m":"{{ payload.name }}"}"#, r#"{"name":"Hong\u0002[1]\u0004"}"#, "not allowed");
-    refused(r#"{"m":"\{{ payload.name }}"}"#, r#"{"name":"\"Hong"}"#, "backslash");
+    refused(
+        r#"{"m":"{{ payload.list }}"}"#,
+        r#"{"list":[",",":","]}"]}"#,
+        "inside quotes",
+    );
+    refused(
+        r#"{"m":"{{ payload.list | tojson }}"}"#,
+        r#"{"list":[",",":"]}"#,
+        "inside quotes",
+    );
+    refused(
+        r#"{"m":"{{ payload.name }}"}"#,
+        r#"{"name":null}"#,
+        "inside quotes",
+    );
+    refused(
+        r#"{"m":"{{ payload.name }}"}"#,
+        r#"{"name":"Hong\u0002[1]\u0004"}"#,
+        "not allowed",
+    );
+    refused(
+        r#"{"m":"\{{ payload.name }}"}"#,
+        r#"{"name":"\"Hong"}"#,
+        "backslash",
+    );
 }
 
 #[test]
@@ -91,15 +129,31 @@ fn what_does_not_fit_is_said_without_values() {
         r#"{"name":"Hong"}"#,
         "a field is missing: payload.missing (line 1)",
     );
-    refused(r#"{"m":"{{ payload.missing.deeper }}"}"#, r#"{"name":"Hong"}"#, "a field is missing");
+    refused(
+        r#"{"m":"{{ payload.missing.deeper }}"}"#,
+        r#"{"name":"Hong"}"#,
+        "a field is missing",
+    );
     refused(
         r#"{"m":{{ payload.missing | tojson }}}"#,
         r#"{"name":"Hong"}"#,
         "missing: payload.missing | tojson",
     );
-    refused(r#"{"m":{{ payload.name | big }}}"#, r#"{"name":"Hong"}"#, "payload.name | big (line 1)");
-    refused(r#"{"m":{{ payload.name }}"#, r#"{"name":"Hong"}"#, "does not produce valid JSON");
-    refused(r#"{% include "other" %}"#, r#"{"name":"Hong"}"#, "template not found");
+    refused(
+        r#"{"m":{{ payload.name | big }}}"#,
+        r#"{"name":"Hong"}"#,
+        "payload.name | big (line 1)",
+    );
+    refused(
+        r#"{"m":{{ payload.name }}"#,
+        r#"{"name":"Hong"}"#,
+        "does not produce valid JSON",
+    );
+    refused(
+        r#"{% include "other" %}"#,
+        r#"{"name":"Hong"}"#,
+        "template not found",
+    );
     refused("{}", r#"{"name":"Hong""#, "payload is not JSON");
 }
 
@@ -107,10 +161,19 @@ fn what_does_not_fit_is_said_without_values() {
 fn other_content_types_have_their_own_escaping() {
     let payload = r#"{"t":"a&b=<가> \"q\""}"#;
     let check = |content_type: &str, wanted: &str| {
-        assert_eq!(render("t={{ payload.t }}", content_type, payload).expect("fits"), wanted);
+        assert_eq!(
+            render("t={{ payload.t }}", content_type, payload).expect("fits"),
+            wanted
+        );
     };
-    check("application/x-www-form-urlencoded", "t=a%26b%3D%3C%EA%B0%80%3E%20%22q%22");
-    check("application/soap+xml; charset=utf-8", "t=a&amp;b=&lt;가&gt; &quot;q&quot;");
+    check(
+        "application/x-www-form-urlencoded",
+        "t=a%26b%3D%3C%EA%B0%80%3E%20%22q%22",
+    );
+    check(
+        "application/soap+xml; charset=utf-8",
+        "t=a&amp;b=&lt;가&gt; &quot;q&quot;",
+    );
     check("text/plain", "t=a&b=<가> \"q\"");
     assert!(render("{{ payload }}", "text/plain", payload).is_err());
 }
@@ -122,7 +185,10 @@ fn filters_format_text_and_numbers() {
         ("payload.name | trim | upper", json!("KIM \"J\"")),
         ("payload.name | replace(' ', '') | length", json!(6)),
         ("payload.missing | default('friend')", json!("friend")),
-        ("payload.items | map(attribute='a') | join(', ')", json!("x, y")),
+        (
+            "payload.items | map(attribute='a') | join(', ')",
+            json!("x, y"),
+        ),
         ("payload.n | int", json!(-1_234_567)),
         ("payload.n | thousands", json!("-1,234,567")),
         ("123456.5 | thousands", json!("123,456.5")),
@@ -134,7 +200,10 @@ fn filters_format_text_and_numbers() {
         ("recipient | e164", json!("+821000000001")),
         ("recipient | e164 | digits", json!("821000000001")),
         ("'+82 10-0000-0001' | national", json!("01000000001")),
-        ("[payload.us | country_code, payload.us | without_country]", json!(["1", "4155552671"])),
+        (
+            "[payload.us | country_code, payload.us | without_country]",
+            json!(["1", "4155552671"]),
+        ),
     ] {
         json_is(&format!("{{{{ {expression} }}}}"), &payload, wanted);
     }
@@ -142,11 +211,16 @@ fn filters_format_text_and_numbers() {
 
 #[test]
 fn filters_refuse_what_they_would_garble() {
-    let payload = r#"{"name": "Hong", "none": null, "us": "+14155552671", "two": "01000000001,01000000002"}"#;
+    let payload =
+        r#"{"name": "Hong", "none": null, "us": "+14155552671", "two": "01000000001,01000000002"}"#;
     refused("{{ payload.name | int }}", payload, "not an integer");
     refused("{{ payload.name | thousands }}", payload, "not a number");
     refused("{{ payload.none | upper }}", payload, "a field is missing");
-    refused("{{ payload.missing | length }}", payload, "a field is missing");
+    refused(
+        "{{ payload.missing | length }}",
+        payload,
+        "a field is missing",
+    );
     refused("{{ payload.two | e164 }}", payload, "not a phone number");
     refused("{{ payload.us | national }}", payload, "another country");
     refused(
@@ -154,6 +228,10 @@ fn filters_refuse_what_they_would_garble() {
         payload,
         "already escaped",
     );
-    refused("{{ [payload.name | tojson] | join }}", payload, "already escaped");
+    refused(
+        "{{ [payload.name | tojson] | join }}",
+        payload,
+        "already escaped",
+    );
     refused("{{ payload.name | safe }}", payload, "unknown filter");
 }

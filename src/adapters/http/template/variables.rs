@@ -51,11 +51,15 @@ impl Scope<'_> {
     fn check(self, path: &[&str]) -> Result<(), String> {
         let available = [&ALWAYS[..], if self.is_neutral { &NEUTRAL } else { &[] }].concat();
         match path {
-            ["secrets", name, ..] if !self.secrets.contains_key(*name) => {
-                Err(format!("uses an undefined secret; add secrets = {{ {name} = \"file:PATH\" }}"))
-            }
+            ["secrets", name, ..] if !self.secrets.contains_key(*name) => Err(format!(
+                "uses an undefined secret; add secrets = {{ {name} = \"file:PATH\" }}"
+            )),
             [name, ..] if !available.contains(name) => {
-                let hint = if NEUTRAL.contains(name) { ", which requires payload = \"neutral\"" } else { "" };
+                let hint = if NEUTRAL.contains(name) {
+                    ", which requires payload = \"neutral\""
+                } else {
+                    ""
+                };
                 let available = available.join(", ");
                 Err(format!(
                     "uses the unknown variable {name}{hint}; available variables: {available} (and payload.NAME)"
@@ -109,11 +113,19 @@ impl<'a> Variables<'a> {
     }
 }
 
-/// Commands that only validate a message load no secrets. The placeholder `0` is valid as a string and as a number.
+/// Commands that only validate a message load no secrets. The placeholder `0` is valid as a string
+/// and as a number.
 fn revealed(secrets: &BTreeMap<String, Secret>) -> Value {
     let mut values = BTreeMap::new();
     for (name, secret) in secrets {
-        values.insert(name, if secret.reveal().is_empty() { "0" } else { secret.reveal() });
+        values.insert(
+            name,
+            if secret.reveal().is_empty() {
+                "0"
+            } else {
+                secret.reveal()
+            },
+        );
     }
     Value::from(Serde(&values))
 }

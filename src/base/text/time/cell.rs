@@ -1,4 +1,5 @@
-//! Times in a list. A cell was written on an unknown day, so it cannot say `tomorrow` or `in 2 hours`.
+//! Times in a list. A cell was written on an unknown day, so it cannot say `tomorrow` or
+//! `in 2 hours`.
 
 use jiff::civil::{Date, DateTime, Time};
 use jiff::{Span, Timestamp, ToSpan, ZonedDateTime};
@@ -12,18 +13,22 @@ use crate::base::text::pattern::{captures, is_match};
 /// A date without a year is the nearest such date.
 const HALF_A_YEAR_DAYS: i32 = 183;
 
-/// The local date in a cell, with its time of day if it has one. `time` is a second cell that has only the time of day.
+/// The local date in a cell, with its time of day if it has one. `time` is a second cell that has
+/// only the time of day.
 pub(crate) fn in_cell(
     text: &str,
     time: Option<&str>,
     order: Option<DateOrder>,
     now: &ZonedDateTime,
 ) -> Result<(Date, Option<Time>), TimeError> {
-    let text = span::without_end(&fold(text)).unwrap_or_else(|| normalize::for_parsing(text).to_string());
+    let text =
+        span::without_end(&fold(text)).unwrap_or_else(|| normalize::for_parsing(text).to_string());
     let written = date_and_time(&text, order, now).map_err(TimeError::in_cell)?;
     // Exports write a date as its midnight.
     let own_time = Some(written.time()).filter(|time| *time != Time::MIN);
-    let Some(time) = time.map(fold) else { return Ok((written.date(), own_time)) };
+    let Some(time) = time.map(fold) else {
+        return Ok((written.date(), own_time));
+    };
     let time = span::without_end(&time).unwrap_or(time);
     let time = Time::MIN.checked_add(of_day::after_date(&time).map_err(TimeError::in_cell)?)?;
     if own_time.is_some_and(|own| own != time) {
@@ -32,7 +37,8 @@ pub(crate) fn in_cell(
     Ok((written.date(), Some(time)))
 }
 
-/// Whether a cell has an offset from UTC that makes its local time another than the one that it shows.
+/// Whether a cell has an offset from UTC that makes its local time another than the one that it
+/// shows.
 pub(crate) fn has_other_zone(text: &str, now: &ZonedDateTime) -> bool {
     let text = normalize::for_parsing(text);
     text.parse::<Timestamp>().is_ok()
@@ -40,7 +46,11 @@ pub(crate) fn has_other_zone(text: &str, now: &ZonedDateTime) -> bool {
         && span::without_end(&fold(&text)).is_none()
 }
 
-fn date_and_time(text: &str, order: Option<DateOrder>, now: &ZonedDateTime) -> Result<DateTime, TimeError> {
+fn date_and_time(
+    text: &str,
+    order: Option<DateOrder>,
+    now: &ZonedDateTime,
+) -> Result<DateTime, TimeError> {
     if looks_like_a_range(text) && !has_local_offset(text, now) {
         return Err(TimeError::Range);
     }
@@ -51,13 +61,23 @@ fn date_and_time(text: &str, order: Option<DateOrder>, now: &ZonedDateTime) -> R
     if date::names_a_day(&text) {
         return Err(TimeError::Unrecognized);
     }
-    let Some(numeric) = Numeric::find(&text) else { return with_one_meaning(&text, now) };
-    let readings = Vec::from_iter(numeric.readings(order).iter().map(|text| with_one_meaning(text, now)));
+    let Some(numeric) = Numeric::find(&text) else {
+        return with_one_meaning(&text, now);
+    };
+    let readings = Vec::from_iter(
+        numeric
+            .readings(order)
+            .iter()
+            .map(|text| with_one_meaning(text, now)),
+    );
     // A weekday can rule one out.
     match Vec::from_iter(readings.iter().flatten().copied())[..] {
         [one, other] if one != other => Err(TimeError::AmbiguousDate),
         [one, ..] => Ok(one),
-        [] => readings.into_iter().next().unwrap_or(Err(TimeError::Unrecognized)),
+        [] => readings
+            .into_iter()
+            .next()
+            .unwrap_or(Err(TimeError::Unrecognized)),
     }
 }
 
@@ -76,7 +96,11 @@ fn with_one_meaning(text: &str, now: &ZonedDateTime) -> Result<DateTime, TimeErr
 }
 
 pub(super) fn fold(text: &str) -> String {
-    normalize::for_parsing(text).to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ")
+    normalize::for_parsing(text)
+        .to_lowercase()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// How long before something a reminder goes: `1d`, `2 hours`, `하루 전`.
@@ -89,8 +113,12 @@ pub(crate) fn lead_time(text: &str) -> Option<Span> {
         ("당일", "0일"),
         ("전날", "1일"),
     ];
-    let text = words.iter().fold(fold(text), |text, (word, number)| text.replace(word, number));
-    let text = text.trim_end_matches("before").trim_end_matches(['전', ' ']);
+    let text = words.iter().fold(fold(text), |text, (word, number)| {
+        text.replace(word, number)
+    });
+    let text = text
+        .trim_end_matches("before")
+        .trim_end_matches(['전', ' ']);
     text.starts_with(|first: char| first.is_ascii_digit())
         .then(|| relative::parse(&format!("{text} 후"), false))?
 }

@@ -16,7 +16,8 @@ const NAMED_DAYS: [(&str, i32); 8] = [
     ("어제", -1),
     ("그저께", -2),
 ];
-const MONTHS: &str = "january february march april may june july august september october november december";
+const MONTHS: &str =
+    "january february march april may june july august september october november december";
 const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday";
 const KOREAN_WEEKDAYS: &str = "월요일 화요일 수요일 목요일 금요일 토요일 일요일";
 
@@ -25,7 +26,11 @@ pub(super) fn names_a_day(text: &str) -> bool {
 }
 
 /// Splits a text into its date, if it has one, and its time of day.
-pub(super) fn split(text: &str, today: Date, is_past: bool) -> Result<Option<(Date, &str)>, TimeError> {
+pub(super) fn split(
+    text: &str,
+    today: Date,
+    is_past: bool,
+) -> Result<Option<(Date, &str)>, TimeError> {
     for (name, days) in NAMED_DAYS {
         match text.strip_prefix(name).or_else(|| text.strip_suffix(name)) {
             // Nobody who schedules a message for "tomorrow" means midnight.
@@ -35,7 +40,15 @@ pub(super) fn split(text: &str, today: Date, is_past: bool) -> Result<Option<(Da
         }
     }
     let (weekday_before, text) = split_weekday(text);
-    let Some(Written { year, month, day, length }) = written(text)? else { return Ok(None) };
+    let Some(Written {
+        year,
+        month,
+        day,
+        length,
+    }) = written(text)?
+    else {
+        return Ok(None);
+    };
     let date = match year {
         0 => without_year(month, day, today, is_past)?,
         year => Date::new(year, month, day)?,
@@ -61,12 +74,17 @@ struct Written {
 }
 
 fn written(text: &str) -> Result<Option<Written>, TimeError> {
-    let year_first =
-        captures!(r"^([12][0-9]{3}) ?[-./ ] ?([0-9]{1,2}) ?[-./ ] ?([0-9]{1,2})(?:[ ,._t(]|$)", text)
-            .or_else(|| {
-                captures!(r"^(?:([12][0-9]{3}|[1-9][0-9]) ?년 ?)?([0-9]{1,2}) ?월 ?([0-9]{1,2}) ?일", text)
-            })
-            .or_else(|| captures!(r"^(20[0-9]{2})([0-9]{2})([0-9]{2})t?", text));
+    let year_first = captures!(
+        r"^([12][0-9]{3}) ?[-./ ] ?([0-9]{1,2}) ?[-./ ] ?([0-9]{1,2})(?:[ ,._t(]|$)",
+        text
+    )
+    .or_else(|| {
+        captures!(
+            r"^(?:([12][0-9]{3}|[1-9][0-9]) ?년 ?)?([0-9]{1,2}) ?월 ?([0-9]{1,2}) ?일",
+            text
+        )
+    })
+    .or_else(|| captures!(r"^(20[0-9]{2})([0-9]{2})([0-9]{2})t?", text));
     if let Some(found) = year_first {
         let year = match number(&found, 1) {
             short @ 1..100 => 2000 + short,
@@ -79,45 +97,81 @@ fn written(text: &str) -> Result<Option<Written>, TimeError> {
             length: found[0].len(),
         }));
     }
-    if let Some(found) = captures!(r"^([0-9]{1,2})[-./] ?([0-9]{1,2})(?:[-./] ?([12][0-9]{3}))?", text) {
-        let (year, first, second): (i16, i8, i8) = (number(&found, 3), number(&found, 1), number(&found, 2));
+    if let Some(found) = captures!(
+        r"^([0-9]{1,2})[-./] ?([0-9]{1,2})(?:[-./] ?([12][0-9]{3}))?",
+        text
+    ) {
+        let (year, first, second): (i16, i8, i8) =
+            (number(&found, 3), number(&found, 1), number(&found, 2));
         let (month, day) = (first.min(second), first.max(second));
         if year == 0 || (day <= 12 && day != month) {
             return Err(TimeError::AmbiguousDate);
         }
-        return Ok(Some(Written { year, month, day, length: found[0].len() }));
+        return Ok(Some(Written {
+            year,
+            month,
+            day,
+            length: found[0].len(),
+        }));
     }
     let named = captures!(
         r"^(?<month>[a-z]+)\.? (?<day>[0-9]{1,2})(?:st|nd|rd|th)?(?:,? (20[0-9]{2}))?(?:[ ,]|$)",
         text
     )
     .or_else(|| {
-        captures!(r"^(?<day>[0-9]{1,2})(?:st|nd|rd|th)?[ -](?<month>[a-z]+)\.?(?:,?[ -](20[0-9]{2}))?", text)
+        captures!(
+            r"^(?<day>[0-9]{1,2})(?:st|nd|rd|th)?[ -](?<month>[a-z]+)\.?(?:,?[ -](20[0-9]{2}))?",
+            text
+        )
     });
     Ok(named.and_then(|found| {
-        let (month, day) = (position(MONTHS, &found["month"])?, found["day"].parse().ok()?);
-        Some(Written { year: number(&found, 3), month, day, length: found[0].len() })
+        let (month, day) = (
+            position(MONTHS, &found["month"])?,
+            found["day"].parse().ok()?,
+        );
+        Some(Written {
+            year: number(&found, 3),
+            month,
+            day,
+            length: found[0].len(),
+        })
     }))
 }
 
-/// The most recent or the next such date. One that passed within the last month is not moved to next year.
+/// The most recent or the next such date. One that passed within the last month is not moved to
+/// next year.
 fn without_year(month: i8, day: i8, today: Date, is_past: bool) -> Result<Date, TimeError> {
     let mut dates = (-1..=1).filter_map(|years| Date::new(today.year() + years, month, day).ok());
     let earliest = today.checked_sub(31.days())?;
-    let date =
-        if is_past { dates.rfind(|date| *date <= today) } else { dates.find(|date| *date >= earliest) };
+    let date = if is_past {
+        dates.rfind(|date| *date <= today)
+    } else {
+        dates.find(|date| *date >= earliest)
+    };
     date.ok_or(TimeError::OutOfRange)
 }
 
 fn split_weekday(text: &str) -> (Option<i8>, &str) {
-    let Some(found) = captures!(r"^[ ,(]*([a-z가-힣]+)[ ,.)]*", text) else { return (None, text) };
+    let Some(found) = captures!(r"^[ ,(]*([a-z가-힣]+)[ ,.)]*", text) else {
+        return (None, text);
+    };
     let weekday = position(WEEKDAYS, &found[1]).or_else(|| position(KOREAN_WEEKDAYS, &found[1]));
-    (weekday, if weekday.is_some() { &text[found[0].len()..] } else { text })
+    (
+        weekday,
+        if weekday.is_some() {
+            &text[found[0].len()..]
+        } else {
+            text
+        },
+    )
 }
 
 /// The position, from 1, of a name that may be abbreviated to three letters or one syllable.
 fn position(names: &str, word: &str) -> Option<i8> {
-    (1..).zip(names.split(' ')).find(|(_, name)| word.len() >= 3 && name.starts_with(word)).map(|(at, _)| at)
+    (1..)
+        .zip(names.split(' '))
+        .find(|(_, name)| word.len() >= 3 && name.starts_with(word))
+        .map(|(at, _)| at)
 }
 
 fn trim(text: &str) -> &str {

@@ -4,7 +4,9 @@
 pub(crate) enum TimeError {
     #[error("is not a time. Use a form like 2h, 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'")]
     Unrecognized,
-    #[error("is not a date or time. Write it as 2027-01-05 14:30, or as 14:30 in a column of times")]
+    #[error(
+        "is not a date or time. Write it as 2027-01-05 14:30, or as 14:30 in a column of times"
+    )]
     UnrecognizedCell,
     #[error("has another time than the cell with the date")]
     TwoTimes,
@@ -14,7 +16,9 @@ pub(crate) enum TimeError {
     AmbiguousDate,
     #[error("is ambiguous. Use the 24-hour clock, as in 15:00")]
     AmbiguousHour,
-    #[error("looks like a range. Give one time, or write a UTC offset as in 2026-12-01T09:00-10:00")]
+    #[error(
+        "looks like a range. Give one time, or write a UTC offset as in 2026-12-01T09:00-10:00"
+    )]
     Range,
     #[error("needs a time of day, as in 'tomorrow 09:00'")]
     MissingTime,
@@ -25,7 +29,11 @@ pub(crate) enum TimeError {
 impl TimeError {
     /// A cell cannot have the relative forms of an option.
     pub(super) fn in_cell(self) -> Self {
-        if self == Self::Unrecognized { Self::UnrecognizedCell } else { self }
+        if self == Self::Unrecognized {
+            Self::UnrecognizedCell
+        } else {
+            self
+        }
     }
 }
 

@@ -1,4 +1,5 @@
-//! Dates, times and offsets from now, as people write them in English and Korean. Ambiguous input is refused.
+//! Dates, times and offsets from now, as people write them in English and Korean. Ambiguous input
+//! is refused.
 
 mod cell;
 mod date;
@@ -29,12 +30,18 @@ pub enum Towards {
 }
 
 /// Parses a point in time. Without a zone of its own, it is in the zone of `now`.
-pub(crate) fn parse(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
+pub(crate) fn parse(
+    text: &str,
+    towards: Towards,
+    now: &ZonedDateTime,
+) -> Result<Timestamp, TimeError> {
     let text = normalize::for_parsing(text);
     if looks_like_a_range(&text) && !has_local_offset(&text, now) {
         return Err(TimeError::Range);
     }
-    if let Ok(exact) = text.parse().or_else(|_| text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()))
+    if let Ok(exact) = text
+        .parse()
+        .or_else(|_| text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()))
     {
         return Ok(exact);
     }
@@ -42,9 +49,15 @@ pub(crate) fn parse(text: &str, towards: Towards, now: &ZonedDateTime) -> Result
         return Ok(Timestamp::from_millisecond(ms)?);
     }
     if let Ok(local) = text.parse::<DateTime>() {
-        return Ok(local.to_zoned_datetime(now.time_zone().clone())?.timestamp());
+        return Ok(local
+            .to_zoned_datetime(now.time_zone().clone())?
+            .timestamp());
     }
-    let text = text.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = text
+        .to_lowercase()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     if let Some(span) = relative::parse(&text, towards == Towards::Past) {
         return Ok(now.checked_add(span)?.timestamp());
     }
@@ -52,13 +65,17 @@ pub(crate) fn parse(text: &str, towards: Towards, now: &ZonedDateTime) -> Result
     on_calendar(
         text,
         towards,
-        &now.timestamp().to_zoned_datetime(zone.unwrap_or_else(|| now.time_zone().clone())),
+        &now.timestamp()
+            .to_zoned_datetime(zone.unwrap_or_else(|| now.time_zone().clone())),
     )
 }
 
 fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
     let at = |date: Date, time: SignedDuration| -> Result<Timestamp, TimeError> {
-        Ok(DateTime::from(date).checked_add(time)?.to_zoned_datetime(now.time_zone().clone())?.timestamp())
+        Ok(DateTime::from(date)
+            .checked_add(time)?
+            .to_zoned_datetime(now.time_zone().clone())?
+            .timestamp())
     };
     if let Some((date, rest)) = date::split(text, now.date(), towards == Towards::Past)? {
         return at(date, of_day::after_date(rest)?);
@@ -72,12 +89,13 @@ fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Time
     }
 }
 
-/// ISO 8601 reads `2026-12-01 09:00-10:00` as a time in Hawaii. Programs write an offset with a `T` or with seconds, and no zone is
-/// more than 12 hours behind UTC.
+/// ISO 8601 reads `2026-12-01 09:00-10:00` as a time in Hawaii. Programs write an offset with a `T`
+/// or with seconds, and no zone is more than 12 hours behind UTC.
 fn looks_like_a_range(text: &str) -> bool {
-    let Some(found) =
-        captures!(r"[0-9]([ Tt])([0-9]{2}):?([0-9]{2})?(:[0-9]{2})?-([0-9]{2}):?([0-9]{2})?$", text)
-    else {
+    let Some(found) = captures!(
+        r"[0-9]([ Tt])([0-9]{2}):?([0-9]{2})?(:[0-9]{2})?-([0-9]{2}):?([0-9]{2})?$",
+        text
+    ) else {
         return false;
     };
     let end = 60 * number::<i32>(&found, 5) + number::<i32>(&found, 6);
@@ -87,11 +105,16 @@ fn looks_like_a_range(text: &str) -> bool {
     end > 12 * 60 || is_informal && ends_later_or_overnight
 }
 
-/// Whether the text ends in the offset that the configured zone has at that time. Both readings then begin at the same moment.
+/// Whether the text ends in the offset that the configured zone has at that time. Both readings
+/// then begin at the same moment.
 fn has_local_offset(text: &str, now: &ZonedDateTime) -> bool {
-    let local =
-        text.parse::<Timestamp>().map(|exact| exact.to_zoned_datetime(now.time_zone().clone()).datetime());
-    local.is_ok_and(|local| text.parse::<jiff::civil::DateTime>().is_ok_and(|written| written == local))
+    let local = text
+        .parse::<Timestamp>()
+        .map(|exact| exact.to_zoned_datetime(now.time_zone().clone()).datetime());
+    local.is_ok_and(|local| {
+        text.parse::<jiff::civil::DateTime>()
+            .is_ok_and(|written| written == local)
+    })
 }
 
 /// A negative offset needs a space or `UTC` before it, because `09:00-10:00` is a range.
@@ -100,11 +123,24 @@ fn split_zone(text: &str) -> Result<(&str, Option<TimeZone>), TimeError> {
         r" ?\(?(?:(kst)|(?:(?:utc|gmt| )(-)|(?:utc|gmt)?\+)([0-9]{1,2}):?([0-5][0-9])?|utc|gmt|z)\)?$",
         text
     );
-    let Some(found) = pattern else { return Ok((text, None)) };
-    let hours = if found.get(1).is_some() { 9 } else { number(&found, 3) };
+    let Some(found) = pattern else {
+        return Ok((text, None));
+    };
+    let hours = if found.get(1).is_some() {
+        9
+    } else {
+        number(&found, 3)
+    };
     let seconds = 3_600 * hours + 60 * number::<i32>(&found, 4);
-    let offset = Offset::from_seconds(if found.get(2).is_some() { -seconds } else { seconds })?;
-    Ok((&text[..text.len() - found[0].len()], Some(TimeZone::fixed(offset))))
+    let offset = Offset::from_seconds(if found.get(2).is_some() {
+        -seconds
+    } else {
+        seconds
+    })?;
+    Ok((
+        &text[..text.len() - found[0].len()],
+        Some(TimeZone::fixed(offset)),
+    ))
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! Dates in a list that have no year in front, such as `12/28` and `4.3.2036`. Either number may be the month.
+//! Dates in a list that have no year in front, such as `12/28` and `4.3.2036`. Either number may be
+//! the month.
 
 use crate::base::text::pattern::{captures, is_match, number};
 
@@ -11,7 +12,8 @@ pub(crate) enum DateOrder {
 impl DateOrder {
     /// The order of a column, if some of its dates can have only one, and none only the other.
     pub(crate) fn of_column<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
-        let mut orders = cells.filter_map(|cell| Numeric::find(&super::cell::fold(cell))?.only_order());
+        let mut orders =
+            cells.filter_map(|cell| Numeric::find(&super::cell::fold(cell))?.only_order());
         let first = orders.next()?;
         orders.all(|order| order == first).then_some(first)
     }
@@ -56,14 +58,19 @@ impl<'a> Numeric<'a> {
     /// What the cell may mean, each in a form that has one meaning.
     pub(super) fn readings(&self, of_column: Option<DateOrder>) -> Vec<String> {
         // Korean never has the day first.
-        let is_korean =
-            self.year.is_none() && [self.before, self.rest].iter().any(|text| is_match!("[가-힣]", text));
+        let is_korean = self.year.is_none()
+            && [self.before, self.rest]
+                .iter()
+                .any(|text| is_match!("[가-힣]", text));
         let order = self.only_order().or(match (is_korean, of_column) {
             (true, Some(DateOrder::DayFirst)) => None,
             (true, _) => Some(DateOrder::MonthFirst),
             (false, _) => of_column,
         });
-        let year = self.year.map(|year| format!("{year}년 ")).unwrap_or_default();
+        let year = self
+            .year
+            .map(|year| format!("{year}년 "))
+            .unwrap_or_default();
         let both = [
             (DateOrder::MonthFirst, self.first, self.second),
             (DateOrder::DayFirst, self.second, self.first),

@@ -10,7 +10,9 @@ use crate::base::text::pattern::{captures, number};
 /// A time from 00:00 to 23:59:59.
 pub(crate) fn time_of_day(text: &str) -> Option<Time> {
     Time::strptime("%H:%M", text).ok().or_else(|| {
-        Time::MIN.checked_add(since_midnight(&normalize::for_parsing(text).to_lowercase()).ok()?).ok()
+        Time::MIN
+            .checked_add(since_midnight(&normalize::for_parsing(text).to_lowercase()).ok()?)
+            .ok()
     })
 }
 
@@ -61,9 +63,9 @@ pub(super) fn since_midnight(text: &str) -> Result<SignedDuration, TimeError> {
 
 fn duration(hour: i64, minute: i64, second: i64) -> Result<SignedDuration, TimeError> {
     match (hour, minute, second) {
-        (0..24, 0..60, 0..60) | (24, 0, 0) => {
-            Ok(SignedDuration::from_secs(3_600 * hour + 60 * minute + second))
-        }
+        (0..24, 0..60, 0..60) | (24, 0, 0) => Ok(SignedDuration::from_secs(
+            3_600 * hour + 60 * minute + second,
+        )),
         _ => Err(TimeError::OutOfRange),
     }
 }

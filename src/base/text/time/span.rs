@@ -6,14 +6,17 @@ use super::of_day;
 use crate::base::text::pattern::{captures, is_match};
 
 const HALF_A_DAY: SignedDuration = SignedDuration::from_hours(12);
-/// On a 12-hour clock, `11:30-01:00` is a span if it is no longer than this. Otherwise its end is an offset from UTC.
+/// On a 12-hour clock, `11:30-01:00` is a span if it is no longer than this. Otherwise its end is
+/// an offset from UTC.
 const LENGTH_MAX: SignedDuration = SignedDuration::from_hours(4);
 
 /// A text in lower case without the end of its span. `None` if it has no span.
 pub(super) fn without_end(text: &str) -> Option<String> {
     // Most cells have no dash, or only those of a date. The pattern below is slow.
-    let after_date =
-        text.get(10..).filter(|_| text.get(4..5) == Some("-") && text.get(7..8) == Some("-")).unwrap_or(text);
+    let after_date = text
+        .get(10..)
+        .filter(|_| text.get(4..5) == Some("-") && text.get(7..8) == Some("-"))
+        .unwrap_or(text);
     if !after_date.contains(['-', '~', '〜', '∼', '–', '—', 'o', '부']) {
         return None;
     }
@@ -36,7 +39,10 @@ pub(super) fn without_end(text: &str) -> Option<String> {
     );
     let is_compact = is_match!(r"^\d{4}-\d{4}$", &format!("{start}-{end}"));
     let is_only_digits = is_bare(end) && !start.contains([':', '시']);
-    if !(is_time || is_compact || end.is_empty()) || is_only_digits || is_offset(text, date, start, end) {
+    if !(is_time || is_compact || end.is_empty())
+        || is_only_digits
+        || is_offset(text, date, start, end)
+    {
         return None;
     }
 
@@ -63,16 +69,20 @@ pub(super) fn without_end(text: &str) -> Option<String> {
 
 /// In `2:00-2:30 pm`, the period is that of both times.
 fn end_shows_afternoon(start: &str, end: &str) -> bool {
-    let both = of_day::after_date(&format!("{start}pm")).ok().zip(of_day::after_date(end).ok());
+    let both = of_day::after_date(&format!("{start}pm"))
+        .ok()
+        .zip(of_day::after_date(end).ok());
     is_match!(r"p\.?m|오후$", end) && both.is_some_and(|(start, end)| start < end)
 }
 
-/// ISO 8601 reads `09:00-10:00` as a time in Hawaii. Programs write such an offset after a `T` or after seconds.
+/// ISO 8601 reads `09:00-10:00` as a time in Hawaii. Programs write such an offset after a `T` or
+/// after seconds.
 fn is_offset(text: &str, date: &str, start: &str, end: &str) -> bool {
     if text.parse::<Timestamp>().is_err() {
         return false;
     }
-    let Ok((from, to)) = of_day::after_date(start).and_then(|from| Ok((from, of_day::after_date(end)?)))
+    let Ok((from, to)) =
+        of_day::after_date(start).and_then(|from| Ok((from, of_day::after_date(end)?)))
     else {
         return !super::looks_like_a_range(text);
     };
@@ -117,13 +127,32 @@ mod tests {
         ] {
             let expected = Some(format!("2027-01-05 {start}"));
             assert_eq!(read("2027-01-05", Some(span)), expected, "{span}");
-            assert_eq!(read(&format!("2027-01-05 {span}"), None), expected, "{span}");
-            assert_eq!(read(&format!("1월 5일 (화) {span}"), None), expected, "{span}");
+            assert_eq!(
+                read(&format!("2027-01-05 {span}"), None),
+                expected,
+                "{span}"
+            );
+            assert_eq!(
+                read(&format!("1월 5일 (화) {span}"), None),
+                expected,
+                "{span}"
+            );
         }
-        for offset in ["2027-01-05T09:00-05:00", "2027-01-05 09:00:00-05", "2027-01-05 09:00-05:00"] {
-            assert_eq!(read(offset, None).as_deref(), Some("2027-01-05 23:00"), "{offset}");
+        for offset in [
+            "2027-01-05T09:00-05:00",
+            "2027-01-05 09:00:00-05",
+            "2027-01-05 09:00-05:00",
+        ] {
+            assert_eq!(
+                read(offset, None).as_deref(),
+                Some("2027-01-05 23:00"),
+                "{offset}"
+            );
         }
-        assert_eq!(read("2027-01-05T14:00-14:30", None).as_deref(), Some("2027-01-05 14:00"));
+        assert_eq!(
+            read("2027-01-05T14:00-14:30", None).as_deref(),
+            Some("2027-01-05 14:00")
+        );
         for unclear in ["2~3시", "14:00~cancelled", "14:00->15:00", "2-3"] {
             assert_eq!(read("2027-01-05", Some(unclear)), None, "{unclear}");
         }

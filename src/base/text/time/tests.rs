@@ -3,7 +3,10 @@ use crate::base::text::lines::tests::for_seeds;
 
 fn read(text: &str, towards: Towards) -> Result<String, TimeError> {
     let now: ZonedDateTime = "2026-11-30T16:40:00[Asia/Seoul]".parse().unwrap();
-    Ok(parse(text, towards, &now)?.to_zoned_datetime(now.time_zone().clone()).strftime("%F %R").to_string())
+    Ok(parse(text, towards, &now)?
+        .to_zoned_datetime(now.time_zone().clone())
+        .strftime("%F %R")
+        .to_string())
 }
 
 #[test]
@@ -14,7 +17,11 @@ fn spellings_of_one_time_agree() {
         Tue, 01 Dec 2026 09:30:00 GMT|2026-12-01 18:30 KST|2026-12-01 18:30:00 +0900|2026-12-01 04:30 UTC-5|\
         2026-12-01 04:30:00 -0500| ２０２６－１２－０１　１８：３０ |1796117400000|25h50m|PT25H50M|in 25 hours 50 minutes|1일 1시간 50분 후";
     for text in spellings.split('|') {
-        assert_eq!(read(text, Towards::Future).as_deref(), Ok("2026-12-01 18:30"), "{text}");
+        assert_eq!(
+            read(text, Towards::Future).as_deref(),
+            Ok("2026-12-01 18:30"),
+            "{text}"
+        );
     }
 }
 
@@ -58,7 +65,11 @@ fn a_range_is_not_read_as_an_offset() {
         " 14:00:00-15:00",
         "T14:00-15:00",
     ] {
-        assert_eq!(read(&format!("2026-12-01{time}"), Towards::Future), Err(TimeError::Range), "{time}");
+        assert_eq!(
+            read(&format!("2026-12-01{time}"), Towards::Future),
+            Err(TimeError::Range),
+            "{time}"
+        );
     }
     for time in [
         "T09:00-10:00",
@@ -79,8 +90,13 @@ fn a_range_is_not_read_as_an_offset() {
 
 #[test]
 fn the_offset_of_the_configured_zone_is_no_range() {
-    let now: ZonedDateTime = "2026-11-01T12:00-10:00[Pacific/Honolulu]".parse().expect("a time");
-    assert_eq!(parse("2026-12-01 09:00-10:00", Towards::Future, &now).ok(), "2026-12-01T19:00Z".parse().ok());
+    let now: ZonedDateTime = "2026-11-01T12:00-10:00[Pacific/Honolulu]"
+        .parse()
+        .expect("a time");
+    assert_eq!(
+        parse("2026-12-01 09:00-10:00", Towards::Future, &now).ok(),
+        "2026-12-01T19:00Z".parse().ok()
+    );
 }
 
 #[test]
@@ -88,12 +104,25 @@ fn formatted_times_round_trip_and_damaged_ones_never_panic() {
     for_seeds(200, |random| {
         let time = Timestamp::from_second(60 * random.i64(17_000_000..60_000_000)).unwrap();
         let time = time.to_zoned_datetime(TimeZone::UTC);
-        for format in
-            ["%Y%m%d%H%M", "%Y. %-m. %-d. %p %-I:%M", "%Y년 %-m월 %-d일 %H시 %M분", "%A, %B %-d, %Y %I:%M %p"]
-        {
+        for format in [
+            "%Y%m%d%H%M",
+            "%Y. %-m. %-d. %p %-I:%M",
+            "%Y년 %-m월 %-d일 %H시 %M분",
+            "%A, %B %-d, %Y %I:%M %p",
+        ] {
             let text = time.strftime(format).to_string();
-            assert_eq!(read(&text, Towards::Past), Ok(time.strftime("%F %R").to_string()), "{text}");
-            let _ = read(&text.chars().filter(|_| random.u8(..5) > 0).collect::<String>(), Towards::Future);
+            assert_eq!(
+                read(&text, Towards::Past),
+                Ok(time.strftime("%F %R").to_string()),
+                "{text}"
+            );
+            let _ = read(
+                &text
+                    .chars()
+                    .filter(|_| random.u8(..5) > 0)
+                    .collect::<String>(),
+                Towards::Future,
+            );
         }
     });
 }

@@ -1,4 +1,5 @@
-//! At a clean stop, returns the messages that this agent has not started, so that the other agents send them.
+//! At a clean stop, returns the messages that this agent has not started, so that the other agents
+//! send them.
 
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use crate::store::inbox;
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Membership {
-    /// Hands back unsent messages after the last round. If that fails, the agent deals with them when it next starts.
+    /// Hands back unsent messages after the last round. If that fails, the agent deals with them
+    /// when it next starts.
     pub(in crate::engine::relay) fn leave(&mut self, link: &mut Link) {
         if let Err(error) = self.hand_back(link) {
             let source = &link.source.name;
@@ -27,10 +29,15 @@ impl Membership {
     fn hand_back(&mut self, link: &mut Link) -> Result<(), RelayError> {
         let Some(agents) = self.agents else {
             let unsent = inbox::could_be_sent(&link.inbox, &link.source.name)?;
-            return if unsent.is_empty() { Ok(()) } else { Err(RelayError::NotReconciled) };
+            return if unsent.is_empty() {
+                Ok(())
+            } else {
+                Err(RelayError::NotReconciled)
+            };
         };
 
-        // With no other agent running, held messages stay here, so that an operator can still find and release them.
+        // With no other agent running, held messages stay here, so that an operator can still find
+        // and release them.
         let source = link.source.name.clone();
         let count = link.write(move |turn| turn.give_up_unstarted(&source, agents > 1))?;
         let _ = kill::point("hand-back-after-inbox");
@@ -48,7 +55,10 @@ impl Membership {
             outbox.leave()?;
         }
         if count > 0 {
-            log::info!("source {}: handed back {count} unsent messages", link.source.name);
+            log::info!(
+                "source {}: handed back {count} unsent messages",
+                link.source.name
+            );
         }
         Ok(())
     }

@@ -1,4 +1,5 @@
-//! The right to send messages from a shared outbox. It is granted after a reconciliation, and expires unless it is renewed.
+//! The right to send messages from a shared outbox. It is granted after a reconciliation, and
+//! expires unless it is renewed.
 
 use std::time::{Duration, Instant};
 
@@ -43,7 +44,9 @@ impl Lease {
 
     /// Extends the dispatcher's lease if the outbox allows it.
     pub(super) fn renew(&mut self, link: &mut Link, look: &Look) -> Result<Next, RelayError> {
-        let Some(permission) = &look.permission else { return Ok(Next::Exchange) };
+        let Some(permission) = &look.permission else {
+            return Ok(Next::Exchange);
+        };
         if look.last_change > inbox::last_change(&link.inbox)? {
             suspend_as_copy(
                 link,
@@ -53,7 +56,9 @@ impl Lease {
         }
 
         let agents = permission.agents;
-        let Some(until) = permission.until else { return Ok(Next::Reconcile { agents }) };
+        let Some(until) = permission.until else {
+            return Ok(Next::Reconcile { agents });
+        };
         link.notice.clone_from(&permission.notice);
 
         if permission.held.is_some() || permission.is_new {
@@ -65,9 +70,15 @@ impl Lease {
                 self.revoke(link, agents)?;
             }
 
-            // Write back pending changes even without a lease: the outbox must show a hold or cancellation before other agents claim again.
-            let changes = inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)?;
-            return Ok(if changes.is_empty() { Next::Wait } else { Next::Reconcile { agents } });
+            // Write back pending changes even without a lease: the outbox must show a hold or
+            // cancellation before other agents claim again.
+            let changes =
+                inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)?;
+            return Ok(if changes.is_empty() {
+                Next::Wait
+            } else {
+                Next::Reconcile { agents }
+            });
         }
 
         let now = clock::mono();
@@ -82,7 +93,8 @@ impl Lease {
         Ok(Next::Exchange)
     }
 
-    /// Ends the lease. Once this returns, the dispatcher claims no further message from this outbox.
+    /// Ends the lease. Once this returns, the dispatcher claims no further message from this
+    /// outbox.
     pub(super) fn revoke(&mut self, link: &Link, agents: u32) -> Result<(), RelayError> {
         *self = Self::Unreconciled;
         grant(link, clock::mono(), agents);
@@ -92,5 +104,11 @@ impl Lease {
 
 fn grant(link: &Link, until: Instant, agents: u32) {
     let source = link.source.name.clone();
-    link.context.dispatcher.send(Event::Permission(SourcePermission { source, until, agents }));
+    link.context
+        .dispatcher
+        .send(Event::Permission(SourcePermission {
+            source,
+            until,
+            agents,
+        }));
 }

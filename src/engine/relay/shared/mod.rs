@@ -1,5 +1,6 @@
-//! One round of the relay, for an outbox that several agents share. The relay reconciles first, claims only what this agent can send soon,
-//! and lets the dispatcher send only while the agent holds a lease.
+//! One round of the relay, for an outbox that several agents share. The relay reconciles first,
+//! claims only what this agent can send soon, and lets the dispatcher send only while the agent
+//! holds a lease.
 
 mod hand_back;
 mod lease;
@@ -21,11 +22,13 @@ use crate::store::db::DbError;
 use crate::store::outbox::shared::{Session, SharedStore};
 use crate::store::outbox::{Look, Row};
 
-/// The poll interval while this agent has already claimed enough messages for every destination (see `prefetch.rs`).
+/// The poll interval while this agent has already claimed enough messages for every destination
+/// (see `prefetch.rs`).
 const REFILL: Duration = Duration::from_millis(10);
 /// Poll interval for pauses, reports and new local opt-outs.
 const FOLLOW_EVERY: Duration = Duration::from_millis(400);
-/// How long this agent waits after reconciling, so that the other agents notice it and reduce their share of the rate limits.
+/// How long this agent waits after reconciling, so that the other agents notice it and reduce their
+/// share of the rate limits.
 const NOTICE: Duration = Duration::from_millis(600);
 
 #[derive(Default)]
@@ -35,11 +38,13 @@ pub(super) struct Membership {
     /// `None` if this agent was unreconciled then, or has begun to reconcile again.
     agents: Option<u32>,
     next_follow: Option<Instant>,
-    /// Messages that the outbox has confirmed as this agent's, but that stay blocked until the inbox records the confirmation.
+    /// Messages that the outbox has confirmed as this agent's, but that stay blocked until the
+    /// inbox records the confirmation.
     confirmed: Vec<MessageId>,
     prefetch: Prefetch,
     last_exchange: Option<Instant>,
-    /// One id for each time that this agent was started, the current one last. Empty before the first reconciliation.
+    /// One id for each time that this agent was started, the current one last. Empty before the
+    /// first reconciliation.
     runs: Vec<String>,
 }
 
@@ -53,7 +58,11 @@ enum Progress {
 }
 
 impl Membership {
-    pub(super) fn round(&mut self, link: &mut Link, stopping: bool) -> Result<NextRound, RelayError> {
+    pub(super) fn round(
+        &mut self,
+        link: &mut Link,
+        stopping: bool,
+    ) -> Result<NextRound, RelayError> {
         if stopping {
             hand_back::prepare_to_stop(link);
         } else if self.is_prefetch_full(link)? {
@@ -66,7 +75,8 @@ impl Membership {
             }
             self.lease.is_valid(look)
         });
-        // A pause also covers this agent's other sources, so read the pauses even if this source has drifted.
+        // A pause also covers this agent's other sources, so read the pauses even if this source
+        // has drifted.
         let look = look.inspect_err(|error| {
             if matches!(error, RelayError::SchemaDrift { .. }) {
                 let _ = pause::follow(link);
@@ -87,17 +97,25 @@ impl Membership {
             Next::Wait => NextRound::After(link.context.poll),
         };
 
-        self.agents =
-            look.permission.filter(|_| self.lease != Lease::Unreconciled).map(|permission| permission.agents);
+        self.agents = look
+            .permission
+            .filter(|_| self.lease != Lease::Unreconciled)
+            .map(|permission| permission.agents);
         Ok(next)
     }
 
-    /// Shares pauses, reports and opt-outs with the other agents: in every round without a lease, and at intervals once one is granted.
+    /// Shares pauses, reports and opt-outs with the other agents: in every round without a lease,
+    /// and at intervals once one is granted.
     fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), RelayError> {
         let now = clock::mono();
-        if !matches!(self.lease, Lease::Granted { .. }) || self.next_follow.is_none_or(|next| next <= now) {
+        if !matches!(self.lease, Lease::Granted { .. })
+            || self.next_follow.is_none_or(|next| next <= now)
+        {
             pause::follow(link)?;
-            let is_registered = look.permission.as_ref().is_some_and(|permission| permission.until.is_some());
+            let is_registered = look
+                .permission
+                .as_ref()
+                .is_some_and(|permission| permission.until.is_some());
             let mut has_more = is_registered && reports::follow(link)? == Progress::More;
             if opt_outs::publish_page(link)? == Progress::More {
                 link.waker.interrupt();
@@ -109,21 +127,34 @@ impl Membership {
         Ok(())
     }
 
-    fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<NextRound, RelayError> {
+    fn exchange(
+        &mut self,
+        link: &mut Link,
+        look: &Look,
+        stopping: bool,
+    ) -> Result<NextRound, RelayError> {
         self.confirm(link)?; // in case the previous round failed to record its confirmations
 
-        // Only one agent can claim at a time, so avoid needless claims. Wait until the rows of the last claim are confirmed, because
-        // only then do they count towards the prefetch buffer.
+        // Only one agent can claim at a time, so avoid needless claims. Wait until the rows of the
+        // last claim are confirmed, because only then do they count towards the prefetch buffer.
         let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
-        // Mark ingested rows PUBLISHED without delay, because their messages cannot be sent until the outbox has committed that.
-        let wait =
-            if link.taken.is_empty() { link.wait_for_changes(look.last_change) } else { Duration::ZERO };
+        // Mark ingested rows PUBLISHED without delay, because their messages cannot be sent until
+        // the outbox has committed that.
+        let wait = if link.taken.is_empty() {
+            link.wait_for_changes(look.last_change)
+        } else {
+            Duration::ZERO
+        };
         if !claims && !stopping && !wait.is_zero() {
             return Ok(NextRound::After(wait));
         }
 
         link.waker.reset();
-        let Demand { busy, rows } = if claims { self.prefetch.next_claim(link)? } else { Demand::default() };
+        let Demand { busy, rows } = if claims {
+            self.prefetch.next_claim(link)?
+        } else {
+            Demand::default()
+        };
         let updates = link.take_updates(look.last_change)?;
         let rows = reports::publish_vendor_ids(link, look.last_change, updates.last_change)
             .and_then(|()| link.exchange(&updates, rows, &busy));
@@ -132,7 +163,8 @@ impl Membership {
         self.last_exchange = Some(clock::mono());
 
         let is_idle = rows.is_empty() && updates.is_empty();
-        self.confirmed.extend(updates.taken.into_iter().map(|taken| taken.message_id));
+        self.confirmed
+            .extend(updates.taken.into_iter().map(|taken| taken.message_id));
         if rows.is_empty() {
             self.confirm(link)?;
         } else {
@@ -156,8 +188,9 @@ impl Membership {
         let reports = reports::about_doubtful(link, &rows)?;
         link.hand_over(rows, move |turn, source, arrivals| {
             turn.confirm(&confirmed)?;
-            let ingest =
-                |new: &Judged| turn.take_over_shared_rendered(source, &new.arrival, new.rendered.as_ref());
+            let ingest = |new: &Judged| {
+                turn.take_over_shared_rendered(source, &new.arrival, new.rendered.as_ref())
+            };
             let ids = arrivals.iter().map(ingest).collect::<Result<_, _>>()?;
             turn.take_shared_reports(&reports)?;
             Ok(ids)
@@ -166,8 +199,9 @@ impl Membership {
         Ok(())
     }
 
-    /// Whether the round can be skipped because all prefetch buffers are full. Returns false once [`CHANGES_WAIT`] has passed since the
-    /// last exchange, so that statuses are still written back and expired rows are still claimed.
+    /// Whether the round can be skipped because all prefetch buffers are full. Returns false once
+    /// [`CHANGES_WAIT`] has passed since the last exchange, so that statuses are still written back
+    /// and expired rows are still claimed.
     fn is_prefetch_full(&mut self, link: &Link) -> Result<bool, RelayError> {
         let is_recent = |at| clock::mono().saturating_duration_since(at) < CHANGES_WAIT;
         Ok(self.lease != Lease::Unreconciled
@@ -177,12 +211,15 @@ impl Membership {
     }
 }
 
-/// Runs `call` with the shared store and this agent's name. Returns the default for a custom `Outbox` that has no store.
+/// Runs `call` with the shared store and this agent's name. Returns the default for a custom
+/// `Outbox` that has no store.
 fn ask<T: Default>(
     link: &mut Link,
     call: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
 ) -> Result<T, RelayError> {
-    let Some(outbox) = link.outbox.shared() else { return Ok(T::default()) };
+    let Some(outbox) = link.outbox.shared() else {
+        return Ok(T::default());
+    };
     let Session { store, this, .. } = outbox.session();
     Ok(call(store, this)?)
 }

@@ -1,5 +1,6 @@
-//! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a local application, those from before
-//! the agent joined, and those that a database failover has lost.
+//! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a
+//! local application, those from before the agent joined, and those that a database failover has
+//! lost.
 
 use super::Progress;
 use crate::engine::relay::{Link, RelayError};
@@ -7,8 +8,9 @@ use crate::store::inbox::opt_outs::{self, published};
 use crate::store::outbox::shared::Session;
 use crate::store::outbox::suppress::BATCH;
 
-/// Publishes every opt-out that the shared outbox lacks. Call this before reconciling, which can pass messages to other agents: without
-/// these opt-outs, they could send what this agent would have skipped.
+/// Publishes every opt-out that the shared outbox lacks. Call this before reconciling, which can
+/// pass messages to other agents: without these opt-outs, they could send what this agent would
+/// have skipped.
 pub(super) fn publish_all(link: &mut Link) -> Result<(), RelayError> {
     loop {
         match publish_page(link)? {
@@ -19,11 +21,17 @@ pub(super) fn publish_all(link: &mut Link) -> Result<(), RelayError> {
     }
 }
 
-/// Publishes one page of opt-outs. Call this after `Outbox::look` has applied the shared outbox's opt-out changes, so that an opt-out that
-/// was removed there is not published again.
+/// Publishes one page of opt-outs. Call this after `Outbox::look` has applied the shared outbox's
+/// opt-out changes, so that an opt-out that was removed there is not published again.
 pub(super) fn publish_page(link: &mut Link) -> Result<Progress, RelayError> {
-    let Some(outbox) = link.outbox.shared() else { return Ok(Progress::Complete) };
-    let Session { store, opt_outs: replica, .. } = outbox.session();
+    let Some(outbox) = link.outbox.shared() else {
+        return Ok(Progress::Complete);
+    };
+    let Session {
+        store,
+        opt_outs: replica,
+        ..
+    } = outbox.session();
     if !replica.publish_renewed(store)? {
         return Ok(Progress::Blocked);
     }
@@ -47,5 +55,9 @@ pub(super) fn publish_page(link: &mut Link) -> Result<Progress, RelayError> {
     if found > 0 {
         link.write(move |turn| turn.store_published_cursor(&source, &epoch, last))?;
     }
-    Ok(if is_complete { Progress::Complete } else { Progress::More })
+    Ok(if is_complete {
+        Progress::Complete
+    } else {
+        Progress::More
+    })
 }

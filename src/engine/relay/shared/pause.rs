@@ -1,4 +1,5 @@
-//! Applies `pause --all-servers` and `resume --all-servers`, and confirms each once it is durable in the inbox.
+//! Applies `pause --all-servers` and `resume --all-servers`, and confirms each once it is durable
+//! in the inbox.
 
 use super::ask;
 use crate::base::clock;
@@ -8,15 +9,24 @@ use crate::store::inbox::shared::pauses::applied;
 pub(super) fn follow(link: &mut Link) -> Result<(), RelayError> {
     let began = clock::mono();
     apply(link)?;
-    link.context.dispatcher.pause_reads.report(&link.source.name, began);
+    link.context
+        .dispatcher
+        .pause_reads
+        .report(&link.source.name, began);
     Ok(())
 }
 
 fn apply(link: &mut Link) -> Result<(), RelayError> {
-    let Some(shared) = ask(link, |store, this| store.pause_orders(this))? else { return Ok(()) };
+    let Some(shared) = ask(link, |store, this| store.pause_orders(this))? else {
+        return Ok(());
+    };
 
     let mut known = applied(&link.inbox, &link.source.name)?;
-    if shared.orders.iter().any(|order| order.is_newer_than(&known)) {
+    if shared
+        .orders
+        .iter()
+        .any(|order| order.is_newer_than(&known))
+    {
         let source = link.source.name.clone();
         let orders = shared.orders.clone();
         known = link.write(move |turn| {
@@ -25,7 +35,11 @@ fn apply(link: &mut Link) -> Result<(), RelayError> {
         })?;
     }
 
-    if shared.need_confirmation || known.iter().any(|order| order.is_newer_than(&shared.orders)) {
+    if shared.need_confirmation
+        || known
+            .iter()
+            .any(|order| order.is_newer_than(&shared.orders))
+    {
         ask(link, |store, this| store.confirm_pauses(this, &known))?;
     }
     Ok(())

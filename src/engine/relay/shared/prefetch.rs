@@ -1,8 +1,10 @@
-//! Decides how many messages an agent claims ahead of its workers. A destination's claimed messages that are due form its *buffer*.
+//! Decides how many messages an agent claims ahead of its workers. A destination's claimed messages
+//! that are due form its *buffer*.
 //!
-//! Refilling a buffer takes two transactions in the shared database, and the workers must not run out of messages meanwhile. But if this
-//! agent crashes, its claimed messages stay unsent until it returns. So a buffer grows beyond its configured size only while its
-//! destination sends fast enough to empty it soon.
+//! Refilling a buffer takes two transactions in the shared database, and the workers must not run
+//! out of messages meanwhile. But if this agent crashes, its claimed messages stay unsent until it
+//! returns. So a buffer grows beyond its configured size only while its destination sends fast
+//! enough to empty it soon.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -14,10 +16,12 @@ use crate::store::inbox;
 use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::queries::counters;
 
-/// A claim should keep the workers busy this long at the measured rate. The next claim begins when half of the messages are left.
+/// A claim should keep the workers busy this long at the measured rate. The next claim begins when
+/// half of the messages are left.
 const CLAIM_LASTS: Duration = Duration::from_millis(250);
 const GROWN_MAX: u32 = 128;
-/// While buffers are refilled frequently, this is the shortest interval between claims that take only expired messages.
+/// While buffers are refilled frequently, this is the shortest interval between claims that take
+/// only expired messages.
 const EXPIRED_EVERY: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
@@ -41,8 +45,9 @@ struct Throughput {
 }
 
 impl Throughput {
-    /// Whether to claim although the buffer is full. After a destination slows down, a large buffer lasts for minutes, while urgent
-    /// messages wait in the outbox. So the agent claims half of `size` each time it has sent `size` messages, until the surplus is gone.
+    /// Whether to claim although the buffer is full. After a destination slows down, a large buffer
+    /// lasts for minutes, while urgent messages wait in the outbox. So the agent claims half of
+    /// `size` each time it has sent `size` messages, until the surplus is gone.
     fn is_due_despite_surplus(&self, size: u32) -> bool {
         self.surplus > 2 * size && self.sent - self.sent_at_claim >= i64::from(size)
     }
@@ -73,7 +78,9 @@ impl Prefetch {
         let now = clock::mono();
         if self.measured_at.is_none_or(|at| at + CLAIM_LASTS <= now) {
             let finished = counters::finished(&link.inbox)?;
-            let sent = finished.into_iter().filter(|(_, status, _)| *status == Status::Sent);
+            let sent = finished
+                .into_iter()
+                .filter(|(_, status, _)| *status == Status::Sent);
             self.measure(sent.map(|(name, _, count)| (name, count)), now);
         }
 
@@ -84,7 +91,10 @@ impl Prefetch {
             has_surplus: false,
         };
         let mut buffers: Vec<Buffer> = link.context.enough.iter().map(buffer).collect();
-        let sizes: Vec<_> = buffers.iter().map(|one| (one.destination.clone(), one.size)).collect();
+        let sizes: Vec<_> = buffers
+            .iter()
+            .map(|one| (one.destination.clone(), one.size))
+            .collect();
         let busy = inbox::busy(&link.inbox, &sizes, clock::wall_ms())?;
 
         let failover = &link.context.dispatcher.failover_demand;
@@ -110,7 +120,10 @@ impl Prefetch {
 
         let rows = self.choose(&mut free);
         for buffer in &free {
-            self.destinations.entry(buffer.destination.clone()).or_default().record_claim(rows);
+            self.destinations
+                .entry(buffer.destination.clone())
+                .or_default()
+                .record_claim(rows);
         }
 
         let names = link.context.enough.iter().map(|(name, _)| name);
@@ -118,30 +131,40 @@ impl Prefetch {
         // Rows may still have a destination's former name.
         let former = Names::read(&link.inbox)?;
         let busy = busy.flat_map(|name| former.aliases(name).chain([name]));
-        Ok(Demand { busy: busy.cloned().collect(), rows })
+        Ok(Demand {
+            busy: busy.cloned().collect(),
+            rows,
+        })
     }
 
-    /// Whether to make a claim that takes only expired messages. Only one agent can claim at a time, so such claims are kept rare while
-    /// refills are frequent. They are still needed, because a refill passes over expired messages that are less urgent than the backlog.
+    /// Whether to make a claim that takes only expired messages. Only one agent can claim at a
+    /// time, so such claims are kept rare while refills are frequent. They are still needed,
+    /// because a refill passes over expired messages that are less urgent than the backlog.
     fn begin_expired_claim(&mut self, now: Instant) -> bool {
         let is_within = |at: Option<Instant>, interval| at.is_some_and(|at| now < at + interval);
-        if is_within(self.last_refill, CLAIM_LASTS) && is_within(self.last_expired_claim, EXPIRED_EVERY) {
+        if is_within(self.last_refill, CLAIM_LASTS)
+            && is_within(self.last_expired_claim, EXPIRED_EVERY)
+        {
             return false;
         }
         self.last_expired_claim = Some(now);
         true
     }
 
-    /// Returns the size of the next claim, and leaves in `free` the buffers that the claim is for. All the claimed rows could belong to one
-    /// destination, so a large claim excludes slow destinations. It then alternates with a small claim that includes them.
+    /// Returns the size of the next claim, and leaves in `free` the buffers that the claim is for.
+    /// All the claimed rows could belong to one destination, so a large claim excludes slow
+    /// destinations. It then alternates with a small claim that includes them.
     fn choose(&mut self, free: &mut Vec<Buffer>) -> u32 {
         if let Some(full) = free.iter().find(|one| one.has_surplus) {
             return full.size.div_ceil(2);
         }
-        let Some(small) = free.iter().map(|one| one.configured).max() else { return BATCH };
+        let Some(small) = free.iter().map(|one| one.configured).max() else {
+            return BATCH;
+        };
         let large = free.iter().map(|one| one.size).fold(small, u32::max);
         let is_fast = |one: &Buffer| 2 * one.size >= large;
-        self.was_last_claim_large = large > small && (free.iter().all(is_fast) || !self.was_last_claim_large);
+        self.was_last_claim_large =
+            large > small && (free.iter().all(is_fast) || !self.was_last_claim_large);
         if !self.was_last_claim_large {
             return small;
         }
@@ -150,17 +173,25 @@ impl Prefetch {
     }
 
     fn measure(&mut self, totals: impl Iterator<Item = (String, i64)>, now: Instant) {
-        let elapsed = self.measured_at.replace(now).map(|at| now.saturating_duration_since(at));
+        let elapsed = self
+            .measured_at
+            .replace(now)
+            .map(|at| now.saturating_duration_since(at));
         for (name, sent) in totals {
             let known = self.destinations.entry(name).or_default();
-            let per_claim = elapsed
-                .map_or(0.0, |elapsed| (sent - known.sent) as f64 * CLAIM_LASTS.div_duration_f64(elapsed));
+            let per_claim = elapsed.map_or(0.0, |elapsed| {
+                (sent - known.sent) as f64 * CLAIM_LASTS.div_duration_f64(elapsed)
+            });
             (known.sent, known.per_claim) = (sent, per_claim as u32);
         }
     }
 
     fn size(&self, destination: &str, configured: u32) -> u32 {
-        self.destinations.get(destination).map_or(0, |known| known.per_claim).min(GROWN_MAX).max(configured)
+        self.destinations
+            .get(destination)
+            .map_or(0, |known| known.per_claim)
+            .min(GROWN_MAX)
+            .max(configured)
     }
 }
 
@@ -178,9 +209,16 @@ mod tests {
             (2, 99_000, 90_040, [GROWN_MAX, 16]),
             (3, 99_000, 90_060, [16, 16]),
         ] {
-            let totals = [("fast".to_owned(), fast_total), ("slow".to_owned(), slow_total)];
+            let totals = [
+                ("fast".to_owned(), fast_total),
+                ("slow".to_owned(), slow_total),
+            ];
             prefetch.measure(totals.into_iter(), start + Duration::from_secs(second));
-            assert_eq!(["fast", "slow"].map(|name| prefetch.size(name, 16)), expected, "after {second} s");
+            assert_eq!(
+                ["fast", "slow"].map(|name| prefetch.size(name, 16)),
+                expected,
+                "after {second} s"
+            );
         }
     }
 
@@ -196,10 +234,18 @@ mod tests {
         ] {
             let mut free = sizes
                 .iter()
-                .map(|&size| Buffer { destination: String::new(), configured: 16, size, has_surplus: false })
+                .map(|&size| Buffer {
+                    destination: String::new(),
+                    configured: 16,
+                    size,
+                    has_surplus: false,
+                })
                 .collect();
             assert_eq!(prefetch.choose(&mut free), expected_rows, "{sizes:?}");
-            assert_eq!(free.iter().map(|one| one.size).collect::<Vec<_>>(), expected_sizes);
+            assert_eq!(
+                free.iter().map(|one| one.size).collect::<Vec<_>>(),
+                expected_sizes
+            );
         }
     }
 
@@ -212,7 +258,10 @@ mod tests {
             prefetch.last_refill = Some(now);
             prefetch.begin_expired_claim(now)
         };
-        assert_eq!(Vec::from_iter((0..5_000).step_by(100).filter(claims)), [0, 2_000, 4_000]);
+        assert_eq!(
+            Vec::from_iter((0..5_000).step_by(100).filter(claims)),
+            [0, 2_000, 4_000]
+        );
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Brings the inbox and the shared outbox into agreement: at startup, after a failed commit, and after a database failover.
+//! Brings the inbox and the shared outbox into agreement: at startup, after a failed commit, and
+//! after a database failover.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ const ANOTHER: &str =
 const SOON: Duration = Duration::from_millis(50);
 
 impl Membership {
-    /// Restores the records that the outbox has lost, and gives up messages that another agent now owns. Returns how long to wait.
+    /// Restores the records that the outbox has lost, and gives up messages that another agent now
+    /// owns. Returns how long to wait.
     pub(super) fn reconcile(
         &mut self,
         link: &mut Link,
@@ -24,8 +26,8 @@ impl Membership {
     ) -> Result<Duration, RelayError> {
         let source = link.source.name.clone();
 
-        // Forbid a hand-back until a later round completes. Even a reconciliation that reports an error may have committed, and the outbox
-        // would then no longer show that it has lost rows.
+        // Forbid a hand-back until a later round completes. Even a reconciliation that reports an
+        // error may have committed, and the outbox would then no longer show that it has lost rows.
         self.agents = None;
         self.lease.revoke(link, agents)?;
         if inbox::is_sending_from(&link.inbox, &source)? {
@@ -56,7 +58,11 @@ impl Membership {
             cursor = *last;
 
             let records = inbox::records(&link.inbox, &ids)?;
-            if link.outbox.compare(&self.runs, &records, cursor, false)?.is_none() {
+            if link
+                .outbox
+                .compare(&self.runs, &records, cursor, false)?
+                .is_none()
+            {
                 return suspend_as_copy(link, ANOTHER);
             }
         }
@@ -64,18 +70,29 @@ impl Membership {
         let ids = inbox::could_be_sent(&link.inbox, &source)?;
         let mine = inbox::records(&link.inbox, &ids)?;
         let compared = link.outbox.compare(&self.runs, &mine, cursor, true)?;
-        let Some(Compared { lost, doubtful, may_send }) = compared else {
+        let Some(Compared {
+            lost,
+            doubtful,
+            may_send,
+        }) = compared
+        else {
             return suspend_as_copy(link, ANOTHER);
         };
         if !lost.is_empty() {
-            log::warn!("source {source}: {} messages belong to another agent now", lost.len());
+            log::warn!(
+                "source {source}: {} messages belong to another agent now",
+                lost.len()
+            );
         }
 
         let ours = mine.into_iter().filter(|one| !lost.contains(&one.id));
         let ours: Vec<_> = ours.map(|one| one.message.message_id).collect();
         link.write(move |turn| {
             turn.give_away(&lost)?;
-            turn.hold(&doubtful, &ReasonCode::MayBeSent.with("it may have been sent by another agent"))?;
+            turn.hold(
+                &doubtful,
+                &ReasonCode::MayBeSent.with("it may have been sent by another agent"),
+            )?;
             if may_send {
                 turn.confirm(&ours)?;
                 turn.outbox_answers(&source)?;
@@ -83,7 +100,8 @@ impl Membership {
             Ok(())
         })?;
 
-        // The lease may be granted only now, after this agent has given up the messages that other agents own.
+        // The lease may be granted only now, after this agent has given up the messages that other
+        // agents own.
         if may_send {
             replay_cancels(link)?;
             self.lease = Lease::Reconciled;
@@ -92,8 +110,8 @@ impl Membership {
     }
 }
 
-/// Applies again the cancellations that the outbox shows as answered, because a restored inbox may lack them. This happens once after
-/// `adopt`, before the first lease.
+/// Applies again the cancellations that the outbox shows as answered, because a restored inbox may
+/// lack them. This happens once after `adopt`, before the first lease.
 fn replay_cancels(link: &mut Link) -> Result<(), RelayError> {
     let mut after = 0;
     while inbox::actions::requests::needs_replay(&link.inbox, &link.source.name)? {
@@ -108,7 +126,8 @@ fn replay_cancels(link: &mut Link) -> Result<(), RelayError> {
     Ok(())
 }
 
-/// Marks this agent as a copy, which suspends sending from every source until an operator runs `adopt`.
+/// Marks this agent as a copy, which suspends sending from every source until an operator runs
+/// `adopt`.
 pub(super) fn suspend_as_copy(link: &Link, why: &'static str) -> Result<Duration, RelayError> {
     if link.write(move |turn| inbox::mark_as_copy(turn, why))? {
         log::error!("sending is suspended: {why}. See `onceward adopt`");

@@ -1,4 +1,5 @@
-//! Imports the delivery reports that other agents have received, and republishes those that a database failover has lost.
+//! Imports the delivery reports that other agents have received, and republishes those that a
+//! database failover has lost.
 
 use super::{Progress, ask};
 use crate::base::clock;
@@ -9,11 +10,17 @@ use crate::store::outbox::shared::report_log::LogEntry;
 
 /// Imports one page of the shared outbox's report log, and republishes one page if needed.
 pub(super) fn follow(link: &mut Link) -> Result<Progress, RelayError> {
-    let Some(log) = ask(link, |store, _| store.report_log())? else { return Ok(Progress::Complete) };
+    let Some(log) = ask(link, |store, _| store.report_log())? else {
+        return Ok(Progress::Complete);
+    };
     let stored = report_exchange::cursor(&link.inbox, &link.source.name)?;
     let mut cursor = match stored.epoch == log.epoch {
         true => stored.clone(),
-        false => ReportCursor { epoch: log.epoch, read_to: 0, republish_before: Some(i64::MAX) },
+        false => ReportCursor {
+            epoch: log.epoch,
+            read_to: 0,
+            republish_before: Some(i64::MAX),
+        },
     };
 
     if let Some(before) = cursor.republish_before {
@@ -31,8 +38,8 @@ pub(super) fn follow(link: &mut Link) -> Result<Progress, RelayError> {
         let source = link.source.name.clone();
         link.write(move |turn| {
             turn.take_shared_reports(&page.reports)?;
-            // Keep the stored cursor if it has changed meanwhile: after a webhook request fails, its handler changes the cursor so that
-            // the reports are published again.
+            // Keep the stored cursor if it has changed meanwhile: after a webhook request fails,
+            // its handler changes the cursor so that the reports are published again.
             if report_exchange::cursor(turn, &source)? == stored {
                 turn.store_report_log_cursor(&source, &cursor)?;
             }
@@ -47,7 +54,8 @@ pub(super) fn follow(link: &mut Link) -> Result<Progress, RelayError> {
     Ok(Progress::Complete)
 }
 
-/// Appends one page of stored reports with ids below `before` to the shared log again. Returns the next `before`, or `None` at the end.
+/// Appends one page of stored reports with ids below `before` to the shared log again. Returns the
+/// next `before`, or `None` at the end.
 fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, RelayError> {
     let page = report_exchange::foreign_before(&link.inbox, before, clock::wall_ms())?;
     if !page.reports.is_empty() {
@@ -57,8 +65,9 @@ fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, RelayError> {
     Ok(page.last)
 }
 
-/// Publishes the vendor's message ids, so that any agent can find the recipient of an opt-out that names only such an id. Call this before
-/// writing the changes to the outbox, which moves this agent's cursor past them.
+/// Publishes the vendor's message ids, so that any agent can find the recipient of an opt-out that
+/// names only such an id. Call this before writing the changes to the outbox, which moves this
+/// agent's cursor past them.
 pub(super) fn publish_vendor_ids(
     link: &mut Link,
     after_change: i64,
@@ -66,7 +75,10 @@ pub(super) fn publish_vendor_ids(
 ) -> Result<(), RelayError> {
     let destinations = &link.context.intake.policy.settings().destinations;
     let mut entries = Vec::new();
-    for destination in destinations.iter().filter(|one| one.capabilities().opt_outs_by_vendor_ref) {
+    for destination in destinations
+        .iter()
+        .filter(|one| one.capabilities().opt_outs_by_vendor_ref)
+    {
         let ids = report_exchange::vendor_ids(
             &link.inbox,
             &link.source.name,
@@ -83,11 +95,17 @@ pub(super) fn publish_vendor_ids(
     Ok(())
 }
 
-/// Fetches the reports about newly claimed rows that another agent may have sent. This agent ignored those reports when it read the log,
-/// because it did not own the messages then.
-pub(super) fn about_doubtful(link: &mut Link, rows: &[Row]) -> Result<Vec<SharedReport>, RelayError> {
-    let ids: Vec<&str> =
-        rows.iter().filter(|row| row.initial.is_some()).map(|row| row.message.message_id.as_str()).collect();
+/// Fetches the reports about newly claimed rows that another agent may have sent. This agent
+/// ignored those reports when it read the log, because it did not own the messages then.
+pub(super) fn about_doubtful(
+    link: &mut Link,
+    rows: &[Row],
+) -> Result<Vec<SharedReport>, RelayError> {
+    let ids: Vec<&str> = rows
+        .iter()
+        .filter(|row| row.initial.is_some())
+        .map(|row| row.message.message_id.as_str())
+        .collect();
     if ids.is_empty() || ask(link, |store, _| store.report_log())?.is_none() {
         return Ok(Vec::new());
     }

@@ -1,4 +1,5 @@
-//! Interprets the cells of a vendor's list. Every vendor has its own layout, so columns are recognised by their headings.
+//! Interprets the cells of a vendor's list. Every vendor has its own layout, so columns are
+//! recognised by their headings.
 
 use jiff::ZonedDateTime;
 
@@ -50,7 +51,8 @@ impl Role {
     }
 }
 
-/// What a row says. Of several rows for one message the greatest counts, because a fallback can succeed after a failure.
+/// What a row says. Of several rows for one message the greatest counts, because a fallback can
+/// succeed after a failure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Verdict {
     /// The vendor has the message, and reports nothing more.
@@ -64,10 +66,14 @@ impl Verdict {
     pub(super) fn of_word(text: &str) -> Self {
         let (word, remark) = text.split_once(['(', '[', ':']).unwrap_or((text, ""));
         let remark = comparable(remark);
-        // A remark can reverse the word, as in "completed (failed)" or "failed (fallback succeeded)".
+        // A remark can reverse the word, as in "completed (failed)" or "failed (fallback
+        // succeeded)".
         match Self::of_plain_word(word) {
             Self::Accepted
-                if is_match!(r"실패|미도착|결번|거부|fail|undelivered|notdelivered|rejected", &remark) =>
+                if is_match!(
+                    r"실패|미도착|결번|거부|fail|undelivered|notdelivered|rejected",
+                    &remark
+                ) =>
             {
                 Self::Unclear
             }
@@ -100,7 +106,10 @@ impl Verdict {
 
     /// Combines the result cells of one row, such as a word and a code.
     pub(super) fn of_row(cells: &[Self]) -> Self {
-        match (cells.contains(&Self::Succeeded), cells.contains(&Self::Failed)) {
+        match (
+            cells.contains(&Self::Succeeded),
+            cells.contains(&Self::Failed),
+        ) {
             (true, true) => Self::Unclear,
             (true, false) => Self::Succeeded,
             (false, true) => Self::Failed,
@@ -131,7 +140,11 @@ impl Columns {
             .take_while(|row| !row.cells.iter().any(|cell| cell.text.starts_with("ow-")));
         let candidates = top.map(|row| Self {
             heading_row: row.number,
-            roles: row.cells.iter().filter_map(|cell| Some((cell.column, role(cell.text)?))).collect(),
+            roles: row
+                .cells
+                .iter()
+                .filter_map(|cell| Some((cell.column, role(cell.text)?)))
+                .collect(),
             counts: row
                 .cells
                 .iter()
@@ -144,15 +157,17 @@ impl Columns {
             .unwrap_or_default()
     }
 
-    /// Whether the row counts a request with this result. A column such as `success/failure` has a number for each.
+    /// Whether the row counts a request with this result. A column such as `success/failure` has a
+    /// number for each.
     pub(super) fn counts(&self, row: &Row<'_>, verdict: Verdict) -> bool {
-        self.counts.chunk_by(|one, other| one.0 == other.0).any(|column| {
-            let numbers = row.text_in(column[0].0).unwrap_or_default().split('/');
-            column
-                .iter()
-                .zip(numbers)
-                .any(|((_, counted), number)| *counted == verdict && is_match!("^ *0*[1-9]", number))
-        })
+        self.counts
+            .chunk_by(|one, other| one.0 == other.0)
+            .any(|column| {
+                let numbers = row.text_in(column[0].0).unwrap_or_default().split('/');
+                column.iter().zip(numbers).any(|((_, counted), number)| {
+                    *counted == verdict && is_match!("^ *0*[1-9]", number)
+                })
+            })
     }
 
     pub(super) fn has(&self, role: Role) -> bool {
@@ -178,21 +193,32 @@ impl Columns {
     /// Outside an id column, a short or numeric value could be a row number or an amount.
     pub(super) fn ids<'a>(&self, row: &Row<'a>) -> Vec<&'a str> {
         let is_id = |cell: &&Cell<'_>| {
-            let is_distinctive =
-                cell.text.len() >= 16 && cell.text.is_ascii() && cell.text.contains(char::is_alphabetic);
-            is_distinctive || cell.text.starts_with("ow-") || self.roles.contains(&(cell.column, Role::Id))
+            let is_distinctive = cell.text.len() >= 16
+                && cell.text.is_ascii()
+                && cell.text.contains(char::is_alphabetic);
+            is_distinctive
+                || cell.text.starts_with("ow-")
+                || self.roles.contains(&(cell.column, Role::Id))
         };
         row.cells
             .iter()
             .filter(is_id)
-            .map(|cell| cell.text.trim_start_matches(['=', '"', '\'']).trim_end_matches(['"', '\0']))
+            .map(|cell| {
+                cell.text
+                    .trim_start_matches(['=', '"', '\''])
+                    .trim_end_matches(['"', '\0'])
+            })
             .collect()
     }
 }
 
 /// What the numbers in a column count.
 fn counted(heading: &str) -> impl Iterator<Item = Verdict> {
-    let parts = heading.split(['(', '[']).next().unwrap_or_default().split('/');
+    let parts = heading
+        .split(['(', '['])
+        .next()
+        .unwrap_or_default()
+        .split('/');
     parts.map(|part| {
         let text = comparable(part);
         let word = ["건수", "수량", "건", "수", "count", "cnt", "s"]
@@ -217,7 +243,8 @@ pub(super) fn is_no_fallback(text: &str) -> bool {
     )
 }
 
-/// Excel keeps 15 digits of a number, and saves a long one in scientific notation. The result may be another message's id.
+/// Excel keeps 15 digits of a number, and saves a long one in scientific notation. The result may
+/// be another message's id.
 pub(super) fn is_mangled(id: &str) -> bool {
     id.starts_with(|first: char| first.is_ascii_digit())
         && is_match!(r"^(\d([.,]\d+)?[Ee]\+\d+|\d{15}0+)$", id)
@@ -225,12 +252,20 @@ pub(super) fn is_mangled(id: &str) -> bool {
 
 /// The times in a row. A date and a time of day may be in adjacent cells.
 pub(super) fn times_ms(row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
-    let whole = row.cells.iter().map(|cell| match captures!(r"^(20\d{6})(\d{6})$", cell.text) {
-        Some(parts) => format!("{}T{}", &parts[1], &parts[2]),
-        None => cell.text.to_owned(),
-    });
-    let split = row.cells.windows(2).map(|pair| format!("{} {}", pair[0].text, pair[1].text));
-    let dated = whole.chain(split).filter(|text| is_match!(r"20\d\d.*(\d:\d\d|T\d{6})", text));
+    let whole = row
+        .cells
+        .iter()
+        .map(|cell| match captures!(r"^(20\d{6})(\d{6})$", cell.text) {
+            Some(parts) => format!("{}T{}", &parts[1], &parts[2]),
+            None => cell.text.to_owned(),
+        });
+    let split = row
+        .cells
+        .windows(2)
+        .map(|pair| format!("{} {}", pair[0].text, pair[1].text));
+    let dated = whole
+        .chain(split)
+        .filter(|text| is_match!(r"20\d\d.*(\d:\d\d|T\d{6})", text));
     dated
         .filter_map(|text| time::parse(&text, Towards::Past, now).ok())
         .map(|time| time.as_millisecond())
@@ -238,5 +273,9 @@ pub(super) fn times_ms(row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
 }
 
 fn comparable(text: &str) -> String {
-    normalize::for_parsing(text).to_lowercase().chars().filter(|letter| letter.is_alphanumeric()).collect()
+    normalize::for_parsing(text)
+        .to_lowercase()
+        .chars()
+        .filter(|letter| letter.is_alphanumeric())
+        .collect()
 }

@@ -48,9 +48,11 @@ impl<'a> Matcher<'a> {
         for (index, message) in messages.iter().enumerate() {
             by_id.insert(message.message_id.as_str(), index);
             by_id.extend(message.vendor_ref.as_deref().map(|id| (id, index)));
-            for key in
-                recipient::keys_with_payload(&message.recipient, &message.payload, settings.agent.region)
-            {
+            for key in recipient::keys_with_payload(
+                &message.recipient,
+                &message.payload,
+                settings.agent.region,
+            ) {
                 by_recipient.entry(key).or_default().push(index);
             }
         }
@@ -75,27 +77,53 @@ impl<'a> Matcher<'a> {
             self.mangled_ids += u32::from(!mangled.is_empty());
             let identified = self.identified(&row, columns, &ids)?;
             let by_id = !identified.is_empty();
-            for index in if by_id { identified } else { self.resembling(&row, columns, &ids)? } {
+            for index in if by_id {
+                identified
+            } else {
+                self.resembling(&row, columns, &ids)?
+            } {
                 let verdict = self.verdict(&row, columns, &self.messages[index]);
-                if self.found.get(&index).is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict))
+                if self
+                    .found
+                    .get(&index)
+                    .is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict))
                 {
-                    let cells = [Role::Result, Role::Fallback].map(|role| columns.cells(&row, role)).concat();
+                    let cells = [Role::Result, Role::Fallback]
+                        .map(|role| columns.cells(&row, role))
+                        .concat();
                     let result = cells.join(" ").chars().take(40).collect();
-                    let row = format!("{}!{}", sheet.name, row.number).trim_start_matches('!').to_owned();
-                    self.found.insert(index, Evidence { by_id, verdict, row, result });
+                    let row = format!("{}!{}", sheet.name, row.number)
+                        .trim_start_matches('!')
+                        .to_owned();
+                    self.found.insert(
+                        index,
+                        Evidence {
+                            by_id,
+                            verdict,
+                            row,
+                            result,
+                        },
+                    );
                 }
             }
         }
         Ok(())
     }
 
-    fn identified(&self, row: &Row<'_>, columns: &Columns, ids: &[&str]) -> rusqlite::Result<Vec<usize>> {
+    fn identified(
+        &self,
+        row: &Row<'_>,
+        columns: &Columns,
+        ids: &[&str],
+    ) -> rusqlite::Result<Vec<usize>> {
         let mut identified = Vec::new();
         for id in ids {
-            let Some(&index) = self.by_id.get(id) else { continue };
+            let Some(&index) = self.by_id.get(id) else {
+                continue;
+            };
             // A number can equal an id by accident, for example after losing its leading zeros.
-            let is_accident =
-                id.bytes().all(|byte| byte.is_ascii_digit()) && self.is_for_another(row, columns, index);
+            let is_accident = id.bytes().all(|byte| byte.is_ascii_digit())
+                && self.is_for_another(row, columns, index);
             if !is_accident && vendor_list::owners(self.inbox, id)? == 1 {
                 identified.push(index);
             }
@@ -106,21 +134,36 @@ impl<'a> Matcher<'a> {
     fn is_for_another(&self, row: &Row<'_>, columns: &Columns, index: usize) -> bool {
         let cells = columns.cells(row, Role::Recipient);
         !self.messages[index].recipient.is_empty()
-            && cells.iter().any(|text| recipient::for_sending(text, self.settings.agent.region).is_some())
+            && cells
+                .iter()
+                .any(|text| recipient::for_sending(text, self.settings.agent.region).is_some())
             && !self.addressed(&cells).contains(&index)
     }
 
     fn addressed(&self, cells: &[&str]) -> Vec<usize> {
-        let keys = cells.iter().flat_map(|text| recipient::keys(text, self.settings.agent.region));
-        keys.filter_map(|key| self.by_recipient.get(&key)).flatten().copied().collect()
+        let keys = cells
+            .iter()
+            .flat_map(|text| recipient::keys(text, self.settings.agent.region));
+        keys.filter_map(|key| self.by_recipient.get(&key))
+            .flatten()
+            .copied()
+            .collect()
     }
 
     /// The messages with the row's number and time, unless the row is known to be another message.
-    fn resembling(&self, row: &Row<'_>, columns: &Columns, ids: &[&str]) -> rusqlite::Result<Vec<usize>> {
+    fn resembling(
+        &self,
+        row: &Row<'_>,
+        columns: &Columns,
+        ids: &[&str],
+    ) -> rusqlite::Result<Vec<usize>> {
         let mut candidates = match columns.has(Role::Recipient) {
             true => self.addressed(&columns.cells(row, Role::Recipient)),
             false => self.addressed(&Vec::from_iter(
-                row.cells.iter().map(|cell| cell.text).filter(|text| (9..20).contains(&text.len())),
+                row.cells
+                    .iter()
+                    .map(|cell| cell.text)
+                    .filter(|text| (9..20).contains(&text.len())),
             )),
         };
         if candidates.is_empty() {
@@ -131,26 +174,37 @@ impl<'a> Matcher<'a> {
                 return Ok(Vec::new());
             }
         }
-        let times = times_ms(row, &clock::local(clock::wall_ms(), &self.settings.agent.timezone));
+        let times = times_ms(
+            row,
+            &clock::local(clock::wall_ms(), &self.settings.agent.timezone),
+        );
         // "Not in the list" would invite a resend, so a time that cannot be read rules nothing out.
         if times.is_empty() {
             return Ok(candidates);
         }
         candidates.retain(|index| {
             let message = &self.messages[*index];
-            times
-                .iter()
-                .any(|ms| ms + TOLERANCE_MS >= message.earliest_ms && ms - TOLERANCE_MS <= message.latest_ms)
+            times.iter().any(|ms| {
+                ms + TOLERANCE_MS >= message.earliest_ms && ms - TOLERANCE_MS <= message.latest_ms
+            })
         });
         Ok(candidates)
     }
 
     fn verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
         let verdict = self.stated_verdict(row, columns, message);
-        let opposite = if verdict == Verdict::Failed { Verdict::Succeeded } else { Verdict::Failed };
+        let opposite = if verdict == Verdict::Failed {
+            Verdict::Succeeded
+        } else {
+            Verdict::Failed
+        };
         // The user may have named such a column as the result.
         let is_named = self.request.result_column.as_deref().is_some_and(is_count);
-        if !is_named && columns.counts(row, opposite) { Verdict::Unclear } else { verdict }
+        if !is_named && columns.counts(row, opposite) {
+            Verdict::Unclear
+        } else {
+            verdict
+        }
     }
 
     fn stated_verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
@@ -160,8 +214,9 @@ impl<'a> Matcher<'a> {
                     .or_else(|| self.as_code(text, message))
                     .unwrap_or_else(|| Verdict::of_word(text))
             };
-            let verdict =
-                Verdict::of_row(&Vec::from_iter(columns.cells(row, Role::Result).into_iter().map(of_cell)));
+            let verdict = Verdict::of_row(&Vec::from_iter(
+                columns.cells(row, Role::Result).into_iter().map(of_cell),
+            ));
             let mut fallbacks = columns
                 .cells(row, Role::Fallback)
                 .into_iter()
@@ -177,20 +232,37 @@ impl<'a> Matcher<'a> {
                 }
                 _ => fallbacks.any(|fallback| fallback == Verdict::Failed),
             };
-            return if is_contradicted { Verdict::Unclear } else { verdict };
+            return if is_contradicted {
+                Verdict::Unclear
+            } else {
+                verdict
+            };
         }
-        // Any cell may describe a failure in unknown words, so only the user can say what a row means.
-        let mut verdicts = Vec::from_iter(row.cells.iter().filter_map(|cell| self.as_named(cell.text)));
+        // Any cell may describe a failure in unknown words, so only the user can say what a row
+        // means.
+        let mut verdicts =
+            Vec::from_iter(row.cells.iter().filter_map(|cell| self.as_named(cell.text)));
         if verdicts.is_empty() && self.request.assume_sent {
             let words = row.cells.iter().map(|cell| Verdict::of_word(cell.text));
-            verdicts.extend(words.filter(|verdict| *verdict != Verdict::Unclear).chain([Verdict::Accepted]));
+            verdicts.extend(
+                words
+                    .filter(|verdict| *verdict != Verdict::Unclear)
+                    .chain([Verdict::Accepted]),
+            );
         }
         Verdict::of_row(&verdicts)
     }
 
     fn as_named(&self, text: &str) -> Option<Verdict> {
-        let is_among = |values: &[String]| values.iter().any(|value| value.trim().eq_ignore_ascii_case(text));
-        match (is_among(&self.request.sent_values), is_among(&self.request.failed_values)) {
+        let is_among = |values: &[String]| {
+            values
+                .iter()
+                .any(|value| value.trim().eq_ignore_ascii_case(text))
+        };
+        match (
+            is_among(&self.request.sent_values),
+            is_among(&self.request.failed_values),
+        ) {
             (true, true) => Some(Verdict::Unclear),
             (true, false) => Some(Verdict::Succeeded),
             (false, true) => Some(Verdict::Failed),
@@ -199,9 +271,16 @@ impl<'a> Matcher<'a> {
     }
 
     fn as_code(&self, text: &str, message: &Unsettled) -> Option<Verdict> {
-        Some(match self.settings.destination(&message.destination)?.adapter().delivery_of_code(text)? {
-            Delivery::Delivered => Verdict::Succeeded,
-            Delivery::Undelivered => Verdict::Failed,
-        })
+        Some(
+            match self
+                .settings
+                .destination(&message.destination)?
+                .adapter()
+                .delivery_of_code(text)?
+            {
+                Delivery::Delivered => Verdict::Succeeded,
+                Delivery::Undelivered => Verdict::Failed,
+            },
+        )
     }
 }

@@ -1,4 +1,5 @@
-//! `settle --from`: settles unknown outcomes from a list downloaded from the vendor. It never causes a message to be sent.
+//! `settle --from`: settles unknown outcomes from a list downloaded from the vendor. It never
+//! causes a message to be sent.
 
 mod columns;
 mod matching;
@@ -92,7 +93,10 @@ impl Finding {
 
 impl Settlements {
     pub(crate) fn count(&self, finding: Finding) -> usize {
-        self.matches.iter().filter(|one| one.finding == finding).count()
+        self.matches
+            .iter()
+            .filter(|one| one.finding == finding)
+            .count()
     }
 }
 
@@ -103,8 +107,10 @@ impl Request for SettleFromList {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Settlements, Refusal> {
         let sheets = self.file.sheets()?;
-        let layouts: Vec<_> =
-            sheets.iter().map(|sheet| Columns::of(sheet, self.result_column.as_deref())).collect();
+        let layouts: Vec<_> = sheets
+            .iter()
+            .map(|sheet| Columns::of(sheet, self.result_column.as_deref()))
+            .collect();
         self.check(&sheets, &layouts)?;
         let reader = operator.read()?;
         let messages = vendor_list::unsettled(&reader)?;
@@ -112,11 +118,20 @@ impl Request for SettleFromList {
         for (sheet, columns) in sheets.iter().zip(&layouts) {
             matcher.read(sheet, columns)?;
         }
-        let Matcher { found, rows, mangled_ids, .. } = matcher;
-        let mut findings: Vec<_> =
-            found.iter().map(|(index, evidence)| (messages[*index].clone(), Finding::of(evidence))).collect();
+        let Matcher {
+            found,
+            rows,
+            mangled_ids,
+            ..
+        } = matcher;
+        let mut findings: Vec<_> = found
+            .iter()
+            .map(|(index, evidence)| (messages[*index].clone(), Finding::of(evidence)))
+            .collect();
         if !self.dry_run {
-            findings.chunks_mut(MESSAGES_PER_TURN).try_for_each(|batch| self.apply(batch, operator, who))?;
+            findings
+                .chunks_mut(MESSAGES_PER_TURN)
+                .try_for_each(|batch| self.apply(batch, operator, who))?;
         }
         let absent = (messages.len() - found.len()) as u32;
         let matches = findings.into_iter().zip(found.into_values()).map(
@@ -148,7 +163,10 @@ impl SettleFromList {
             let mut rows = sheet.rows().filter(|row| row.number > columns.heading_row);
             rows.any(|row| {
                 !columns.ids(&row).is_empty()
-                    || row.cells.iter().any(|cell| cell.text.matches(char::is_numeric).count() >= 9)
+                    || row
+                        .cells
+                        .iter()
+                        .any(|cell| cell.text.matches(char::is_numeric).count() >= 9)
             })
         };
         let text = if has(Role::Ours) {
@@ -179,7 +197,9 @@ impl SettleFromList {
             planned
                 .iter()
                 .map(|(message, finding)| {
-                    finding.status().map_or(Ok(None), |to| turn.settle_listed(message, to, &by))
+                    finding
+                        .status()
+                        .map_or(Ok(None), |to| turn.settle_listed(message, to, &by))
                 })
                 .collect()
         })?;

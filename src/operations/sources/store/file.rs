@@ -1,4 +1,5 @@
-//! A SQLite file as a [`SourceStore`]. Each call reopens the file, so that no open connection obstructs the application.
+//! A SQLite file as a [`SourceStore`]. Each call reopens the file, so that no open connection
+//! obstructs the application.
 
 use std::path::{Path, PathBuf};
 
@@ -33,7 +34,11 @@ pub(super) struct FileSource<'a> {
 
 impl<'a> FileSource<'a> {
     pub(super) fn new(operator: &'a Operator, state: SourceState) -> Self {
-        Self { operator, state, own: None }
+        Self {
+            operator,
+            state,
+            own: None,
+        }
     }
 
     fn path(&self) -> &Path {
@@ -41,7 +46,9 @@ impl<'a> FileSource<'a> {
     }
 
     fn log(&self, inbox: &Connection) -> Option<SqliteLog> {
-        followed_file(inbox, &self.state.name).ok()?.map(|file| SqliteLog::new(Path::new(&file)))
+        followed_file(inbox, &self.state.name)
+            .ok()?
+            .map(|file| SqliteLog::new(Path::new(&file)))
     }
 
     /// Tests the file that the application writes.
@@ -56,18 +63,30 @@ impl<'a> FileSource<'a> {
             None if self.state.name != OWN => warnings.extend(location::group_warning(path)),
             _ => {}
         }
-        warnings
-            .iter()
-            .for_each(|warning| verdicts.add(Grade::Warning, what, format!("{} {warning}", path.display())));
+        warnings.iter().for_each(|warning| {
+            verdicts.add(
+                Grade::Warning,
+                what,
+                format!("{} {warning}", path.display()),
+            )
+        });
         if side_files::has_stray_user(path) {
-            verdicts.add(Grade::Bad, what, format!("{}: {}", path.display(), side_files::NOT_SHARED));
+            verdicts.add(
+                Grade::Bad,
+                what,
+                format!("{}: {}", path.display(), side_files::NOT_SHARED),
+            );
         }
     }
 
     /// The application may since use another file, which nothing leads to.
     fn check_link(&self, what: &str, verdicts: &mut Verdicts) {
         let name = &self.state.name;
-        let path = self.operator.read().ok().and_then(|inbox| FollowedPath::read(&inbox, name).ok()?);
+        let path = self
+            .operator
+            .read()
+            .ok()
+            .and_then(|inbox| FollowedPath::read(&inbox, name).ok()?);
         if let Some(FollowedPath { named, target }) = path.filter(FollowedPath::has_lost_its_link) {
             let text = format!(
                 "{named} is gone, so the agent reads the file that it led to. If that is right, run `onceward source add {name} {target} --follow`"
@@ -77,7 +96,10 @@ impl<'a> FileSource<'a> {
     }
 
     fn unowned(&self, row: Row) -> SharedRow {
-        SharedRow { record: Record::not_ingested(row.message, &self.state.name), agent: None }
+        SharedRow {
+            record: Record::not_ingested(row.message, &self.state.name),
+            agent: None,
+        }
     }
 
     fn with_migration<T>(
@@ -89,7 +111,13 @@ impl<'a> FileSource<'a> {
             .and_then(|name| name.parse().ok())
             .unwrap_or_default();
         let is_known = |key: &str| inbox::has_key(&reader, source, key);
-        Ok(work(&Migration { path, source, agent: &inbox::agent_id(&reader)?, table, is_known: &is_known })?)
+        Ok(work(&Migration {
+            path,
+            source,
+            agent: &inbox::agent_id(&reader)?,
+            table,
+            is_known: &is_known,
+        })?)
     }
 
     fn with_batches<T>(
@@ -97,7 +125,10 @@ impl<'a> FileSource<'a> {
         work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
     ) -> Result<T, Refusal> {
         assert_eq!(self.state.name, OWN, "an application's file has no batches");
-        let own = self.own.take().map_or_else(|| OwnOutbox::open(self.operator), Ok)?;
+        let own = self
+            .own
+            .take()
+            .map_or_else(|| OwnOutbox::open(self.operator), Ok)?;
         self.own.insert(own).run(work)
     }
 }
@@ -110,10 +141,12 @@ impl SourceStore for FileSource<'_> {
     fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable> {
         let count = || -> Result<Load, DbError> {
             // In the order in which rows move, so that none is missed.
-            let (uncopied, first_ms) =
-                self.log(inbox).map_or(Ok((0, None)), |mut log| Mirror::backlog(self.path(), &mut log))?;
-            let (waiting, oldest_ms) =
-                waiting::count(self.path(), |key| inbox::has_key(inbox, &self.state.name, key))?;
+            let (uncopied, first_ms) = self.log(inbox).map_or(Ok((0, None)), |mut log| {
+                Mirror::backlog(self.path(), &mut log)
+            })?;
+            let (waiting, oldest_ms) = waiting::count(self.path(), |key| {
+                inbox::has_key(inbox, &self.state.name, key)
+            })?;
             Ok(Load {
                 waiting: waiting.saturating_add(uncopied),
                 oldest_ms: oldest_ms.or(first_ms),
@@ -139,9 +172,17 @@ impl SourceStore for FileSource<'_> {
         if !filter.can_match_waiting() {
             return Ok(Vec::new());
         }
-        let rows =
-            waiting::list_before(self.operator.settings.agent.region, self.path(), filter, before, limit)?;
-        Ok(rows.into_iter().map(|row| (row.place.id(), self.unowned(row))).collect())
+        let rows = waiting::list_before(
+            self.operator.settings.agent.region,
+            self.path(),
+            filter,
+            before,
+            limit,
+        )?;
+        Ok(rows
+            .into_iter()
+            .map(|row| (row.place.id(), self.unowned(row)))
+            .collect())
     }
 
     fn page(&mut self, after: i64, limit: u32) -> Result<OutboxPage, Refusal> {
@@ -156,19 +197,25 @@ impl SourceStore for FileSource<'_> {
         let followed = log.as_ref().map_or(Ok(()), |log| log.describe().map(drop));
         match followed.and_then(|()| sqlite::drift::inspect(self.path())) {
             Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
-            Ok(drift) if drift.stops_sending() => verdicts.schema(&source.name, &drift, &OUTBOX.migrations),
+            Ok(drift) if drift.stops_sending() => {
+                verdicts.schema(&source.name, &drift, &OUTBOX.migrations)
+            }
             Ok(_) if !source.is_ok() && source.reason_code != Some(ReasonCode::SourceDrift) => {
                 verdicts.add(
                     Grade::Bad,
                     &what,
-                    format!("{}: {}", source.path, source.reason.as_deref().unwrap_or_default()),
+                    format!(
+                        "{}: {}",
+                        source.path,
+                        source.reason.as_deref().unwrap_or_default()
+                    ),
                 );
             }
             Ok(drift) => {
                 if source.name != OWN {
-                    let text = log
-                        .as_ref()
-                        .map(|log| format!("follows {} into {}", log.path().display(), source.path));
+                    let text = log.as_ref().map(|log| {
+                        format!("follows {} into {}", log.path().display(), source.path)
+                    });
                     verdicts.add(Grade::Ok, &what, text.as_ref().unwrap_or(&source.path));
                 }
                 verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
@@ -195,11 +242,13 @@ impl SourceStore for FileSource<'_> {
     }
 
     fn advice_after_repair(&mut self) -> Result<Option<&'static str>, Refusal> {
-        let owner =
-            sqlite::adopt::served_by(&Source { name: self.state.name.clone(), path: self.path().into() })?;
-        Ok(owner
-            .is_none()
-            .then_some("Another agent may have sent from this file. Run `onceward adopt` to resume sending."))
+        let owner = sqlite::adopt::served_by(&Source {
+            name: self.state.name.clone(),
+            path: self.path().into(),
+        })?;
+        Ok(owner.is_none().then_some(
+            "Another agent may have sent from this file. Run `onceward adopt` to resume sending.",
+        ))
     }
 
     fn has_all_keys(&mut self) -> Result<bool, Refusal> {
@@ -207,7 +256,9 @@ impl SourceStore for FileSource<'_> {
     }
 
     fn batches(&mut self) -> Result<Vec<Definition>, Refusal> {
-        Ok(Definition::parse_all(&self.with_batches(|outbox| batches::definitions(outbox))?))
+        Ok(Definition::parse_all(
+            &self.with_batches(|outbox| batches::definitions(outbox))?,
+        ))
     }
 
     fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal> {
@@ -236,8 +287,15 @@ pub(crate) struct OwnOutbox {
 impl OwnOutbox {
     pub(crate) fn open(operator: &Operator) -> Result<Self, Refusal> {
         let path = sqlite::own_path(&operator.settings.agent.state_dir);
-        let purpose = if operator.dispatcher.is_some() { Use::Own } else { Use::Reading };
-        Ok(Self { connection: OUTBOX.open(&path, purpose)?, path })
+        let purpose = if operator.dispatcher.is_some() {
+            Use::Own
+        } else {
+            Use::Reading
+        };
+        Ok(Self {
+            connection: OUTBOX.open(&path, purpose)?,
+            path,
+        })
     }
 
     pub(crate) fn run<T>(

@@ -1,6 +1,8 @@
-//! One interface to every source, for operator commands. `tests/operator/sources.rs` runs one suite against each implementation.
+//! One interface to every source, for operator commands. `tests/operator/sources.rs` runs one suite
+//! against each implementation.
 //!
-//! What only agents that share an outbox do, such as `source reassign`, is in [`SharedStore`](crate::store::outbox::shared::SharedStore).
+//! What only agents that share an outbox do, such as `source reassign`, is in
+//! [`SharedStore`](crate::store::outbox::shared::SharedStore).
 
 mod file;
 mod shared;
@@ -29,9 +31,11 @@ pub(crate) trait SourceStore {
 
     /// Counts the messages that are not in `inbox` yet.
     fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable>;
-    /// The message with this id or key. A file has only the waiting ones; a shared outbox also has other agents' messages.
+    /// The message with this id or key. A file has only the waiting ones; a shared outbox also has
+    /// other agents' messages.
     fn find(&mut self, name: &str) -> Result<Option<SharedRow>, Refusal>;
-    /// The matching messages that this agent has not ingested, newest first, each with its row id. Returns only ids below `before`.
+    /// The matching messages that this agent has not ingested, newest first, each with its row id.
+    /// Returns only ids below `before`.
     fn search(
         &mut self,
         filter: &Selection,
@@ -47,7 +51,8 @@ pub(crate) trait SourceStore {
     fn drift(&mut self) -> Result<Drift, Refusal>;
     /// The SQL that [`Self::migrate`] would run. Empty if there is nothing to do.
     fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, Refusal>;
-    /// Repairs drift and migrates to the latest version. Returns the previous version and what was repaired.
+    /// Repairs drift and migrates to the latest version. Returns the previous version and what was
+    /// repaired.
     fn migrate(&mut self) -> Result<Drift, Refusal>;
     fn advice_after_repair(&mut self) -> Result<Option<&'static str>, Refusal>;
 
@@ -55,8 +60,11 @@ pub(crate) trait SourceStore {
     fn has_all_keys(&mut self) -> Result<bool, Refusal>;
     fn batches(&mut self) -> Result<Vec<Definition>, Refusal>;
     fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal>;
-    fn batch_members(&mut self, query: MemberQuery<'_>, visit: &mut dyn FnMut(Member))
-    -> Result<(), Refusal>;
+    fn batch_members(
+        &mut self,
+        query: MemberQuery<'_>,
+        visit: &mut dyn FnMut(Member),
+    ) -> Result<(), Refusal>;
     /// Returns the number of messages whose keys were new.
     fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, Refusal>;
 }
@@ -67,7 +75,8 @@ pub(crate) type AnySource<'a> = Box<dyn SourceStore + 'a>;
 pub(crate) struct Unreadable {
     /// `CODE: detail`
     pub(crate) reason: String,
-    /// Whether comparing the schema is worth another query. Not after a locked file, or if the relay would have reported drift.
+    /// Whether comparing the schema is worth another query. Not after a locked file, or if the
+    /// relay would have reported drift.
     pub(crate) may_be_drift: bool,
 }
 
@@ -80,7 +89,8 @@ pub(crate) enum Timeout {
 }
 
 impl Operator {
-    /// Every source in the inbox or in the settings, files first. Includes shared outboxes that were removed from the settings.
+    /// Every source in the inbox or in the settings, files first. Includes shared outboxes that
+    /// were removed from the settings.
     pub(crate) fn known_sources(
         &self,
         inbox: &Connection,
@@ -99,19 +109,28 @@ impl Operator {
             .into_iter()
             .map(|state| Box::new(FileSource::new(self, state)) as AnySource<'_>);
         Ok(files
-            .chain(shared.into_iter().map(|state| Box::new(SharedSource::new(self, state, timeout)) as _))
+            .chain(
+                shared
+                    .into_iter()
+                    .map(|state| Box::new(SharedSource::new(self, state, timeout)) as _),
+            )
             .collect())
     }
 
-    /// The sources that this agent serves, or only the one with this name. Shared ones follow the files, in the order of the settings.
+    /// The sources that this agent serves, or only the one with this name. Shared ones follow the
+    /// files, in the order of the settings.
     pub(crate) fn served_sources(
         &self,
         inbox: &Connection,
         name: Option<&str>,
         timeout: Timeout,
     ) -> Result<Vec<AnySource<'_>>, Refusal> {
-        let position =
-            |state: &SourceState| self.settings.sources.iter().position(|one| one.name == state.name);
+        let position = |state: &SourceState| {
+            self.settings
+                .sources
+                .iter()
+                .position(|one| one.name == state.name)
+        };
         let mut all = self.known_sources(inbox, timeout)?;
         all.retain(|one| one.state().kind() == SourceKind::File || position(one.state()).is_some());
         all.retain(|one| name.is_none_or(|name| name == one.state().name));
@@ -123,10 +142,20 @@ impl Operator {
     pub(crate) fn batch_source(&self, name: &str) -> AnySource<'_> {
         if name == OWN {
             let path = sqlite::own_path(&self.settings.agent.state_dir);
-            return Box::new(FileSource::new(self, SourceState::new(OWN, &path.to_string_lossy())));
+            return Box::new(FileSource::new(
+                self,
+                SourceState::new(OWN, &path.to_string_lossy()),
+            ));
         }
-        let url = self.shared_named(Some(name)).next().map_or("", |source| &source.url);
-        Box::new(SharedSource::new(self, SourceState::new(name, url), Timeout::Full))
+        let url = self
+            .shared_named(Some(name))
+            .next()
+            .map_or("", |source| &source.url);
+        Box::new(SharedSource::new(
+            self,
+            SourceState::new(name, url),
+            Timeout::Full,
+        ))
     }
 
     pub(crate) fn is_shared(&self, source: &str) -> bool {

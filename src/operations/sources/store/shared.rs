@@ -33,15 +33,29 @@ pub(crate) struct SharedSource<'a> {
 
 impl<'a> SharedSource<'a> {
     pub(super) fn new(operator: &'a Operator, state: SourceState, timeout: Timeout) -> Self {
-        let settings = operator.settings.sources.iter().find(|source| source.name == state.name);
-        Self { operator, state, settings, timeout, connection: None }
+        let settings = operator
+            .settings
+            .sources
+            .iter()
+            .find(|source| source.name == state.name);
+        Self {
+            operator,
+            state,
+            settings,
+            timeout,
+            connection: None,
+        }
     }
 
     /// For [`SourceStore::check`] with settings that the agent has not loaded yet.
     pub(crate) fn to_check(operator: &'a Operator, source: &'a SourceSettings) -> Self {
         Self {
             settings: Some(source),
-            ..Self::new(operator, SourceState::new(&source.name, &source.url), Timeout::Full)
+            ..Self::new(
+                operator,
+                SourceState::new(&source.name, &source.url),
+                Timeout::Full,
+            )
         }
     }
 
@@ -50,10 +64,15 @@ impl<'a> SharedSource<'a> {
         work: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
     ) -> Result<T, Refusal> {
         if let (Timeout::Short, Some(source)) = (self.timeout, self.settings) {
-            return self.operator.ask_shared(source, work).map_err(|why| Refusal::new(Kind::Io, why));
+            return self
+                .operator
+                .ask_shared(source, work)
+                .map_err(|why| Refusal::new(Kind::Io, why));
         }
-        let connection =
-            self.connection.take().map_or_else(|| self.operator.connect(&self.state.name), Ok)?;
+        let connection = self
+            .connection
+            .take()
+            .map_or_else(|| self.operator.connect(&self.state.name), Ok)?;
         let (store, this) = self.connection.insert(connection);
         Ok(work(store.as_mut(), this)?)
     }
@@ -66,16 +85,26 @@ impl SourceStore for SharedSource<'_> {
 
     fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable> {
         if self.settings.is_none() {
-            let reason = ReasonCode::SourceRemoved
-                .with(self.state.reason.as_deref().unwrap_or("it is not in the settings"));
-            return Err(Unreadable { reason, may_be_drift: false });
+            let reason = ReasonCode::SourceRemoved.with(
+                self.state
+                    .reason
+                    .as_deref()
+                    .unwrap_or("it is not in the settings"),
+            );
+            return Err(Unreadable {
+                reason,
+                may_be_drift: false,
+            });
         }
         let name = self.state.name.clone();
         let is_in_transit = |key: &&String| !inbox::has_key(inbox, &name, key).unwrap_or(false);
         self.run(|store, this| {
             let mut load = store.waiting(COUNT_LIMIT)?;
-            load.waiting +=
-                store.claimed_keys(this, COUNT_LIMIT)?.iter().filter(is_in_transit).count() as u32;
+            load.waiting += store
+                .claimed_keys(this, COUNT_LIMIT)?
+                .iter()
+                .filter(is_in_transit)
+                .count() as u32;
             Ok(load)
         })
         .map_err(|refusal| Unreadable {
@@ -85,7 +114,9 @@ impl SourceStore for SharedSource<'_> {
     }
 
     fn find(&mut self, name: &str) -> Result<Option<SharedRow>, Refusal> {
-        Ok(self.run(|store, this| store.find(name, this))?.map(|row| self.operator.routed(row)))
+        Ok(self
+            .run(|store, this| store.find(name, this))?
+            .map(|row| self.operator.routed(row)))
     }
 
     fn search(
@@ -94,12 +125,25 @@ impl SourceStore for SharedSource<'_> {
         before: i64,
         limit: u32,
     ) -> Result<Vec<(i64, SharedRow)>, Refusal> {
-        let (operator, among) =
-            (self.operator, if filter.is_specific() { Among::All } else { Among::Waiting });
-        let page = SearchPage { among, before, limit };
-        let rows =
-            self.run(|store, this| store.search_page(filter, &operator.settings.routes, this, page))?;
-        Ok(rows.into_iter().map(|(id, row)| (id, operator.routed(row))).collect())
+        let (operator, among) = (
+            self.operator,
+            if filter.is_specific() {
+                Among::All
+            } else {
+                Among::Waiting
+            },
+        );
+        let page = SearchPage {
+            among,
+            before,
+            limit,
+        };
+        let rows = self
+            .run(|store, this| store.search_page(filter, &operator.settings.routes, this, page))?;
+        Ok(rows
+            .into_iter()
+            .map(|(id, row)| (id, operator.routed(row)))
+            .collect())
     }
 
     fn page(&mut self, after: i64, limit: u32) -> Result<OutboxPage, Refusal> {
@@ -131,14 +175,17 @@ impl SourceStore for SharedSource<'_> {
         let drift = store.drift()?;
         if drift.stops_sending() {
             // A stopped agent has not seen the drift.
-            self.operator.write(move |turn| turn.suspend_source(&name))?;
+            self.operator
+                .write(move |turn| turn.suspend_source(&name))?;
         }
         store.migrate(&drift)?;
         Ok(drift)
     }
 
     fn advice_after_repair(&mut self) -> Result<Option<&'static str>, Refusal> {
-        Ok(Some("If tables were recreated, grant the application its privileges again."))
+        Ok(Some(
+            "If tables were recreated, grant the application its privileges again.",
+        ))
     }
 
     fn has_all_keys(&mut self) -> Result<bool, Refusal> {
@@ -146,12 +193,18 @@ impl SourceStore for SharedSource<'_> {
     }
 
     fn batches(&mut self) -> Result<Vec<Definition>, Refusal> {
-        Ok(Definition::parse_all(&self.run(|store, _| store.batch_definitions())?))
+        Ok(Definition::parse_all(
+            &self.run(|store, _| store.batch_definitions())?,
+        ))
     }
 
     fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal> {
         self.run(|store, _| store.define_batches(&[(batch.key(), batch.to_json())]))?;
-        if self.batches()?.iter().any(|stored| stored.secret == batch.secret) {
+        if self
+            .batches()?
+            .iter()
+            .any(|stored| stored.secret == batch.secret)
+        {
             return Ok(());
         }
         Err(Refusal::try_again(
@@ -182,7 +235,11 @@ fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result
     }
     let warnings = store.check()?;
     let ms = clock::mono().saturating_duration_since(begun).as_millis();
-    verdicts.add(Grade::Ok, what, format!("{}: connected and ran a transaction in {ms} ms", source.url));
+    verdicts.add(
+        Grade::Ok,
+        what,
+        format!("{}: connected and ran a transaction in {ms} ms", source.url),
+    );
     verdicts.schema(&source.name, &drift, store.migrations());
     match store.never_due().map(|ids| ids.join(", ")) {
         Ok(ids) if ids.is_empty() => {}
@@ -194,6 +251,8 @@ fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result
         }
         Err(error) => verdicts.add(Grade::Bad, what, error.to_string()),
     }
-    warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, what, text));
+    warnings
+        .into_iter()
+        .for_each(|text| verdicts.add(Grade::Warning, what, text));
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! The cells of a text file that a spreadsheet would show differently, or whose encoding is uncertain.
+//! The cells of a text file that a spreadsheet would show differently, or whose encoding is
+//! uncertain.
 
 use std::io;
 
@@ -26,13 +27,16 @@ pub(super) fn read(bytes: &[u8]) -> io::Result<Sheet> {
     let is_guess = guess_of(bytes, &sheet);
     sheet.find_flaws(|text| match text {
         _ if !text.is_ascii() && is_guess(text) => Some(Flaw::GuessedEncoding),
-        _ if text.starts_with('=') && is_match!(r"[A-Za-z]\(|[A-Z]\$?\d", text) => Some(Flaw::Uncalculated),
+        _ if text.starts_with('=') && is_match!(r"[A-Za-z]\(|[A-Z]\$?\d", text) => {
+            Some(Flaw::Uncalculated)
+        }
         _ => None,
     });
     Ok(sheet)
 }
 
-/// Which texts of the file may have been written in another encoding than the one in which they were read.
+/// Which texts of the file may have been written in another encoding than the one in which they
+/// were read.
 fn guess_of(bytes: &[u8], sheet: &Sheet) -> fn(&str) -> bool {
     let is_unicode = Encoding::for_bom(bytes).is_some() || bytes.contains(&0);
     match str::from_utf8(bytes) {
@@ -51,11 +55,21 @@ fn guess_of(bytes: &[u8], sheet: &Sheet) -> fn(&str) -> bool {
     }
 }
 
-/// Chinese, Japanese and Cyrillic encodings often decode as CP949 without an error, to meaningless Hangul.
+/// Chinese, Japanese and Cyrillic encodings often decode as CP949 without an error, to meaningless
+/// Hangul.
 fn is_korean(bytes: &[u8], sheet: &Sheet) -> bool {
     let mut top = sheet.rows().take(TOP_ROWS).flat_map(|row| row.cells);
-    top.any(|cell| is_match!("이름|성명|번호|전화|휴대|핸드폰|연락처|고객|환자|예약|수신", cell.text)) || {
-        let start = bytes.iter().position(|byte| !byte.is_ascii()).unwrap_or(0).saturating_sub(2);
+    top.any(|cell| {
+        is_match!(
+            "이름|성명|번호|전화|휴대|핸드폰|연락처|고객|환자|예약|수신",
+            cell.text
+        )
+    }) || {
+        let start = bytes
+            .iter()
+            .position(|byte| !byte.is_ascii())
+            .unwrap_or(0)
+            .saturating_sub(2);
         let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
         detector.feed(&bytes[start..bytes.len().min(start + SAMPLE_BYTES)], false);
         let syllables = sheet
@@ -66,6 +80,8 @@ fn is_korean(bytes: &[u8], sheet: &Sheet) -> bool {
         let few = Vec::from_iter(syllables.take(DETECTOR_NEEDS));
         detector.guess(None, Utf8Detection::Deny) == EUC_KR
             && (few.len() == DETECTOR_NEEDS
-                || few.iter().all(|c| !('가'..='힣').contains(c) || COMMON_SYLLABLES.contains(*c)))
+                || few
+                    .iter()
+                    .all(|c| !('가'..='힣').contains(c) || COMMON_SYLLABLES.contains(*c)))
     }
 }

@@ -40,18 +40,30 @@ impl CellFormat {
         let known = regional(id, stored.unwrap_or_default(), region).or(stored);
         let (code, supported) = (known.unwrap_or("General"), known.and_then(supported::check));
         let quoted = supported.as_ref().map_or(code, |supported| &supported.code);
-        let date_system = if is_1904 { DateSystem::Date1904 } else { DateSystem::Date1900 };
+        let date_system = if is_1904 {
+            DateSystem::Date1904
+        } else {
+            DateSystem::Date1900
+        };
         Self {
-            parsed: NumberFormat::parse(&with_standard_weekdays(quoted)).ok().map(with_months_after_hours),
+            parsed: NumberFormat::parse(&with_standard_weekdays(quoted))
+                .ok()
+                .map(with_months_after_hours),
             supported,
             is_general: code.eq_ignore_ascii_case("General") || code == "@",
             hides_text: code.ends_with(';') && code.matches(';').count() == 3,
-            options: FormatOptions { date_system, locale: locale(code) },
+            options: FormatOptions {
+                date_system,
+                locale: locale(code),
+            },
         }
     }
 
     pub(super) fn show(&self, value: &Data) -> Shown {
-        let plain = |text: String| Shown { text, ..Shown::default() };
+        let plain = |text: String| Shown {
+            text,
+            ..Shown::default()
+        };
         let number = match value {
             Data::Int(number) => Some(*number as f64),
             Data::Float(number) => Some(*number),
@@ -68,7 +80,10 @@ impl CellFormat {
         };
         let is_inexact = !self.is_general && number.is_some_and(|number| number.abs() >= EXACT_MAX);
         // A formula that refers to an empty cell has the value 0.
-        let is_empty_date = self.supported.as_ref().is_some_and(|format| format.shows_date)
+        let is_empty_date = self
+            .supported
+            .as_ref()
+            .is_some_and(|format| format.shows_date)
             && number.is_some_and(|number| (0.0..1.0).contains(&number));
         Shown {
             time: number.and_then(|number| self.shown_time(number)),
@@ -76,13 +91,18 @@ impl CellFormat {
                 .then_some(Flaw::UnsupportedFormat)
                 .or(is_empty_date.then_some(Flaw::EmptyDate)),
             ..plain(
-                number.and_then(|number| self.show_number(number)).unwrap_or_else(|| UNPRINTABLE.to_owned()),
+                number
+                    .and_then(|number| self.show_number(number))
+                    .unwrap_or_else(|| UNPRINTABLE.to_owned()),
             )
         }
     }
 
     fn shown_time(&self, number: f64) -> Option<String> {
-        let format = self.supported.as_ref().filter(|_| DATES.contains(&number))?;
+        let format = self
+            .supported
+            .as_ref()
+            .filter(|_| DATES.contains(&number))?;
         let pattern = match (format.shows_date, format.shows_time) {
             (true, true) => "%F %T",
             (true, false) => "%F",
@@ -90,7 +110,13 @@ impl CellFormat {
             (false, false) => return None,
         };
         let since_epoch = SignedDuration::from_secs((number * 86_400.0).round() as i64);
-        Some(self.epoch().checked_add(since_epoch).ok()?.strftime(pattern).to_string())
+        Some(
+            self.epoch()
+                .checked_add(since_epoch)
+                .ok()?
+                .strftime(pattern)
+                .to_string(),
+        )
     }
 
     fn epoch(&self) -> DateTime {
@@ -103,7 +129,9 @@ impl CellFormat {
     fn show_text(&self, text: &str) -> String {
         match self.parsed.as_ref().map(NumberFormat::sections) {
             // Such as `@"님"`. The library looks for a text section only in the fourth place.
-            Some([.., last]) if !self.is_general && !text.is_empty() && last.has_text_placeholder() => {
+            Some([.., last])
+                if !self.is_general && !text.is_empty() && last.has_text_placeholder() =>
+            {
                 NumberFormat::from_sections(vec![last.clone(); 4]).format_text(text, &self.options)
             }
             _ => text.to_owned(),
@@ -113,33 +141,51 @@ impl CellFormat {
     fn show_number(&self, mut number: f64) -> Option<String> {
         // Excel would abbreviate a long phone or order number as 8.21E+11.
         if self.is_general && number.fract() == 0.0 {
-            return Some(if number.abs() < EXACT_MAX { number.to_string() } else { format!("{number:E}") });
+            return Some(if number.abs() < EXACT_MAX {
+                number.to_string()
+            } else {
+                format!("{number:E}")
+            });
         }
         let format = self.parsed.as_ref()?;
         if format.is_date_format() {
-            number = DATES.contains(&number).then_some(number + ROUNDING_MARGIN)?;
+            number = DATES
+                .contains(&number)
+                .then_some(number + ROUNDING_MARGIN)?;
         } else if !self.is_general
             && number.fract() != 0.0
-            && format.sections().iter().all(|section| section.condition.is_none())
+            && format
+                .sections()
+                .iter()
+                .all(|section| section.condition.is_none())
         {
             // Excel rounds the decimal value, but 1.005 is stored as 1.00499999999999989.
             number *= 1.0 + f64::EPSILON;
         }
         let text = format.try_format(number, &self.options).ok()?;
-        let is_negative_zero =
-            number < 0.0 && format.sections().len() == 1 && !text.contains(|c| ('1'..='9').contains(&c));
-        if is_negative_zero { format.try_format(0.0, &self.options).ok() } else { Some(text) }
+        let is_negative_zero = number < 0.0
+            && format.sections().len() == 1
+            && !text.contains(|c| ('1'..='9').contains(&c));
+        if is_negative_zero {
+            format.try_format(0.0, &self.options).ok()
+        } else {
+            Some(text)
+        }
     }
 
     /// Strict Open XML stores dates and times as ISO text.
     fn serial_number(&self, text: &str) -> Option<f64> {
         let (text, epoch) = (text.trim_end_matches('Z'), self.epoch());
-        let time = text.parse().or_else(|_| text.parse().map(|time| epoch.date().to_datetime(time))).ok()?;
+        let time = text
+            .parse()
+            .or_else(|_| text.parse().map(|time| epoch.date().to_datetime(time)))
+            .ok()?;
         Some(epoch.duration_until(time).as_secs_f64() / 86_400.0)
     }
 }
 
-/// The formats that a file names without defining them (ECMA-376, 18.8.30). `id` is `None` if it defines one.
+/// The formats that a file names without defining them (ECMA-376, 18.8.30). `id` is `None` if it
+/// defines one.
 fn regional(id: Option<u32>, code: &str, region: Region) -> Option<&'static str> {
     let starts_with = |tags: [&str; 2]| tags.iter().any(|tag| code.starts_with(tag));
     Some(match (id.unwrap_or(0), region.as_str()) {
@@ -161,7 +207,8 @@ fn regional(id: Option<u32>, code: &str, region: Region) -> Option<&'static str>
     })
 }
 
-/// The library takes every `m` after an hour for minutes. In Excel they are minutes only next to the hour or the seconds.
+/// The library takes every `m` after an hour for minutes. In Excel they are minutes only next to
+/// the hour or the seconds.
 fn with_months_after_hours(format: NumberFormat) -> NumberFormat {
     use DatePart::{Hour, Hour2, Minute, Minute2, Month, Month2, Second, Second2};
     let mut sections = format.sections().to_vec();
@@ -188,10 +235,16 @@ fn with_standard_weekdays(code: &str) -> String {
     let convert = |(index, part): (usize, &str)| match index % 2 {
         0 => ["aaaa", "AAAA", "aaa", "AAA"]
             .iter()
-            .fold(part.to_owned(), |part, weekday| part.replace(weekday, &"d".repeat(weekday.len()))),
+            .fold(part.to_owned(), |part, weekday| {
+                part.replace(weekday, &"d".repeat(weekday.len()))
+            }),
         _ => part.to_owned(),
     };
-    code.split('"').enumerate().map(convert).collect::<Vec<_>>().join("\"")
+    code.split('"')
+        .enumerate()
+        .map(convert)
+        .collect::<Vec<_>>()
+        .join("\"")
 }
 
 fn locale(code: &str) -> Locale {
@@ -199,13 +252,24 @@ fn locale(code: &str) -> Locale {
     let is_korean = code.contains("412]") || code.contains("-ko-kr");
     if is_korean {
         (locale.am_string, locale.pm_string) = ("오전", "오후");
-        locale.month_names_short = ["1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12"];
-        locale.month_names_full =
-            ["1월", "2월", "3월", "4월", "5월", "6월", "7월", "8월", "9월", "10월", "11월", "12월"];
+        locale.month_names_short = [
+            "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12",
+        ];
+        locale.month_names_full = [
+            "1월", "2월", "3월", "4월", "5월", "6월", "7월", "8월", "9월", "10월", "11월", "12월",
+        ];
     }
     if is_korean || code.contains("aaa") {
         locale.day_names_short = ["일", "월", "화", "수", "목", "금", "토"];
-        locale.day_names_full = ["일요일", "월요일", "화요일", "수요일", "목요일", "금요일", "토요일"];
+        locale.day_names_full = [
+            "일요일",
+            "월요일",
+            "화요일",
+            "수요일",
+            "목요일",
+            "금요일",
+            "토요일",
+        ];
     }
     locale
 }
@@ -223,7 +287,9 @@ mod tests {
             (57, Some(r#"m"월" d"일""#), "1월 5일"),
         ] {
             assert_eq!(
-                CellFormat::new(id, code, Region::KOREA, false).show(&Data::Float(46_392.0)).text,
+                CellFormat::new(id, code, Region::KOREA, false)
+                    .show(&Data::Float(46_392.0))
+                    .text,
                 expected
             );
         }
@@ -242,7 +308,9 @@ mod tests {
             (0.5, r#"[=0.5]"half";0.0"#, "half"),
         ] {
             assert_eq!(
-                CellFormat::new(164, Some(code), Region::KOREA, false).show(&Data::Float(number)).text,
+                CellFormat::new(164, Some(code), Region::KOREA, false)
+                    .show(&Data::Float(number))
+                    .text,
                 expected
             );
         }

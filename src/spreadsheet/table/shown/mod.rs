@@ -1,4 +1,5 @@
-//! Reads a table as a spreadsheet shows it: with number formats applied, and without hidden sheets, and with hidden rows set apart.
+//! Reads a table as a spreadsheet shows it: with number formats applied, and without hidden sheets,
+//! and with hidden rows set apart.
 
 mod csv;
 mod format;
@@ -17,7 +18,8 @@ use super::{Sheet, XLS, XLSX};
 use crate::base::text::limits;
 use crate::model::recipient::Region;
 
-/// `region` decides the formats that Excel takes from the computer's settings, such as the short date.
+/// `region` decides the formats that Excel takes from the computer's settings, such as the short
+/// date.
 pub(crate) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     limits::UPLOAD.check("the file", bytes.len() as u64)?;
     match bytes.get(..4) {

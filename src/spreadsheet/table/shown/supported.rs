@@ -1,5 +1,5 @@
-//! The number formats that are known to come out as in a spreadsheet. `docs/reference/lists.md` states the set, and
-//! `tests/operator/lists/formats.rs` compares it with LibreOffice.
+//! The number formats that are known to come out as in a spreadsheet. `docs/reference/lists.md`
+//! states the set, and `tests/operator/lists/formats.rs` compares it with LibreOffice.
 
 use crate::base::text::pattern::is_match;
 
@@ -8,7 +8,8 @@ const LITERAL: char = '§';
 
 #[derive(Default)]
 pub(super) struct Supported {
-    /// The code with all literal text in quotes, because the library drops or misplaces some unquoted characters.
+    /// The code with all literal text in quotes, because the library drops or misplaces some
+    /// unquoted characters.
     pub(super) code: String,
     pub(super) shows_date: bool,
     pub(super) shows_time: bool,
@@ -24,7 +25,9 @@ enum Token {
 /// `None` if the format is not supported.
 pub(super) fn check(code: &str) -> Option<Supported> {
     let (tokens, mut format) = (tokens(code)?, Supported::default());
-    let sections: Vec<&[Token]> = tokens.split(|token| matches!(token, Token::Symbol(';'))).collect();
+    let sections: Vec<&[Token]> = tokens
+        .split(|token| matches!(token, Token::Symbol(';')))
+        .collect();
     for (index, section) in sections.iter().enumerate() {
         format.code += if index > 0 { ";" } else { "" };
         format.add_section(section, index)?;
@@ -43,7 +46,9 @@ fn tokens(code: &str) -> Option<Vec<Token>> {
             // Fills the width of the column.
             '*' => Token::Literal(rest.next().filter(|c| *c == ' ').map(|_| String::new())?),
             '[' => Token::Tag(rest.by_ref().take_while(|c| *c != ']').collect()),
-            _ if !character.is_ascii() || " -+()$:~'".contains(character) => Token::Literal(character.into()),
+            _ if !character.is_ascii() || " -+()$:~'".contains(character) => {
+                Token::Literal(character.into())
+            }
             _ => Token::Symbol(character),
         });
     }
@@ -95,10 +100,13 @@ impl Supported {
     }
 }
 
-/// General, text, a decimal number or percentage, digits in groups as in `000-0000-0000`, or the dash of accounting formats.
+/// General, text, a decimal number or percentage, digits in groups as in `000-0000-0000`, or the
+/// dash of accounting formats.
 fn is_number(shape: &str) -> bool {
-    is_match!(r"^§*(general|@|(#*0*|#+,#*0*)(\.0+#*)?%?|[#0]+(§+[#0]+)+|\?*)§*$", shape)
-        && !shape.contains(",§")
+    is_match!(
+        r"^§*(general|@|(#*0*|#+,#*0*)(\.0+#*)?%?|[#0]+(§+[#0]+)+|\?*)§*$",
+        shape
+    ) && !shape.contains(",§")
         && !shape.ends_with(',')
 }
 
@@ -112,14 +120,23 @@ fn is_date_or_time(shape: &str) -> bool {
 }
 
 fn is_known_tag(tag: &str, is_time: bool) -> bool {
-    let is_colour = is_match!(r"(?i)^(black|blue|cyan|green|magenta|red|white|yellow|color ?\d+)$", tag);
+    let is_colour = is_match!(
+        r"(?i)^(black|blue|cyan|green|magenta|red|white|yellow|color ?\d+)$",
+        tag
+    );
     is_colour
         || match is_time {
             true => {
-                is_match!(r"(?i)^\$-(0?412|0?[48]09|ko-kr|en-us|en-gb|f800|f400|x-sysdate|x-systime)$", tag)
+                is_match!(
+                    r"(?i)^\$-(0?412|0?[48]09|ko-kr|en-us|en-gb|f800|f400|x-sysdate|x-systime)$",
+                    tag
+                )
             }
             false => {
-                is_match!(r"^(\$[^-]*(-[0-9A-Fa-f]{1,4}|-[a-z]{2}-[A-Z]{2})?|(<=?|>=?|=)\d+(\.\d+)?)$", tag)
+                is_match!(
+                    r"^(\$[^-]*(-[0-9A-Fa-f]{1,4}|-[a-z]{2}-[A-Z]{2})?|(<=?|>=?|=)\d+(\.\d+)?)$",
+                    tag
+                )
             }
         }
 }

@@ -1,4 +1,5 @@
-//! The visible cells of an xls file. The library reads the values; formats, fonts and what is hidden come from the records (MS-XLS, 2.4).
+//! The visible cells of an xls file. The library reads the values; formats, fonts and what is
+//! hidden come from the records (MS-XLS, 2.4).
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{self, Cursor};
@@ -34,22 +35,40 @@ const CELLS: [u16; 5] = [FORMULA, 0x00fd, 0x0203, 0x0204, 0x027e];
 pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     let stream = xls_records(bytes)?;
     if word(&stream, 4) != EXCEL_97 {
-        return Err(invalid("the workbook is older than Excel 97. Save it as xlsx or CSV"));
+        return Err(invalid(
+            "the workbook is older than Excel 97. Save it as xlsx or CSV",
+        ));
     }
     check_xls_area(&stream, Usage::in_agent())?;
     let mut workbook = Xls::new(Cursor::new(bytes)).map_err(unreadable)?;
-    let globals = |wanted| records(&stream, 0).filter(move |(kind, _)| *kind == wanted).map(|(_, data)| data);
-    let codes: HashMap<u16, String> =
-        globals(FORMAT).map(|data| (word(data, 0), format_code(data))).collect();
-    let mut struck_fonts: Vec<bool> = globals(FONT).map(|data| word(data, 2) & FONT_IS_STRUCK != 0).collect();
+    let globals = |wanted| {
+        records(&stream, 0)
+            .filter(move |(kind, _)| *kind == wanted)
+            .map(|(_, data)| data)
+    };
+    let codes: HashMap<u16, String> = globals(FORMAT)
+        .map(|data| (word(data, 0), format_code(data)))
+        .collect();
+    let mut struck_fonts: Vec<bool> = globals(FONT)
+        .map(|data| word(data, 2) & FONT_IS_STRUCK != 0)
+        .collect();
     struck_fonts.insert(struck_fonts.len().min(4), false); // no font has the index 4
     let is_struck = |font: u16| struck_fonts.get(usize::from(font)) == Some(&true);
-    let styles: Vec<(u16, bool)> =
-        globals(STYLE).map(|data| (word(data, 2), is_struck(word(data, 0)))).collect();
-    let offsets = globals(SHEET).map(|data| usize::from(word(data, 0)) | usize::from(word(data, 2)) << 16);
-    let (is_1904, listed) = (workbook.has_1904_epoch(), workbook.sheets_metadata().to_vec());
+    let styles: Vec<(u16, bool)> = globals(STYLE)
+        .map(|data| (word(data, 2), is_struck(word(data, 0))))
+        .collect();
+    let offsets =
+        globals(SHEET).map(|data| usize::from(word(data, 0)) | usize::from(word(data, 2)) << 16);
+    let (is_1904, listed) = (
+        workbook.has_1904_epoch(),
+        workbook.sheets_metadata().to_vec(),
+    );
     let (mut sheets, mut usage, mut formats) = (Vec::new(), Usage::in_agent(), HashMap::new());
-    for (listed, offset) in listed.into_iter().zip(offsets).filter(|(listed, _)| is_visible(listed)) {
+    for (listed, offset) in listed
+        .into_iter()
+        .zip(offsets)
+        .filter(|(listed, _)| is_visible(listed))
+    {
         let appearance = Appearance::read(&stream, offset);
         let range = workbook.worksheet_range(&listed.name).map_err(unreadable)?;
         let (top, left) = range.start().unwrap_or_default();
@@ -57,15 +76,23 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
         for (row, column, value) in range.used_cells() {
             let (row, column) = (top + row as u32, left + column as u32);
             let place = (row as u16, column as u16);
-            let style = appearance.styles.get(&place).and_then(|style| styles.get(usize::from(*style)));
+            let style = appearance
+                .styles
+                .get(&place)
+                .and_then(|style| styles.get(usize::from(*style)));
             let (id, is_struck) = style.copied().unwrap_or_default();
             let code = codes.get(&id).map(String::as_str);
-            let format =
-                formats.entry(id).or_insert_with(|| CellFormat::new(id.into(), code, region, is_1904));
+            let format = formats
+                .entry(id)
+                .or_insert_with(|| CellFormat::new(id.into(), code, region, is_1904));
             let mut shown = format.show(value);
-            (shown.is_struck, shown.is_hidden) = (is_struck, appearance.hidden_rows.contains(&place.0));
-            shown.flaw =
-                appearance.uncalculated.contains(&place).then_some(Flaw::Uncalculated).or(shown.flaw);
+            (shown.is_struck, shown.is_hidden) =
+                (is_struck, appearance.hidden_rows.contains(&place.0));
+            shown.flaw = appearance
+                .uncalculated
+                .contains(&place)
+                .then_some(Flaw::Uncalculated)
+                .or(shown.flaw);
             sheet.push_shown(row + 1, column, &shown, &mut usage)?;
         }
         sheet.fill_merges(&appearance.merges, &mut usage)?;
@@ -93,19 +120,27 @@ impl Appearance {
             if kind == ROW && word(data, 12) & ROW_IS_HIDDEN != 0 {
                 sheet.hidden_rows.insert(row);
             } else if kind == COLUMNS && word(data, 8) & COLUMNS_ARE_HIDDEN != 0 {
-                sheet.hidden_columns.push(word(data, 0).into()..=word(data, 2).into());
+                sheet
+                    .hidden_columns
+                    .push(word(data, 0).into()..=word(data, 2).into());
             } else if kind == MERGED_CELLS {
                 for range in data.get(2..).unwrap_or_default().as_chunks::<8>().0 {
-                    let [top, bottom, left] = [0, 2, 4].map(|offset| u32::from(word(range, offset)));
+                    let [top, bottom, left] =
+                        [0, 2, 4].map(|offset| u32::from(word(range, offset)));
                     sheet.merges.push((top + 1..=bottom + 1, left));
                 }
             } else if kind == ROW_OF_NUMBERS {
-                let cells = (column..=u16::MAX).zip(data.get(4..).unwrap_or_default().as_chunks::<6>().0);
-                sheet.styles.extend(cells.map(|(column, cell)| ((row, column), word(cell, 0))));
+                let cells =
+                    (column..=u16::MAX).zip(data.get(4..).unwrap_or_default().as_chunks::<6>().0);
+                sheet
+                    .styles
+                    .extend(cells.map(|(column, cell)| ((row, column), word(cell, 0))));
             } else if CELLS.contains(&kind) {
                 sheet.styles.insert((row, column), word(data, 4));
             }
-            if kind == FORMULA && word(data, 14) & CALCULATE_ON_LOAD != 0 && data.get(6..14) == Some(&[0; 8])
+            if kind == FORMULA
+                && word(data, 14) & CALCULATE_ON_LOAD != 0
+                && data.get(6..14) == Some(&[0; 8])
             {
                 sheet.uncalculated.insert((row, column));
             }
@@ -126,10 +161,16 @@ fn records(stream: &[u8], mut offset: usize) -> impl Iterator<Item = (u16, &[u8]
 fn format_code(record: &[u8]) -> String {
     match record {
         [_, _, _, _, 0, latin1 @ ..] => latin1.iter().copied().map(char::from).collect(),
-        _ => encoding_rs::UTF_16LE.decode(record.get(5..).unwrap_or_default()).0.into_owned(),
+        _ => encoding_rs::UTF_16LE
+            .decode(record.get(5..).unwrap_or_default())
+            .0
+            .into_owned(),
     }
 }
 
 fn word(bytes: &[u8], offset: usize) -> u16 {
-    bytes.get(offset..).and_then(<[u8]>::first_chunk).map_or(0, |word| u16::from_le_bytes(*word))
+    bytes
+        .get(offset..)
+        .and_then(<[u8]>::first_chunk)
+        .map_or(0, |word| u16::from_le_bytes(*word))
 }

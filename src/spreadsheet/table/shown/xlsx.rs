@@ -18,7 +18,10 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     check_unpacked_size(bytes)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
     let (mut sheets, mut usage, mut formats) = (Vec::new(), Usage::in_agent(), HashMap::new());
-    let (is_1904, listed) = (workbook.has_1904_epoch(), workbook.sheets_metadata().to_vec());
+    let (is_1904, listed) = (
+        workbook.has_1904_epoch(),
+        workbook.sheets_metadata().to_vec(),
+    );
     let book = BookMarks::read(&mut archive)?;
     for calamine::Sheet { name, .. } in listed.into_iter().filter(is_visible) {
         let marks = book.of_sheet(&mut archive, &name)?;
@@ -29,12 +32,15 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
             let stored = style.and_then(|style| style.number_format.as_ref());
             let id = stored.and_then(|stored| stored.format_id).unwrap_or(0);
             let code = stored.map(|stored| stored.format_code.as_str());
-            let format = formats.entry(id).or_insert_with(|| CellFormat::new(id, code, region, is_1904));
+            let format = formats
+                .entry(id)
+                .or_insert_with(|| CellFormat::new(id, code, region, is_1904));
             let mut shown = format.show(&Data::from(cell.get_value().clone()));
             let (index, column) = cell.get_position();
             let row = index.saturating_add(1);
-            shown.is_struck =
-                style.and_then(|style| style.font.as_ref()).is_some_and(|font| font.has_strikethrough());
+            shown.is_struck = style
+                .and_then(|style| style.font.as_ref())
+                .is_some_and(|font| font.has_strikethrough());
             shown.is_hidden = marks.hidden_rows.contains(&row);
             shown.flaw = marks.flaws.get(&(row, column)).copied().or(shown.flaw);
             if shown.flaw != Some(Flaw::Covered) || !shown.text.trim().is_empty() {

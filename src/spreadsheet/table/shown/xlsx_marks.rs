@@ -1,5 +1,5 @@
-//! What the library does not report about an xlsx file: hidden rows and columns, formulas without results, struck parts of a text,
-//! and cells under a merged one.
+//! What the library does not report about an xlsx file: hidden rows and columns, formulas without
+//! results, struck parts of a text, and cells under a merged one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufReader, Cursor};
@@ -16,7 +16,8 @@ pub(super) type Archive<'a> = zip::ZipArchive<Cursor<&'a [u8]>>;
 
 #[derive(Default)]
 pub(super) struct BookMarks {
-    /// Libraries store 0 as the result of every formula, and ask the spreadsheet to calculate when it opens the file.
+    /// Libraries store 0 as the result of every formula, and ask the spreadsheet to calculate when
+    /// it opens the file.
     zeros_are_placeholders: bool,
     /// Saved without finishing the calculation.
     results_are_stale: bool,
@@ -73,15 +74,20 @@ impl BookMarks {
                         sheet.hidden_rows.insert(row);
                     }
                 }
-                "col" if flag(element, "hidden") == Some(true) || number(element, "width") == Some(0.0) => {
+                "col"
+                    if flag(element, "hidden") == Some(true)
+                        || number(element, "width") == Some(0.0) =>
+                {
                     let index = |name| number(element, name).unwrap_or(0_u32).saturating_sub(1);
                     sheet.hidden_columns.push(index("min")..=index("max"));
                 }
                 "c" => {
                     next_column = attribute(element, "r")
                         .map_or(next_column.saturating_add(1), |name| column_number(&name));
-                    cell =
-                        OpenCell { kind: attribute(element, "t").unwrap_or_default(), ..OpenCell::default() };
+                    cell = OpenCell {
+                        kind: attribute(element, "t").unwrap_or_default(),
+                        ..OpenCell::default()
+                    };
                 }
                 "f" => cell.has_formula = true,
                 "v" => cell.is_in_value = matches!(event, Event::Start(_)),
@@ -96,7 +102,9 @@ impl BookMarks {
                         bottom = covered.0;
                         sheet.flaws.insert(covered, Flaw::Covered);
                     }
-                    sheet.merges.extend((bottom > top).then_some((top..=bottom, column)));
+                    sheet
+                        .merges
+                        .extend((bottom > top).then_some((top..=bottom, column)));
                 }
                 "cfRule" => {
                     let style = number(element, "dxfId");
@@ -108,11 +116,13 @@ impl BookMarks {
             Event::Text(text) if cell.is_in_value => cell.value += text.trim(),
             Event::End(element) if element.local_name().as_ref() == "v" => cell.is_in_value = false,
             Event::End(element)
-                if element.local_name().as_ref() == "c" && sheet.flaws.len() <= limits::UPLOADED_CELLS =>
+                if element.local_name().as_ref() == "c"
+                    && sheet.flaws.len() <= limits::UPLOADED_CELLS =>
             {
-                sheet
-                    .flaws
-                    .extend(self.flaw_of(&cell).map(|flaw| ((row, next_column.saturating_sub(1)), flaw)));
+                sheet.flaws.extend(
+                    self.flaw_of(&cell)
+                        .map(|flaw| ((row, next_column.saturating_sub(1)), flaw)),
+                );
             }
             _ => {}
         })?;
@@ -125,8 +135,11 @@ impl BookMarks {
             "0" => self.zeros_are_placeholders,
             _ => false,
         };
-        let is_struck_string =
-            cell.kind == "s" && cell.value.parse().is_ok_and(|index| self.struck_strings.contains(&index));
+        let is_struck_string = cell.kind == "s"
+            && cell
+                .value
+                .parse()
+                .is_ok_and(|index| self.struck_strings.contains(&index));
         if cell.has_formula && (has_no_result || self.results_are_stale) {
             Some(Flaw::Uncalculated)
         } else {
@@ -140,9 +153,13 @@ fn struck_items(archive: &mut Archive<'_>, path: &str, item: &str) -> io::Result
     let (mut found, mut count) = (BTreeSet::new(), 0_u32);
     if archive.index_for_name(path).is_some() {
         for_each_event(archive, path, |event| {
-            let (Event::Start(element) | Event::Empty(element)) = event else { return };
+            let (Event::Start(element) | Event::Empty(element)) = event else {
+                return;
+            };
             match element.local_name().as_ref() {
-                "strike" if flag(element, "val") != Some(false) => found.extend(count.checked_sub(1)),
+                "strike" if flag(element, "val") != Some(false) => {
+                    found.extend(count.checked_sub(1))
+                }
                 name => count += u32::from(name == item),
             }
         })?;
@@ -152,14 +169,23 @@ fn struck_items(archive: &mut Archive<'_>, path: &str, item: &str) -> io::Result
 
 /// 1 for `A7`, 27 for `AA7`.
 fn column_number(cell_name: &str) -> u32 {
-    let letters = cell_name.bytes().take_while(u8::is_ascii_alphabetic).take(4);
-    letters.fold(0, |number, letter| 26 * number + u32::from(letter.to_ascii_uppercase() - b'A') + 1)
+    let letters = cell_name
+        .bytes()
+        .take_while(u8::is_ascii_alphabetic)
+        .take(4);
+    letters.fold(0, |number, letter| {
+        26 * number + u32::from(letter.to_ascii_uppercase() - b'A') + 1
+    })
 }
 
 /// The rows from 1 and columns from 0 of a range such as `B2:C3`.
 fn cells_of(range: &str) -> impl Iterator<Item = (u32, u32)> + use<> {
     let (first, last) = range.split_once(':').unwrap_or((range, range));
-    let row = |name: &str| name.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0);
+    let row = |name: &str| {
+        name.trim_start_matches(char::is_alphabetic)
+            .parse()
+            .unwrap_or(0)
+    };
     let first_column = column_number(first).saturating_sub(1);
     let columns = first_column..=column_number(last).saturating_sub(1).max(first_column);
     (row(first)..=row(last)).flat_map(move |row| columns.clone().map(move |column| (row, column)))
@@ -172,13 +198,20 @@ fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {
             id = attribute(sheet, "id");
         }
     })?;
-    for_each_element(archive, "xl/_rels/workbook.xml.rels", "Relationship", |link| {
-        if attribute(link, "Id") == id {
-            target = attribute(link, "Target");
-        }
-    })?;
+    for_each_element(
+        archive,
+        "xl/_rels/workbook.xml.rels",
+        "Relationship",
+        |link| {
+            if attribute(link, "Id") == id {
+                target = attribute(link, "Target");
+            }
+        },
+    )?;
     let target = target.ok_or_else(|| unreadable(()))?;
-    Ok(target.strip_prefix('/').map_or_else(|| format!("xl/{target}"), str::to_owned))
+    Ok(target
+        .strip_prefix('/')
+        .map_or_else(|| format!("xl/{target}"), str::to_owned))
 }
 
 fn for_each_element(
@@ -201,7 +234,10 @@ fn for_each_event(
     mut visit: impl FnMut(&Event<'_>),
 ) -> io::Result<()> {
     let part = archive.by_name(path).map_err(unreadable)?;
-    let (mut xml, mut buffer) = (quick_xml::Reader::from_reader(BufReader::new(part)), Vec::new());
+    let (mut xml, mut buffer) = (
+        quick_xml::Reader::from_reader(BufReader::new(part)),
+        Vec::new(),
+    );
     loop {
         match xml.read_event_into(&mut buffer).map_err(unreadable)? {
             Event::Eof => return Ok(()),
@@ -212,9 +248,14 @@ fn for_each_event(
 }
 
 fn attribute(element: &BytesStart<'_>, name: &str) -> Option<String> {
-    let found =
-        element.attributes().flatten().find(|attribute| attribute.key.local_name().as_ref() == name)?;
-    found.normalized_value(XmlVersion::Implicit1_0).ok().map(Into::into)
+    let found = element
+        .attributes()
+        .flatten()
+        .find(|attribute| attribute.key.local_name().as_ref() == name)?;
+    found
+        .normalized_value(XmlVersion::Implicit1_0)
+        .ok()
+        .map(Into::into)
 }
 
 fn number<T: std::str::FromStr>(element: &BytesStart<'_>, name: &str) -> Option<T> {

@@ -1,9 +1,11 @@
-//! Overwrites the unused bytes of a database, where SQLite leaves copies of rows that were deleted later. VACUUM does that too, but
-//! blocks writers throughout and needs twice the file's size. This uses short transactions on `sqlite_dbpage`, and changes no row.
+//! Overwrites the unused bytes of a database, where SQLite leaves copies of rows that were deleted
+//! later. VACUUM does that too, but blocks writers throughout and needs twice the file's size. This
+//! uses short transactions on `sqlite_dbpage`, and changes no row.
 //!
-//! One sweep through the file proves nothing, because a concurrent write can give a page a number that the sweep has passed. So a second
-//! step lists what is left in a snapshot, and clears those pages and every page that the WAL shows as written since. After its last
-//! commit, no page has anything that was deleted before the snapshot.
+//! One sweep through the file proves nothing, because a concurrent write can give a page a number
+//! that the sweep has passed. So a second step lists what is left in a snapshot, and clears those
+//! pages and every page that the WAL shows as written since. After its last commit, no page has
+//! anything that was deleted before the snapshot.
 
 mod page;
 #[cfg(test)]
@@ -22,17 +24,20 @@ use super::wal::Position;
 use super::{DbError, FilePlace, Use};
 use crate::base::{clock, disk};
 
-/// The limits of one transaction. Pages are also read in groups of this size without the write lock.
+/// The limits of one transaction. Pages are also read in groups of this size without the write
+/// lock.
 const READS_MAX: usize = 8_192;
 const WRITES_MAX: usize = 1_024;
-/// How many more transactions than its own list needs a snapshot may take to catch up with other writers.
+/// How many more transactions than its own list needs a snapshot may take to catch up with other
+/// writers.
 const CATCH_UP_MAX: usize = 100;
 const SNAPSHOTS_MAX: usize = 5;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// Leaves room for a WAL of ordinary size, so that scrubbing never stops sending.
 pub(crate) const FREE_BYTES_MIN: u64 = disk::FREE_MIN + (16 << 20);
 
-/// Called between steps, while other connections can write. Waits for the given time, and returns whether to continue.
+/// Called between steps, while other connections can write. Waits for the given time, and returns
+/// whether to continue.
 pub(crate) type Pause<'a> = &'a mut dyn FnMut(Duration) -> bool;
 
 /// Why a database may still have remnants.
@@ -57,7 +62,12 @@ impl From<rusqlite::Error> for ScrubError {
 pub(crate) fn scrub(path: &Path, pause: Pause<'_>) -> Result<(), ScrubError> {
     let open = |purpose| super::open(path, purpose).map_err(ScrubError::Open);
     let (mut writer, reader) = (open(Use::Own)?, open(Use::Reading)?);
-    let mut scrub = Scrub { path, place: FilePlace::of(path), reader, pause };
+    let mut scrub = Scrub {
+        path,
+        place: FilePlace::of(path),
+        reader,
+        pause,
+    };
     scrub.sweep(&mut writer)?;
     for _ in 0..SNAPSHOTS_MAX {
         let is_clean = scrub.finish(&mut writer)?;
@@ -66,7 +76,9 @@ pub(crate) fn scrub(path: &Path, pause: Pause<'_>) -> Result<(), ScrubError> {
             return Ok(());
         }
     }
-    Err(ScrubError::Unusable("is written too quickly to erase deleted text now".into()))
+    Err(ScrubError::Unusable(
+        "is written too quickly to erase deleted text now".into(),
+    ))
 }
 
 struct Scrub<'a, 'p> {
@@ -80,7 +92,8 @@ struct Scrub<'a, 'p> {
 #[derive(Default)]
 struct Pending {
     pages: BTreeSet<u32>,
-    /// For free and overflow pages, where their unused bytes begin in the snapshot. Unlike a b-tree page, they do not say so themselves.
+    /// For free and overflow pages, where their unused bytes begin in the snapshot. Unlike a b-tree
+    /// page, they do not say so themselves.
     tails: BTreeMap<u32, usize>,
     /// Such pages that were written since. Their former use says nothing about them now.
     reused: BTreeSet<u32>,
@@ -89,13 +102,19 @@ struct Pending {
 }
 
 impl Scrub<'_, '_> {
-    /// Does most of the work after its snapshot has ended, which would make the WAL grow with each transaction. A damaged file stays unchanged.
+    /// Does most of the work after its snapshot has ended, which would make the WAL grow with each
+    /// transaction. A damaged file stays unchanged.
     fn sweep(&mut self, writer: &mut Connection) -> Result<(), ScrubError> {
         self.reader.execute_batch("BEGIN")?;
-        let Pending { mut pages, tails, .. } = self.survey()?;
+        let Pending {
+            mut pages, tails, ..
+        } = self.survey()?;
         self.reader.execute_batch("COMMIT")?;
         pages.retain(|number| !tails.contains_key(number));
-        let mut pending = Pending { pages, ..Pending::default() };
+        let mut pending = Pending {
+            pages,
+            ..Pending::default()
+        };
         while !pending.pages.is_empty() {
             self.clear_some(self.lock(writer)?.into_transaction(), &mut pending)?;
         }
@@ -106,7 +125,8 @@ impl Scrub<'_, '_> {
     fn finish(&mut self, writer: &mut Connection) -> Result<bool, ScrubError> {
         let wal = self.lock(writer)?;
         let mut position = Position::at_end(&wal)?;
-        self.reader.execute_batch("BEGIN; SELECT count(*) FROM sqlite_schema")?;
+        self.reader
+            .execute_batch("BEGIN; SELECT count(*) FROM sqlite_schema")?;
         drop(wal);
         let mut pending = self.survey()?;
         for _ in 0..pending.pages.len() / WRITES_MAX + CATCH_UP_MAX {
@@ -125,7 +145,8 @@ impl Scrub<'_, '_> {
         Ok(false)
     }
 
-    /// Lists the pages of the snapshot that have remnants. Fails if a page has two uses, because clearing it could then destroy a row.
+    /// Lists the pages of the snapshot that have remnants. Fails if a page has two uses, because
+    /// clearing it could then destroy a row.
     fn survey(&mut self) -> Result<Pending, ScrubError> {
         let damaged = || rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_CORRUPT), None);
         let (reader, pause) = (&self.reader, &mut self.pause);
@@ -164,22 +185,34 @@ impl Scrub<'_, '_> {
         }
         let mut next = page::first_trunk(&read(reader, 1)?.ok_or_else(damaged)?);
         while next != 0 {
-            let trunk =
-                read(reader, next)?.and_then(|page| Trunk::read(&page, page_count)).ok_or_else(damaged)?;
+            let trunk = read(reader, next)?
+                .and_then(|page| Trunk::read(&page, page_count))
+                .ok_or_else(damaged)?;
             visit(next, trunk.stale_from)?;
-            trunk.leaves.iter().try_for_each(|leaf| visit(*leaf, Some(0)))?;
+            trunk
+                .leaves
+                .iter()
+                .try_for_each(|leaf| visit(*leaf, Some(0)))?;
             next = trunk.next;
         }
         Ok(pending)
     }
 
     /// One transaction, and then a pause of the same length for the other writers.
-    fn clear_some(&mut self, transaction: Transaction<'_>, pending: &mut Pending) -> Result<(), ScrubError> {
+    fn clear_some(
+        &mut self,
+        transaction: Transaction<'_>,
+        pending: &mut Pending,
+    ) -> Result<(), ScrubError> {
         let (began, mut writes) = (clock::mono(), 0);
         page_count(&transaction)?; // an administrator may have changed the format meanwhile
         for _ in 0..READS_MAX {
-            let Some(number) = pending.pages.pop_first() else { break };
-            let Some(mut page) = read(&transaction, number)? else { continue };
+            let Some(number) = pending.pages.pop_first() else {
+                break;
+            };
+            let Some(mut page) = read(&transaction, number)? else {
+                continue;
+            };
             let unused = self.unused(&transaction, number, &page, pending)?;
             if unused.is_some_and(|unused| page::clear(&mut page, unused)) {
                 if writes == 0 {
@@ -195,7 +228,11 @@ impl Scrub<'_, '_> {
             }
         }
         transaction.commit()?;
-        self.pause(clock::mono().saturating_duration_since(began).min(PAUSE_MAX))
+        self.pause(
+            clock::mono()
+                .saturating_duration_since(began)
+                .min(PAUSE_MAX),
+        )
     }
 
     /// The bytes of a pending page that can be cleared under the write lock.
@@ -206,14 +243,17 @@ impl Scrub<'_, '_> {
         page: &[u8],
         pending: &mut Pending,
     ) -> Result<Option<Vec<Range<usize>>>, ScrubError> {
-        let Some(tail) = pending.tails.remove(&number) else { return Ok(page::unused_in_btree(page)) };
+        let Some(tail) = pending.tails.remove(&number) else {
+            return Ok(page::unused_in_btree(page));
+        };
         let rest = |from: usize| Vec::from_iter(Some(from..page.len()));
         let former = read(&self.reader, number)?.unwrap_or_default();
         // The comparison is a second safeguard, because a mistake here would destroy a row.
         if !pending.reused.remove(&number) && former == page {
             return Ok(Some(rest(tail)));
         }
-        // Each allocation writes the first trunk, so waiting for a snapshot in which it stays the same could take forever.
+        // Each allocation writes the first trunk, so waiting for a snapshot in which it stays the
+        // same could take forever.
         let page_count = page_count(transaction)?;
         if read(transaction, 1)?.is_some_and(|first| page::first_trunk(&first) == number)
             && let Some(trunk) = Trunk::read(page, page_count)
@@ -221,7 +261,8 @@ impl Scrub<'_, '_> {
             return Ok(trunk.stale_from.map(rest));
         }
         let unused = page::unused_in_btree(page);
-        pending.needs_new_snapshot |= unused.is_none() && page::keeps_text(&former, page, tail, page_count);
+        pending.needs_new_snapshot |=
+            unused.is_none() && page::keeps_text(&former, page, tail, page_count);
         Ok(unused)
     }
 
@@ -232,14 +273,21 @@ impl Scrub<'_, '_> {
 
     fn require_space(&self) -> Result<(), ScrubError> {
         if disk::free_bytes(self.path).is_some_and(|free| free < FREE_BYTES_MIN) {
-            let why = format!("erasing deleted text needs {} MiB of free disk space", FREE_BYTES_MIN >> 20);
+            let why = format!(
+                "erasing deleted text needs {} MiB of free disk space",
+                FREE_BYTES_MIN >> 20
+            );
             return Err(ScrubError::Unusable(why));
         }
         Ok(())
     }
 
     fn pause(&mut self, time: Duration) -> Result<(), ScrubError> {
-        if (self.pause)(time) { Ok(()) } else { Err(ScrubError::Interrupted) }
+        if (self.pause)(time) {
+            Ok(())
+        } else {
+            Err(ScrubError::Interrupted)
+        }
     }
 }
 
@@ -253,7 +301,11 @@ fn page_count(connection: &Connection) -> Result<u32, ScrubError> {
     let is_supported = has_table
         && count < page::PAGES_MAX
         && read(connection, 1)?.is_some_and(|first| page::has_plain_pages(&first));
-    if is_supported { Ok(count) } else { Err(ScrubError::Unsupported) }
+    if is_supported {
+        Ok(count)
+    } else {
+        Err(ScrubError::Unsupported)
+    }
 }
 
 /// `None` beyond the end of the file.

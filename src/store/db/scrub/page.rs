@@ -1,11 +1,14 @@
-//! Finds the bytes of a page that SQLite never reads. The layout is described in SQLite's "Database File Format".
+//! Finds the bytes of a page that SQLite never reads. The layout is described in SQLite's "Database
+//! File Format".
 
 use std::ops::Range;
 
-/// In a smaller file, the page number at the start of an overflow or freelist trunk page cannot begin like a b-tree page.
+/// In a smaller file, the page number at the start of an overflow or freelist trunk page cannot
+/// begin like a b-tree page.
 pub(super) const PAGES_MAX: u32 = 1 << 25;
 
-/// Whether the file whose first page this is has no pointer maps (`auto_vacuum`) and reserves no bytes in its pages.
+/// Whether the file whose first page this is has no pointer maps (`auto_vacuum`) and reserves no
+/// bytes in its pages.
 pub(super) fn has_plain_pages(first: &[u8]) -> bool {
     first[20] == 0 && word(first, 52) == 0
 }
@@ -19,7 +22,8 @@ pub(super) struct Trunk {
     /// 0 in the last one.
     pub(super) next: u32,
     pub(super) leaves: Vec<u32>,
-    /// Where the unused rest begins, unless that has only former entries, as it does after most allocations.
+    /// Where the unused rest begins, unless that has only former entries, as it does after most
+    /// allocations.
     pub(super) stale_from: Option<usize>,
 }
 
@@ -27,15 +31,27 @@ impl Trunk {
     pub(super) fn read(page: &[u8], page_count: u32) -> Option<Self> {
         let words = Vec::from_iter((8..page.len()).step_by(4).map(|at| word(page, at)));
         let (leaves, rest) = words.split_at_checked(word(page, 4) as usize)?;
-        let stale_from = rest.iter().any(|word| *word > page_count).then_some(8 + 4 * leaves.len());
-        Some(Self { next: word(page, 0), leaves: leaves.to_vec(), stale_from })
+        let stale_from = rest
+            .iter()
+            .any(|word| *word > page_count)
+            .then_some(8 + 4 * leaves.len());
+        Some(Self {
+            next: word(page, 0),
+            leaves: leaves.to_vec(),
+            stale_from,
+        })
     }
 }
 
-/// The gap between the cell pointers and the cells, and the contents of the freeblocks. `None` for anything but a sound b-tree page,
-/// and so for the first page, which has only the schema.
+/// The gap between the cell pointers and the cells, and the contents of the freeblocks. `None` for
+/// anything but a sound b-tree page, and so for the first page, which has only the schema.
 pub(super) fn unused_in_btree(page: &[u8]) -> Option<Vec<Range<usize>>> {
-    let short = |at: usize| Some(usize::from(u16::from_be_bytes([*page.get(at)?, *page.get(at + 1)?])));
+    let short = |at: usize| {
+        Some(usize::from(u16::from_be_bytes([
+            *page.get(at)?,
+            *page.get(at + 1)?,
+        ])))
+    };
     let pointers = match page[0] {
         2 | 5 => 12,
         10 | 13 => 8,
@@ -45,7 +61,10 @@ pub(super) fn unused_in_btree(page: &[u8]) -> Option<Vec<Range<usize>>> {
     if gap.start > gap.end || gap.end > page.len() {
         return None;
     }
-    let cells = (pointers..gap.start).step_by(2).map(short).collect::<Option<Vec<_>>>()?;
+    let cells = (pointers..gap.start)
+        .step_by(2)
+        .map(short)
+        .collect::<Option<Vec<_>>>()?;
     let (mut block, mut end, mut unused) = (short(1)?, gap.end, vec![gap]);
     while block != 0 {
         let size = short(block + 2)?;
@@ -56,10 +75,14 @@ pub(super) fn unused_in_btree(page: &[u8]) -> Option<Vec<Range<usize>>> {
         unused.push(block + 4..end);
         block = short(block)?;
     }
-    cells.iter().all(|cell| unused.iter().all(|range| !range.contains(cell))).then_some(unused)
+    cells
+        .iter()
+        .all(|cell| unused.iter().all(|range| !range.contains(cell)))
+        .then_some(unused)
 }
 
-/// Whether a page still has, from `tail` on, a word of its `former` content that is not just a page number.
+/// Whether a page still has, from `tail` on, a word of its `former` content that is not just a page
+/// number.
 pub(super) fn keeps_text(former: &[u8], page: &[u8], tail: usize, page_count: u32) -> bool {
     let mut words = (tail.next_multiple_of(4)..former.len().min(page.len())).step_by(4);
     words.any(|at| word(former, at) > page_count && word(former, at) == word(page, at))

@@ -1,5 +1,5 @@
-//! The messages of one event: its original, the versions that reused its key with other content, and the copies that `resend` made of
-//! either. Each names its parent: see [`super::relation`].
+//! The messages of one event: its original, the versions that reused its key with other content,
+//! and the copies that `resend` made of either. Each names its parent: see [`super::relation`].
 
 use std::collections::HashSet;
 
@@ -12,7 +12,8 @@ use crate::model::reason::ReasonCode;
 use crate::store::inbox::doubt::trace;
 use crate::store::inbox::{Fact, Record, formats, is_retained, known_key, records};
 
-/// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in stored reports, and at the vendor.
+/// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in
+/// stored reports, and at the vendor.
 const LOST_COPIES_IN_REPORTS: usize = 16;
 const LOST_COPIES_AT_VENDOR: usize = 3;
 
@@ -35,15 +36,20 @@ impl Record {
     }
 
     fn parent(&self) -> Option<&str> {
-        self.relation.as_ref().map(|relation| relation.parent.as_str())
+        self.relation
+            .as_ref()
+            .map(|relation| relation.parent.as_str())
     }
 
     /// Its parent's key if it has this role, and otherwise its own.
     pub(crate) fn key_above(&self, role: Role) -> &str {
-        self.parent().filter(|_| self.role() == Some(role)).unwrap_or(&self.message.dedup_key)
+        self.parent()
+            .filter(|_| self.role() == Some(role))
+            .unwrap_or(&self.message.dedup_key)
     }
 
-    /// Whether `name`, which selected this message, is its key rather than its id. A name that is both counts as the key.
+    /// Whether `name`, which selected this message, is its key rather than its id. A name that is
+    /// both counts as the key.
     pub(crate) fn is_named_by_key(&self, name: &str) -> bool {
         self.message.dedup_key == name || self.message.message_id.as_str() != name
     }
@@ -55,7 +61,11 @@ impl Record {
 }
 
 /// The message with this key, followed by all that derive from it, oldest first.
-pub(crate) fn members(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
+pub(crate) fn members(
+    inbox: &Connection,
+    source: &str,
+    key: &str,
+) -> rusqlite::Result<Vec<Record>> {
     members_where(inbox, source, key, |_| true)
 }
 
@@ -76,8 +86,13 @@ pub(super) fn members_where(
     family(inbox, key, &ids, is_wanted)
 }
 
-/// Like [`members`], without the derived messages that are on hold or have ended unsent. Its cost does not grow with those.
-pub(crate) fn released_members(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
+/// Like [`members`], without the derived messages that are on hold or have ended unsent. Its cost
+/// does not grow with those.
+pub(crate) fn released_members(
+    inbox: &Connection,
+    source: &str,
+    key: &str,
+) -> rusqlite::Result<Vec<Record>> {
     let ids: Vec<i64> = formats::prepare(inbox, SELECT_RELEASED)?
         .query_map([source, key], |row| row.get(0))?
         .collect::<rusqlite::Result<_>>()?;
@@ -85,7 +100,11 @@ pub(crate) fn released_members(inbox: &Connection, source: &str, key: &str) -> r
 }
 
 /// Whether any message may derive from this key. It reads no more than one row.
-pub(crate) fn may_have_derived(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<bool> {
+pub(crate) fn may_have_derived(
+    inbox: &Connection,
+    source: &str,
+    key: &str,
+) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached(
             "SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'",
@@ -94,7 +113,11 @@ pub(crate) fn may_have_derived(inbox: &Connection, source: &str, key: &str) -> r
 }
 
 /// Like [`may_have_derived`], for copies that have not finished.
-pub(super) fn may_have_open_copies(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<bool> {
+pub(super) fn may_have_open_copies(
+    inbox: &Connection,
+    source: &str,
+    key: &str,
+) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached(
             "SELECT 1 FROM inbox INDEXED BY inbox_derived
@@ -104,7 +127,8 @@ pub(super) fn may_have_open_copies(inbox: &Connection, source: &str, key: &str) 
         .exists([source, key])
 }
 
-/// Those of the messages `ids` that have this key or derive from it. An application's own key can look like a derived one.
+/// Those of the messages `ids` that have this key or derive from it. An application's own key can
+/// look like a derived one.
 fn family(
     inbox: &Connection,
     key: &str,
@@ -124,13 +148,16 @@ fn family(
     Ok(found)
 }
 
-/// The messages that an operator's argument selects: the whole event for a key, or the message and its copies for an id.
+/// The messages that an operator's argument selects: the whole event for a key, or the message and
+/// its copies for an id.
 pub(crate) fn named_by(
     inbox: &Connection,
     record: &Record,
     is_by_key: bool,
 ) -> rusqlite::Result<Vec<Record>> {
-    members_where(inbox, &record.source, &record.message.dedup_key, |role| is_by_key || role == Role::Copy)
+    members_where(inbox, &record.source, &record.message.dedup_key, |role| {
+        is_by_key || role == Role::Copy
+    })
 }
 
 /// Whether `resend` has made a copy of the message with this id that is still retained.
@@ -141,10 +168,13 @@ pub(crate) fn is_resent(inbox: &Connection, id: &str) -> rusqlite::Result<bool> 
     formats::prepare(inbox, &sql)?.exists([id])
 }
 
-/// The event's key conflicts that are newer than this message or, if it is a copy, newer than the message that it was first copied from.
+/// The event's key conflicts that are newer than this message or, if it is a copy, newer than the
+/// message that it was first copied from.
 pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::Result<Vec<Record>> {
     let lineage = Lineage::of(inbox, record)?;
-    let versions = members_where(inbox, &record.source, lineage.event_key(), |role| role != Role::Copy)?;
+    let versions = members_where(inbox, &record.source, lineage.event_key(), |role| {
+        role != Role::Copy
+    })?;
     Ok(versions
         .into_iter()
         .skip_while(|version| version.message.dedup_key != lineage.version_key())
@@ -152,7 +182,8 @@ pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::R
         .collect())
 }
 
-/// Whether a later key conflict of this message's event was released by an operator, or is SENT or ERROR.
+/// Whether a later key conflict of this message's event was released by an operator, or is SENT or
+/// ERROR.
 pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     for later in later_versions(inbox, record)? {
         // The status too, because a result can come from an outbox or a report.
@@ -165,7 +196,8 @@ pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Re
     Ok(false)
 }
 
-/// A message and those that `resend` copied it from. All have the same text, so the customer must get only one.
+/// A message and those that `resend` copied it from. All have the same text, so the customer must
+/// get only one.
 pub(crate) struct Lineage {
     /// The oldest comes first, and the message itself last.
     records: Vec<Record>,
@@ -178,7 +210,8 @@ impl Lineage {
         let mut lineage = vec![record.clone()];
         while let Some(key) = lineage[0].parent().filter(|_| lineage[0].is_copy()) {
             // A later message can reuse the key of one that retention has deleted.
-            let parent = known_key(inbox, &record.source, key)?.filter(|parent| parent.id < lineage[0].id);
+            let parent =
+                known_key(inbox, &record.source, key)?.filter(|parent| parent.id < lineage[0].id);
             let Some(parent) = parent else { break };
             lineage.splice(..0, records(inbox, &[parent.id])?);
         }
@@ -186,7 +219,10 @@ impl Lineage {
         for record in &lineage {
             former_ids.extend(trace::former_ids(inbox, &record.message.message_id)?);
         }
-        Ok(Self { records: lineage, former_ids })
+        Ok(Self {
+            records: lineage,
+            former_ids,
+        })
     }
 
     /// The key of the original or key conflict that was copied first.
@@ -204,7 +240,9 @@ impl Lineage {
     }
 
     pub(crate) fn delivered(&self) -> Option<&Record> {
-        self.records.iter().find(|record| record.delivery.as_deref() == Some("DELIVERED"))
+        self.records
+            .iter()
+            .find(|record| record.delivery.as_deref() == Some("DELIVERED"))
     }
 
     pub(crate) fn is_delivered(&self) -> bool {
@@ -224,12 +262,19 @@ impl Lineage {
 
     /// The ids that the message's copy, the copy of that, and so on would have.
     fn copy_ids(&self) -> impl Iterator<Item = MessageId> + use<> {
-        std::iter::successors(Some(copy_id(&self.last().message.message_id)), |id| Some(copy_id(id)))
+        std::iter::successors(Some(copy_id(&self.last().message.message_id)), |id| {
+            Some(copy_id(id))
+        })
     }
 
     /// The other ids under which a vendor may have this text.
     pub(crate) fn related_ids(&self) -> Vec<MessageId> {
-        let parents = self.records.iter().rev().skip(1).map(|record| record.message.message_id.clone());
+        let parents = self
+            .records
+            .iter()
+            .rev()
+            .skip(1)
+            .map(|record| record.message.message_id.clone());
         self.copy_ids()
             .take(LOST_COPIES_AT_VENDOR)
             .chain(parents)
@@ -237,8 +282,12 @@ impl Lineage {
             .collect()
     }
 
-    /// How many generations of copies of this message are known to exist, because a stored report names their id.
-    pub(in crate::store::inbox) fn reported_copies(&self, inbox: &Connection) -> rusqlite::Result<usize> {
+    /// How many generations of copies of this message are known to exist, because a stored report
+    /// names their id.
+    pub(in crate::store::inbox) fn reported_copies(
+        &self,
+        inbox: &Connection,
+    ) -> rusqlite::Result<usize> {
         let mut is_reported = inbox.prepare_cached("SELECT 1 FROM report WHERE message_id = ?1")?;
         let mut proven = 0;
         for (generation, id) in (1..=LOST_COPIES_IN_REPORTS).zip(self.copy_ids()) {
@@ -249,7 +298,8 @@ impl Lineage {
         Ok(proven)
     }
 
-    /// Whether `resend` has copied the message. Retention may have deleted the copy, and a restore may have lost it.
+    /// Whether `resend` has copied the message. Retention may have deleted the copy, and a restore
+    /// may have lost it.
     pub(crate) fn has_copy(&self, inbox: &Connection) -> rusqlite::Result<bool> {
         let Record { message, doubt, .. } = self.last();
         let is_recorded = is_retained(inbox, copy_id(&message.message_id).as_str())?
@@ -278,7 +328,10 @@ mod tests {
             inbox.execute(fill, [held]).expect("filled");
 
             assert_eq!(released_members(&inbox, "s", "K").expect("read").len(), 2);
-            inbox.prepare_cached(SELECT_RELEASED).expect("cached").get_status(StatementStatus::VmStep)
+            inbox
+                .prepare_cached(SELECT_RELEASED)
+                .expect("cached")
+                .get_status(StatementStatus::VmStep)
         };
 
         assert!(steps_beside(10) > 0);

@@ -1,4 +1,5 @@
-//! "Handled": a person has dealt with one problem of a message. It changes no status, and only the view `troubled_message` ends the problem.
+//! "Handled": a person has dealt with one problem of a message. It changes no status, and only the
+//! view `troubled_message` ends the problem.
 
 use rusqlite::{Connection, Result};
 
@@ -7,10 +8,14 @@ use crate::model::problem::ProblemKind;
 use crate::store::inbox::{By, Fact, Turn};
 
 fn is_handled(inbox: &Connection, message_id: &str, problem: ProblemKind) -> Result<bool> {
-    Ok(Fact::Handled.values(inbox, message_id)?.iter().any(|handled| handled == problem.as_str()))
+    Ok(Fact::Handled
+        .values(inbox, message_id)?
+        .iter()
+        .any(|handled| handled == problem.as_str()))
 }
 
-/// Whether somebody has dealt with the result that the message now has, and so may have told the customer.
+/// Whether somebody has dealt with the result that the message now has, and so may have told the
+/// customer.
 pub(crate) fn is_result_handled(
     inbox: &Connection,
     message_id: &str,
@@ -42,7 +47,11 @@ impl Turn<'_> {
     pub(in crate::store::inbox) fn withdraw_call(&self, message_id: &str) -> Result<()> {
         self.retract(Fact::ToCall, message_id)?;
         self.prepare_cached("DELETE FROM fact WHERE subject = ?1 AND kind = ?2 AND value = ?3")?
-            .execute([message_id, Fact::Handled.as_str(), ProblemKind::ToCall.as_str()])
+            .execute([
+                message_id,
+                Fact::Handled.as_str(),
+                ProblemKind::ToCall.as_str(),
+            ])
             .map(drop)
     }
 }

@@ -33,7 +33,8 @@ impl Turn<'_> {
         let Move { id, from, to, .. } = change;
         let before = records(self, &[*id])?.pop();
         if *to == Status::Pending {
-            // Refuse if a stored report or the history contradicts the caller's belief that the message was not sent.
+            // Refuse if a stored report or the history contradicts the caller's belief that the
+            // message was not sent.
             if self.apply_reports(*id)? || objection(self, *id, Grounds::Person)?.is_some() {
                 return Ok(false);
             }
@@ -54,13 +55,24 @@ impl Turn<'_> {
         {
             return Ok(false);
         }
-        self.audit(by, change.message_id.as_str(), Some(from.as_str()), Some(to.as_str()))?;
+        self.audit(
+            by,
+            change.message_id.as_str(),
+            Some(from.as_str()),
+            Some(to.as_str()),
+        )?;
         if *to == Status::Pending && from != to {
             self.overrule_doubt(*id, &change.message_id, by)?;
-            before.iter().try_for_each(|record| self.add_holds(*id, &record.dormant_holds()))?;
-            records(self, &[*id])?.iter().try_for_each(|record| self.cancel_superseded_copies(record, by))?;
+            before
+                .iter()
+                .try_for_each(|record| self.add_holds(*id, &record.dormant_holds()))?;
+            records(self, &[*id])?
+                .iter()
+                .try_for_each(|record| self.cancel_superseded_copies(record, by))?;
         }
-        before.iter().try_for_each(|record| self.revise_if_holds_changed(record))?;
+        before
+            .iter()
+            .try_for_each(|record| self.revise_if_holds_changed(record))?;
         Ok(true)
     }
 

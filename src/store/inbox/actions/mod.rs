@@ -1,4 +1,5 @@
-//! Changes that an operator or an application asks for: hold, release, cancel, reschedule, settle, resend and handled.
+//! Changes that an operator or an application asks for: hold, release, cancel, reschedule, settle,
+//! resend and handled.
 
 pub(crate) mod event_group;
 pub(crate) mod handled;

@@ -7,8 +7,8 @@
 //! | `COPY` | its parent's, then `#resend` until the key is free | a hash of its parent's id |
 //! | `TOMBSTONE` | `#handed-back:ROW:KEY` | `ID#ROW` |
 //!
-//! An application's own key can look like any of these. Because ids are derived, a conflict or copy that is recreated after a restore gets
-//! the id that the vendor already knows.
+//! An application's own key can look like any of these. Because ids are derived, a conflict or copy
+//! that is recreated after a restore gets the id that the vendor already knows.
 
 use crate::model::fingerprint;
 use crate::model::message::{Message, MessageId};
@@ -41,20 +41,34 @@ pub(crate) struct Relation {
 impl Relation {
     /// The relation of a message that comes from an outbox, which has no such columns.
     pub(crate) fn of_arrival(message: &Message) -> Option<Self> {
-        let Message { dedup_key: key, message_id: id, .. } = message;
+        let Message {
+            dedup_key: key,
+            message_id: id,
+            ..
+        } = message;
         if let Some(parent) = key.strip_suffix(COPY_SUFFIX).filter(|_| is_copy_id(id)) {
-            return Some(Self { role: Role::Copy, parent: parent.to_owned() });
+            return Some(Self {
+                role: Role::Copy,
+                parent: parent.to_owned(),
+            });
         }
         let parent = fingerprint::original_key(key)?;
         let role = match key[parent.len()..].starts_with("#0:") {
             true => Role::SharedConflict,
-            false => id.as_str().starts_with(CONFLICT_ID_PREFIX).then_some(Role::Conflict)?,
+            false => id
+                .as_str()
+                .starts_with(CONFLICT_ID_PREFIX)
+                .then_some(Role::Conflict)?,
         };
-        Some(Self { role, parent: parent.to_owned() })
+        Some(Self {
+            role,
+            parent: parent.to_owned(),
+        })
     }
 }
 
-/// SQL: whether `copy` is a child of the current row of `inbox`. The range of keys lets their index find it.
+/// SQL: whether `copy` is a child of the current row of `inbox`. The range of keys lets their index
+/// find it.
 pub(in crate::store::inbox) const IS_CHILD: &str =
     "copy.source = inbox.source AND copy.dedup_key > inbox.dedup_key || '#' AND copy.dedup_key < inbox.dedup_key || '$'
      AND copy.parent = inbox.dedup_key";
@@ -68,7 +82,8 @@ pub(in crate::store::inbox) fn conflict_key(original: &str, fingerprint: &str) -
     format!("{original}#{fingerprint}")
 }
 
-/// The key of the list's row that a message is, or is a copy of. Applications cannot choose the keys of a list.
+/// The key of the list's row that a message is, or is a copy of. Applications cannot choose the
+/// keys of a list.
 pub(crate) fn list_row_key(key: &str) -> &str {
     key.trim_end_matches(COPY_SUFFIX)
 }
@@ -87,7 +102,10 @@ pub(in crate::store::inbox) fn conflict_id(original: &MessageId, fingerprint: &s
 
 pub(in crate::store::inbox) fn derived_id(prefix: &str, text: &str) -> MessageId {
     let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
-    MessageId::new(format!("{prefix}{}", fingerprint::hex(&digest.as_ref()[..13])))
+    MessageId::new(format!(
+        "{prefix}{}",
+        fingerprint::hex(&digest.as_ref()[..13])
+    ))
 }
 
 #[cfg(test)]
@@ -96,7 +114,10 @@ mod tests {
 
     #[test]
     fn an_applications_own_key_has_no_relation() {
-        let (conflict, shared) = (format!("A#3:{}", "a".repeat(32)), format!("A#0:{}", "a".repeat(32)));
+        let (conflict, shared) = (
+            format!("A#3:{}", "a".repeat(32)),
+            format!("A#0:{}", "a".repeat(32)),
+        );
         for (key, id, expected) in [
             ("A#resend", "ow-r1", Some(Role::Copy)),
             ("A#resend", "ow-1", None),
@@ -105,10 +126,16 @@ mod tests {
             (&shared, "ow-1", Some(Role::SharedConflict)),
             ("A#3:abc", "ow-v1", None),
         ] {
-            let message = Message { dedup_key: key.into(), ..Message::for_tests(id) };
+            let message = Message {
+                dedup_key: key.into(),
+                ..Message::for_tests(id)
+            };
             assert_eq!(
                 Relation::of_arrival(&message),
-                expected.map(|role| Relation { role, parent: "A".into() }),
+                expected.map(|role| Relation {
+                    role,
+                    parent: "A".into()
+                }),
                 "{key}"
             );
         }

@@ -1,5 +1,5 @@
-//! Copies of messages that provably never reached the customer. A copy's key and id derive from its parent's (see
-//! [`relation`]), which makes a second copy impossible.
+//! Copies of messages that provably never reached the customer. A copy's key and id derive from its
+//! parent's (see [`relation`]), which makes a second copy impossible.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -13,8 +13,8 @@ use crate::policy::consent;
 use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::{
-    Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption, records,
-    reports,
+    Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption,
+    records, reports,
 };
 
 pub(crate) enum Eligibility {
@@ -31,52 +31,66 @@ impl Eligibility {
 }
 
 pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Result<Eligibility> {
-    Ok(if let Some(objection) = objection(inbox, record.id, Grounds::FinalFailure)? {
-        Eligibility::Refused(objection)
-    } else if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
-        Eligibility::CopyOnHold
-    } else {
-        Eligibility::Copy
-    })
+    Ok(
+        if let Some(objection) = objection(inbox, record.id, Grounds::FinalFailure)? {
+            Eligibility::Refused(objection)
+        } else if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
+            Eligibility::CopyOnHold
+        } else {
+            Eligibility::Copy
+        },
+    )
 }
 
-/// Whether to suggest a resend. It would be of no use to an invalid number, and would send the old text beside a correction.
+/// Whether to suggest a resend. It would be of no use to an invalid number, and would send the old
+/// text beside a correction.
 pub(crate) fn is_advisable(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     if !eligibility(inbox, record)?.allows_copy() || has_invalid_number(inbox, record)? {
         return Ok(false);
     }
     let corrections = event_group::later_versions(inbox, record)?;
-    Ok(corrections
-        .iter()
-        .all(|later| matches!(later.status, Status::Cancelled | Status::Expired | Status::Skipped)))
+    Ok(corrections.iter().all(|later| {
+        matches!(
+            later.status,
+            Status::Cancelled | Status::Expired | Status::Skipped
+        )
+    }))
 }
 
 /// Whether the vendor has said so, in its response or in a report.
 pub(crate) fn has_invalid_number(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    let in_reports = reports(inbox, &record.message.message_id)?.into_iter().map(|report| report.reason_code);
+    let in_reports = reports(inbox, &record.message.message_id)?
+        .into_iter()
+        .map(|report| report.reason_code);
     let mut codes = in_reports.chain([reason::code(record.reason.as_deref())]);
     Ok(codes.any(|code| code == Some(ReasonCode::InvalidRecipient)))
 }
 
 impl Record {
-    /// Release 0.2.0 recorded some refusals as FAILED even if the fallback had left. The destination may be gone by now.
+    /// Release 0.2.0 recorded some refusals as FAILED even if the fallback had left. The
+    /// destination may be gone by now.
     pub(crate) fn may_have_fallen_back(&self) -> bool {
-        let falls_back = self.vendor_code.as_deref().is_some_and(crate::adapters::falls_back_after);
+        let falls_back = self
+            .vendor_code
+            .as_deref()
+            .is_some_and(crate::adapters::falls_back_after);
         self.status == Status::Failed
             && falls_back
             && (self.wiped || consent::channels(&self.outgoing()).len() > 1)
     }
 }
 
-/// Copies keep their order among themselves. Under the original's key, they would wait for its later messages, which can be weeks away.
-/// `erase` ignores the `#` when it compares ordering keys, and the result fits the 200 characters of a shared outbox.
+/// Copies keep their order among themselves. Under the original's key, they would wait for its
+/// later messages, which can be weeks away. `erase` ignores the `#` when it compares ordering keys,
+/// and the result fits the 200 characters of a shared outbox.
 fn ordering_key_of_copies(key: &str) -> String {
     key.chars().take(199).chain(['#']).collect()
 }
 
 fn delivered_after_all(original: &MessageId) -> String {
-    ReasonCode::OriginalDelivered
-        .with(format_args!("the original message {original} was delivered after all"))
+    ReasonCode::OriginalDelivered.with(format_args!(
+        "the original message {original} was delivered after all"
+    ))
 }
 
 pub(in crate::store::inbox) fn possibly_repeated() -> InitialStatus {
@@ -86,7 +100,8 @@ pub(in crate::store::inbox) fn possibly_repeated() -> InitialStatus {
 }
 
 impl Turn<'_> {
-    /// Copies a message if it is eligible. The copy is rendered and checked against opt-outs when it is claimed.
+    /// Copies a message if it is eligible. The copy is rendered and checked against opt-outs when
+    /// it is claimed.
     pub(crate) fn resend(
         &self,
         id: i64,
@@ -129,66 +144,111 @@ impl Turn<'_> {
         if !parent.is_copy() {
             message.ordering_key = message.ordering_key.as_deref().map(ordering_key_of_copies);
         }
-        if let Some(number) =
-            parent.former_region(self.region).and_then(|region| for_sending(&message.recipient, region))
+        if let Some(number) = parent
+            .former_region(self.region)
+            .and_then(|region| for_sending(&message.recipient, region))
         {
             message.recipient = number;
         }
         if let Some(name) = destination {
             message.destination = DestinationName::new(name);
         }
-        let relation = Relation { role: Role::Copy, parent: parent.message.dedup_key.clone() };
-        let copy = self.take_over_as(&parent.source, &Arrival { message, initial }, None, Some(&relation))?;
-        // A payload that is not neutral keeps its recipient's spelling, so only `phone` knows the country.
+        let relation = Relation {
+            role: Role::Copy,
+            parent: parent.message.dedup_key.clone(),
+        };
+        let copy = self.take_over_as(
+            &parent.source,
+            &Arrival { message, initial },
+            None,
+            Some(&relation),
+        )?;
+        // A payload that is not neutral keeps its recipient's spelling, so only `phone` knows the
+        // country.
         if let Some(number) = self.former_number(parent.id)? {
-            self.execute("UPDATE inbox SET phone = ?2 WHERE message_id = ?1", [copy.as_str(), &number])?;
+            self.execute(
+                "UPDATE inbox SET phone = ?2 WHERE message_id = ?1",
+                [copy.as_str(), &number],
+            )?;
         }
-        // The opt-outs of a former destination apply to the copy too, and so does the producer's choice.
+        // The opt-outs of a former destination apply to the copy too, and so does the producer's
+        // choice.
         for fact in [Fact::FailedOver, Fact::NamedDestination] {
             for destination in fact.values(self, original.as_str())? {
                 self.establish(fact, copy.as_str(), &destination)?;
             }
         }
         self.audit(by, original.as_str(), None, Some(copy.as_str()))?;
-        self.audit(&by.doing(Did::Copy), copy.as_str(), Some(original.as_str()), None)?;
+        self.audit(
+            &by.doing(Did::Copy),
+            copy.as_str(),
+            Some(original.as_str()),
+            None,
+        )?;
         Ok(copy)
     }
 
     /// The reason to cancel a copy, if one of its ancestors was delivered after all.
-    pub(crate) fn needless_copy(&self, id: i64, message: &Message) -> rusqlite::Result<Option<String>> {
+    pub(crate) fn needless_copy(
+        &self,
+        id: i64,
+        message: &Message,
+    ) -> rusqlite::Result<Option<String>> {
         if !relation::is_copy_id(&message.message_id) {
             return Ok(None);
         }
-        let Some(record) = records(self, &[id])?.pop() else { return Ok(None) };
+        let Some(record) = records(self, &[id])?.pop() else {
+            return Ok(None);
+        };
         Ok(Lineage::of(self, &record)?
             .delivered()
             .map(|original| delivered_after_all(&original.message.message_id)))
     }
 
-    /// Cancels the waiting copies of a delivered message. A copy in flight is checked again if it needs a retry.
-    pub(in crate::store::inbox) fn cancel_copies(&self, original: &MessageId) -> rusqlite::Result<()> {
-        let mut select = self.prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?;
+    /// Cancels the waiting copies of a delivered message. A copy in flight is checked again if it
+    /// needs a retry.
+    pub(in crate::store::inbox) fn cancel_copies(
+        &self,
+        original: &MessageId,
+    ) -> rusqlite::Result<()> {
+        let mut select =
+            self.prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?;
         let mut copy = copy_id(original);
         while let Some((id, status)) = select
-            .query_row([&copy], |row| Ok((row.get("id")?, row.lossy::<Status>("status")?)))
+            .query_row([&copy], |row| {
+                Ok((row.get("id")?, row.lossy::<Status>("status")?))
+            })
             .optional()?
         {
             if status.is_waiting() {
-                self.move_on(id, status, Status::Cancelled, Some(&delivered_after_all(original)))?;
+                self.move_on(
+                    id,
+                    status,
+                    Status::Cancelled,
+                    Some(&delivered_after_all(original)),
+                )?;
             }
             copy = copy_id(&copy);
         }
         Ok(())
     }
 
-    /// Cancels the copies that a released key conflict supersedes. They would deliver the old text after the correction.
-    pub(super) fn cancel_superseded_copies(&self, released: &Record, by: &By) -> rusqlite::Result<()> {
+    /// Cancels the copies that a released key conflict supersedes. They would deliver the old text
+    /// after the correction.
+    pub(super) fn cancel_superseded_copies(
+        &self,
+        released: &Record,
+        by: &By,
+    ) -> rusqlite::Result<()> {
         let lineage = Lineage::of(self, released)?;
         if !event_group::may_have_open_copies(self, &released.source, lineage.event_key())? {
             return Ok(());
         }
 
-        let reason = ReasonCode::Cancel.with(format_args!("superseded by {}", released.message.message_id));
+        let reason = ReasonCode::Cancel.with(format_args!(
+            "superseded by {}",
+            released.message.message_id
+        ));
         for copy in event_group::members(self, &released.source, lineage.event_key())? {
             if copy.is_copy()
                 && copy.id != released.id

@@ -1,8 +1,9 @@
 //! The versions of one event, and how a correction replaces the others.
 //!
-//! An application that corrects a message inserts its key again, and the inbox holds that as a key conflict. A plain release sends it
-//! beside the original. A replacement sends it instead, so it needs proof that no other version has reached the customer, and it stops
-//! the others in the turn that releases it. No claim can come in between, because only the dispatcher writes.
+//! An application that corrects a message inserts its key again, and the inbox holds that as a key
+//! conflict. A plain release sends it beside the original. A replacement sends it instead, so it
+//! needs proof that no other version has reached the customer, and it stops the others in the turn
+//! that releases it. No claim can come in between, because only the dispatcher writes.
 
 use rusqlite::{Connection, Result};
 
@@ -35,16 +36,21 @@ impl Standing {
         let (standing, is_certain) = match record.status {
             Status::Sent if !is_undelivered => return Ok(Self::Sent),
             Status::Sending | Status::Error => return Ok(Self::MayHaveArrived),
-            Status::Sent | Status::Failed => {
-                (Self::Failed, has_provably_failed(inbox, record)? && !may_have_a_lost_copy(inbox, record)?)
-            }
+            Status::Sent | Status::Failed => (
+                Self::Failed,
+                has_provably_failed(inbox, record)? && !may_have_a_lost_copy(inbox, record)?,
+            ),
             Status::Pending => (Self::Queued, was_never_requested(inbox, record.id)?),
             Status::Held | Status::Parked => (Self::OnHold, was_never_requested(inbox, record.id)?),
             Status::Cancelled | Status::Expired | Status::Skipped => {
                 (Self::Failed, was_never_requested(inbox, record.id)?)
             }
         };
-        Ok(if is_certain { standing } else { Self::MayHaveArrived })
+        Ok(if is_certain {
+            standing
+        } else {
+            Self::MayHaveArrived
+        })
     }
 }
 
@@ -65,7 +71,8 @@ pub(crate) struct OtherVersions {
     pub(crate) key: String,
     /// The oldest comes first.
     pub(crate) all: Vec<(Record, Standing)>,
-    /// The original is unknown here: another agent has it, retention has deleted it, or its row was skipped or deleted.
+    /// The original is unknown here: another agent has it, retention has deleted it, or its row was
+    /// skipped or deleted.
     pub(crate) lacks_original: bool,
 }
 
@@ -90,7 +97,11 @@ impl OtherVersions {
                 all.push((member, standing));
             }
         }
-        Ok(Self { key, all, lacks_original: !has_original })
+        Ok(Self {
+            key,
+            all,
+            lacks_original: !has_original,
+        })
     }
 
     pub(crate) fn obstacle(&self) -> Option<Obstacle> {
@@ -110,16 +121,22 @@ impl OtherVersions {
 
     /// Those that a replacement cancels.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = &Record> {
-        self.all.iter().map(|(record, _)| record).filter(|record| record.status.is_waiting())
+        self.all
+            .iter()
+            .map(|(record, _)| record)
+            .filter(|record| record.status.is_waiting())
     }
 }
 
 /// `members` are the messages with this key, the oldest first.
 pub(crate) fn has_original(members: &[Record], key: &str) -> bool {
-    members.first().is_some_and(|first| first.message.dedup_key == key && !first.is_held_conflict())
+    members
+        .first()
+        .is_some_and(|first| first.message.dedup_key == key && !first.is_held_conflict())
 }
 
-/// Whether a message is, or has, a key conflict or a copy. It can be true of one that is not, and costs little.
+/// Whether a message is, or has, a key conflict or a copy. It can be true of one that is not, and
+/// costs little.
 pub(crate) fn may_have_others(inbox: &Connection, record: &Record) -> Result<bool> {
     if record.relation.is_some() || record.is_held_conflict() {
         return Ok(true);
@@ -129,12 +146,15 @@ pub(crate) fn may_have_others(inbox: &Connection, record: &Record) -> Result<boo
 
 /// Whether a cancelled message's reason names a replacement. It only selects words.
 pub(crate) fn is_replaced(record: &Record) -> bool {
-    record.reason.as_deref().is_some_and(|reason| reason.starts_with(&ReasonCode::Cancel.with(REPLACED_BY)))
+    record
+        .reason
+        .as_deref()
+        .is_some_and(|reason| reason.starts_with(&ReasonCode::Cancel.with(REPLACED_BY)))
 }
 
 impl Turn<'_> {
-    /// Cancels the waiting versions, and ends the problems of the failed ones. They must have been read in this turn, and have no
-    /// [`Obstacle`].
+    /// Cancels the waiting versions, and ends the problems of the failed ones. They must have been
+    /// read in this turn, and have no [`Obstacle`].
     pub(crate) fn retire_versions(
         &self,
         others: &OtherVersions,
@@ -142,8 +162,14 @@ impl Turn<'_> {
         by: &By,
     ) -> Result<()> {
         let reason = ReasonCode::Cancel.with(format_args!("{REPLACED_BY} {replacement}"));
-        let note = by.note.clone().unwrap_or_else(|| format!("{REPLACED_BY} {replacement}"));
-        let by = By { note: Some(note), ..by.clone() };
+        let note = by
+            .note
+            .clone()
+            .unwrap_or_else(|| format!("{REPLACED_BY} {replacement}"));
+        let by = By {
+            note: Some(note),
+            ..by.clone()
+        };
 
         for (record, _) in &others.all {
             let problem = match record.status {
@@ -156,7 +182,11 @@ impl Turn<'_> {
                 }
                 _ => continue,
             };
-            self.handle(record.message.message_id.as_str(), problem, &by.doing(Did::Handled))?;
+            self.handle(
+                record.message.message_id.as_str(),
+                problem,
+                &by.doing(Did::Handled),
+            )?;
 
             // A resend would go beside the replacement, and perhaps to the wrong number.
             if problem != ProblemKind::Expired {

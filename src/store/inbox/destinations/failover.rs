@@ -20,7 +20,8 @@ pub(crate) struct ActiveFailover {
 }
 
 impl ActiveFailover {
-    /// The failovers that the agent last recorded as active. They may be out of date while the agent is stopped.
+    /// The failovers that the agent last recorded as active. They may be out of date while the
+    /// agent is stopped.
     pub(crate) fn read_all(inbox: &Connection) -> rusqlite::Result<BTreeSet<Self>> {
         Ok(meta(inbox, Meta::Failovers)?
             .and_then(|json| serde_json::from_str(&json).ok())
@@ -28,7 +29,10 @@ impl ActiveFailover {
     }
 
     pub(crate) fn headline(&self) -> String {
-        format!("Neutral messages for {} are failing over to {}", self.from, self.to)
+        format!(
+            "Neutral messages for {} are failing over to {}",
+            self.from, self.to
+        )
     }
 }
 
@@ -41,7 +45,10 @@ pub(crate) struct QueuePosition {
 
 impl Default for QueuePosition {
     fn default() -> Self {
-        Self { due_ms: i64::MIN, id: i64::MIN }
+        Self {
+            due_ms: i64::MIN,
+            id: i64::MIN,
+        }
     }
 }
 
@@ -50,13 +57,19 @@ pub(crate) fn origin(
     inbox: &Connection,
     message_id: &MessageId,
 ) -> rusqlite::Result<Option<DestinationName>> {
-    Ok(Fact::FailedOver.values(inbox, message_id.as_str())?.first().map(DestinationName::new))
+    Ok(Fact::FailedOver
+        .values(inbox, message_id.as_str())?
+        .first()
+        .map(DestinationName::new))
 }
 
-/// Whether a message may have failed over without a record here: before a restore, or at another agent.
+/// Whether a message may have failed over without a record here: before a restore, or at another
+/// agent.
 pub(crate) fn may_have_moved_unrecorded(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     Ok(crate::store::inbox::predates_adoption(inbox, id)?
-        || inbox.prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND attempts = 0")?.exists([id])?)
+        || inbox
+            .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND attempts = 0")?
+            .exists([id])?)
 }
 
 impl Turn<'_> {
@@ -64,7 +77,11 @@ impl Turn<'_> {
         if ActiveFailover::read_all(self)? == *active {
             return Ok(());
         }
-        set_meta(self, Meta::Failovers, &serde_json::json!(active).to_string())
+        set_meta(
+            self,
+            Meta::Failovers,
+            &serde_json::json!(active).to_string(),
+        )
     }
 
     /// Whether a message has failed over from `destination` to a different vendor account.
@@ -88,7 +105,8 @@ impl Turn<'_> {
         urgency: i64,
         after: QueuePosition,
     ) -> rusqlite::Result<Option<(QueuePosition, Waiting)>> {
-        // The query has two parts, because a single range would walk all messages with the same due time on each call.
+        // The query has two parts, because a single range would walk all messages with the same due
+        // time on each call.
         let queue = format!(
             "SELECT {}, due_ms FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2",
             waiting_columns()
@@ -103,7 +121,8 @@ impl Turn<'_> {
         .optional()
     }
 
-    /// Whether at least `count` unblocked messages of `destination` would be claimed before a message with this `urgency` and due time.
+    /// Whether at least `count` unblocked messages of `destination` would be claimed before a
+    /// message with this `urgency` and due time.
     pub(crate) fn has_messages_ahead(
         &self,
         destination: &DestinationName,
@@ -116,23 +135,31 @@ impl Turn<'_> {
                                       AND due_ms <= ?3 LIMIT ?4)",
         )?;
         let mut ahead = 0;
-        for head in
-            crate::store::inbox::queue_heads(self, destination)?.iter().filter(|head| head.urgency <= urgency)
+        for head in crate::store::inbox::queue_heads(self, destination)?
+            .iter()
+            .filter(|head| head.urgency <= urgency)
         {
-            let until_ms = if head.urgency == urgency { due_ms } else { self.now_ms };
-            ahead += select.query_row(params![destination, head.urgency, until_ms, count as u32], |row| {
-                row.get::<_, u32>(0)
-            })?;
+            let until_ms = if head.urgency == urgency {
+                due_ms
+            } else {
+                self.now_ms
+            };
+            ahead += select.query_row(
+                params![destination, head.urgency, until_ms, count as u32],
+                |row| row.get::<_, u32>(0),
+            )?;
         }
         Ok(ahead as usize >= count)
     }
 
-    /// Whether it is certain that no vendor has this message. False if it was ever in doubt, even after a release.
+    /// Whether it is certain that no vendor has this message. False if it was ever in doubt, even
+    /// after a release.
     pub(crate) fn was_never_received(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(objection(self, id, Grounds::NeverRequested)?.is_none())
     }
 
-    /// Moves a message to `to`, keeping its id and queue position. The caller must have checked [`Self::was_never_received`].
+    /// Moves a message to `to`, keeping its id and queue position. The caller must have checked
+    /// [`Self::was_never_received`].
     pub(crate) fn fail_over(
         &self,
         waiting: &Waiting,
@@ -143,6 +170,11 @@ impl Turn<'_> {
             .execute(params![waiting.id, to])?;
         self.store_rendered(waiting.id, rendered)?;
         let (by, message) = (By::new("agent", Did::Failover, None), &waiting.message);
-        self.audit(&by, message.message_id.as_str(), Some(message.destination.as_str()), Some(to.as_str()))
+        self.audit(
+            &by,
+            message.message_id.as_str(),
+            Some(message.destination.as_str()),
+            Some(to.as_str()),
+        )
     }
 }

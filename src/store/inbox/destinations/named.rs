@@ -1,6 +1,7 @@
 //! Which messages have named their destination. Such a message never leaves a route's fallback.
 //!
-//! Ingest records that. Releases before 0.5.0 and `adopt` do not, so each agent reads the rows of a source's messages once.
+//! Ingest records that. Releases before 0.5.0 and `adopt` do not, so each agent reads the rows of a
+//! source's messages once.
 
 use rusqlite::{Connection, Result};
 
@@ -19,12 +20,20 @@ pub(crate) fn sendable(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
          UNION ALL SELECT id FROM inbox WHERE status = 'SENDING' AND +source = ?1
          UNION ALL SELECT id FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND source = ?1 AND fingerprint IS NULL"
     );
-    inbox.prepare(&sql)?.query_map([source], |row| row.get(0))?.collect()
+    inbox
+        .prepare(&sql)?
+        .query_map([source], |row| row.get(0))?
+        .collect()
 }
 
 impl Turn<'_> {
-    /// Does nothing if the message is at another destination, as an earlier one with the same key can be.
-    pub(crate) fn note_named_destination(&self, id: &MessageId, name: &DestinationName) -> Result<()> {
+    /// Does nothing if the message is at another destination, as an earlier one with the same key
+    /// can be.
+    pub(crate) fn note_named_destination(
+        &self,
+        id: &MessageId,
+        name: &DestinationName,
+    ) -> Result<()> {
         if self
             .prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?1 AND destination = ?2")?
             .exists((id, name))?
@@ -35,12 +44,18 @@ impl Turn<'_> {
     }
 
     pub(crate) fn note_named_destinations_read(&self, source: &str) -> Result<()> {
-        set_meta(self, Meta::NamedDestinationsRead.of(source), &agent_id(self)?)
+        set_meta(
+            self,
+            Meta::NamedDestinationsRead.of(source),
+            &agent_id(self)?,
+        )
     }
 
     pub(crate) fn may_have_named_its_destination(&self, waiting: &Waiting) -> Result<bool> {
         let names = Fact::NamedDestination.values(self, waiting.message.message_id.as_str())?;
-        let is_named = names.iter().any(|name| name == waiting.message.destination.as_str());
+        let is_named = names
+            .iter()
+            .any(|name| name == waiting.message.destination.as_str());
         Ok(is_named || !has_read_rows(self, &waiting.source)?)
     }
 }

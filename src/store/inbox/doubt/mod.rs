@@ -1,7 +1,8 @@
-//! A message is *in doubt* if the customer may have it although its status does not say so. The table `doubt` records this,
-//! independently of holds: lifting a hold does not end the doubt.
+//! A message is *in doubt* if the customer may have it although its status does not say so. The
+//! table `doubt` records this, independently of holds: lifting a hold does not end the doubt.
 //!
-//! Doubt ends with a result, or when an operator overrules it by requeueing the message. [`objection`] decides if it may be sent.
+//! Doubt ends with a result, or when an operator overrules it by requeueing the message.
+//! [`objection`] decides if it may be sent.
 
 mod objection;
 pub(crate) mod retries;
@@ -21,16 +22,18 @@ use crate::store::inbox::Did;
 pub(crate) const CANCELLED_IN_DOUBT: &str =
     "it is cancelled, but may have been sent before. Check the vendor's history";
 
-/// SQL: whether a message is *open*: it is in flight, or could still be sent. Only an open message can have a send
-/// that the inbox does not know about.
+/// SQL: whether a message is *open*: it is in flight, or could still be sent. Only an open message
+/// can have a send that the inbox does not know about.
 const IS_OPEN: &str = "status IN ('PENDING', 'SENDING', 'HELD', 'PARKED', 'ERROR')";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
-    /// A request had an unknown outcome, and is retried because the vendor supports idempotency keys. See [`retries`].
+    /// A request had an unknown outcome, and is retried because the vendor supports idempotency
+    /// keys. See [`retries`].
     Retry,
-    /// The message may have been sent in the history that the latest restore or copy of the inbox lost. This doubt ends if the outbox row
-    /// has a result, or if the restore completes a planned move.
+    /// The message may have been sent in the history that the latest restore or copy of the inbox
+    /// lost. This doubt ends if the outbox row has a result, or if the restore completes a planned
+    /// move.
     Restore,
     /// The message may have been sent before an earlier restore, or by another agent.
     Unrecorded,
@@ -54,7 +57,8 @@ impl Cause {
     }
 }
 
-/// SQL for the [`Cause`] of the current `inbox` row, or NULL. Handles old formats, because read-only commands do not migrate.
+/// SQL for the [`Cause`] of the current `inbox` row, or NULL. Handles old formats, because
+/// read-only commands do not migrate.
 pub(super) fn cause_sql(inbox: &Connection) -> rusqlite::Result<String> {
     let retry = match INBOX.version(inbox)? {
         11.. => return Ok("(SELECT cause FROM doubt WHERE message = inbox.id)".into()),
@@ -87,7 +91,8 @@ impl Record {
 }
 
 impl Turn<'_> {
-    /// Puts an open message in doubt. An existing doubt keeps its cause, unless that is [`Cause::Restore`].
+    /// Puts an open message in doubt. An existing doubt keeps its cause, unless that is
+    /// [`Cause::Restore`].
     pub(crate) fn add_doubt(&self, id: i64, cause: Cause) -> rusqlite::Result<()> {
         self.prepare_cached(&format!(
             "INSERT INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, ?2 FROM inbox
@@ -105,7 +110,10 @@ impl Turn<'_> {
 
     pub(crate) fn doubt(&self, id: i64) -> rusqlite::Result<Option<Cause>> {
         let mut select = self.prepare_cached("SELECT cause FROM doubt WHERE message = ?1")?;
-        select.query_map([id], |row| Ok(Cause::parse(row.get_ref(0)?.as_str()?)))?.next().transpose()
+        select
+            .query_map([id], |row| Ok(Cause::parse(row.get_ref(0)?.as_str()?)))?
+            .next()
+            .transpose()
     }
 
     pub(crate) fn has_incomplete_history(&self, id: i64) -> rusqlite::Result<bool> {
@@ -119,28 +127,46 @@ impl Turn<'_> {
               WHERE message > ?1 AND cause <> 'RETRY' AND fingerprint IS NULL AND status IN ('HELD', 'PARKED', 'ERROR', 'CANCELLED')
               ORDER BY message LIMIT 1",
         )?;
-        select.query_map([after], |row| row.get(0))?.next().transpose()
+        select
+            .query_map([after], |row| row.get(0))?
+            .next()
+            .transpose()
     }
 
     pub(super) fn remove_doubt(&self, id: i64) -> rusqlite::Result<()> {
-        self.prepare_cached("DELETE FROM doubt WHERE message = ?1")?.execute([id]).map(drop)
+        self.prepare_cached("DELETE FROM doubt WHERE message = ?1")?
+            .execute([id])
+            .map(drop)
     }
 
     /// Removes [`Cause::Restore`] from one message, or from all.
     pub(super) fn remove_restore_doubt(&self, id: Option<i64>) -> rusqlite::Result<()> {
         let range = id.map_or([i64::MIN, i64::MAX], |id| [id, id]);
-        self.prepare_cached("DELETE FROM doubt WHERE message BETWEEN ?1 AND ?2 AND cause = 'RESTORE'")?
-            .execute(range)
-            .map(drop)
+        self.prepare_cached(
+            "DELETE FROM doubt WHERE message BETWEEN ?1 AND ?2 AND cause = 'RESTORE'",
+        )?
+        .execute(range)
+        .map(drop)
     }
 
-    /// Ends the doubt about a message that an operator has requeued. That fact prevents any later failover or resend.
-    pub(super) fn overrule_doubt(&self, id: i64, message_id: &MessageId, by: &By) -> rusqlite::Result<()> {
+    /// Ends the doubt about a message that an operator has requeued. That fact prevents any later
+    /// failover or resend.
+    pub(super) fn overrule_doubt(
+        &self,
+        id: i64,
+        message_id: &MessageId,
+        by: &By,
+    ) -> rusqlite::Result<()> {
         // The doubt stays until `adopt` has read the outboxes. Nothing is sent before then anyway.
         if !self.has_incomplete_history(id)? || needs_adopt(self)?.is_some() {
             return Ok(());
         }
         self.remove_doubt(id)?;
-        self.audit(&By::new(&by.who, Did::Overrule, None), message_id.as_str(), None, None)
+        self.audit(
+            &By::new(&by.who, Did::Overrule, None),
+            message_id.as_str(),
+            None,
+            None,
+        )
     }
 }

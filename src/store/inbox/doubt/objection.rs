@@ -1,6 +1,8 @@
-//! The one place that decides whether a message may be sent when a vendor may already have it, or have another message of its event.
+//! The one place that decides whether a message may be sent when a vendor may already have it, or
+//! have another message of its event.
 //!
-//! It reads only what is stored. A caller that can ask the vendor does so first, and stores the answer as a report.
+//! It reads only what is stored. A caller that can ask the vendor does so first, and stores the
+//! answer as a report.
 
 use std::fmt;
 
@@ -20,7 +22,8 @@ use crate::store::inbox::{Fact, Meta, Record, formats, records};
 pub(crate) enum Grounds {
     /// No request for it has reached a vendor. Failover and hand-back need this.
     NeverRequested,
-    /// A lookup found that the vendor never received the message. This proves nothing about a fallback vendor.
+    /// A lookup found that the vendor never received the message. This proves nothing about a
+    /// fallback vendor.
     Lookup { can_fail_over: bool },
     /// An operator says so, with `release` or `settle --not-sent`.
     Person,
@@ -37,13 +40,15 @@ pub(crate) enum Objection {
     Reported(Status),
     /// A copy of it exists, here or at the vendor.
     Copied,
-    /// A later key conflict was released. This message may then have been cancelled, and the inbox may have lost the record of that.
+    /// A later key conflict was released. This message may then have been cancelled, and the inbox
+    /// may have lost the record of that.
     Superseded,
     Cancelled,
     CancelledInDoubt,
     /// The request history does not prove the caller's [`Grounds`].
     Unproven(Status),
-    /// The message may have been sent without a record in this inbox: before a restore, or by another agent.
+    /// The message may have been sent without a record in this inbox: before a restore, or by
+    /// another agent.
     IncompleteHistory,
     /// `adopt` has not read its outbox, which may have a result or a cancellation.
     Unadopted,
@@ -66,7 +71,9 @@ pub(crate) fn objection(
     id: i64,
     grounds: Grounds,
 ) -> rusqlite::Result<Option<Objection>> {
-    let Some(record) = records(inbox, &[id])?.pop() else { return Ok(Some(Objection::Deleted)) };
+    let Some(record) = records(inbox, &[id])?.pop() else {
+        return Ok(Some(Objection::Deleted));
+    };
     let (history, lineage) = (History::read(inbox, id)?, Lineage::of(inbox, &record)?);
     let is_proven = match grounds {
         Grounds::NeverRequested => !history.has_request,
@@ -79,14 +86,18 @@ pub(crate) fn objection(
     };
     Ok(Some(match record.doubt {
         _ if lineage.has_copy(inbox)? => Objection::Copied,
-        _ if history.has_report && grounds != Grounds::FinalFailure => Objection::Reported(record.status),
+        _ if history.has_report && grounds != Grounds::FinalFailure => {
+            Objection::Reported(record.status)
+        }
         _ if lineage.is_delivered() => Objection::Delivered,
         Some(_) if record.status == Status::Cancelled => Objection::CancelledInDoubt,
         _ if !is_proven => Objection::Unproven(record.status),
         _ if was_cancelled(inbox, id)? => Objection::Cancelled,
         _ if record.wiped => Objection::Deleted,
         _ if awaits_its_outbox(inbox, &record)? => Objection::Unadopted,
-        Some(Cause::Restore | Cause::Unrecorded) if is_superseded(inbox, &record)? => Objection::Superseded,
+        Some(Cause::Restore | Cause::Unrecorded) if is_superseded(inbox, &record)? => {
+            Objection::Superseded
+        }
         Some(_) if grounds == Grounds::Person => return Ok(None),
         Some(Cause::Retry) => Objection::Unproven(record.status),
         Some(Cause::Restore | Cause::Unrecorded) => Objection::IncompleteHistory,
@@ -98,7 +109,8 @@ pub(crate) fn awaits_its_outbox(inbox: &Connection, record: &Record) -> rusqlite
     unadopted::contains(inbox, &record.source)
 }
 
-/// SQL: whether the history of the current `inbox` row has a request that may have reached a vendor.
+/// SQL: whether the history of the current `inbox` row has a request that may have reached a
+/// vendor.
 pub(in crate::store::inbox) fn has_request_sql() -> String {
     format!(
         "(EXISTS (SELECT 1 FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT')
@@ -111,11 +123,14 @@ pub(in crate::store::inbox) fn has_request_sql() -> String {
 
 /// Whether it is certain that no vendor has this message.
 pub(crate) fn was_never_requested(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    let is_certain = records(inbox, &[id])?.iter().any(|record| record.doubt.is_none());
+    let is_certain = records(inbox, &[id])?
+        .iter()
+        .any(|record| record.doubt.is_none());
     Ok(is_certain && !History::read(inbox, id)?.has_request)
 }
 
-/// Whether the vendor has confirmed that this message failed on every channel. Its copies are messages of their own.
+/// Whether the vendor has confirmed that this message failed on every channel. Its copies are
+/// messages of their own.
 pub(crate) fn has_provably_failed(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     let is_doubtful = record.doubt.is_some()
         || record.delivery.as_deref() == Some("DELIVERED")
@@ -125,8 +140,11 @@ pub(crate) fn has_provably_failed(inbox: &Connection, record: &Record) -> rusqli
 
 impl History {
     fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
-        let (has_request, was_overruled, needs_person) =
-            (has_request_sql(), Fact::Overruled.sql(), Fact::NeedsPerson.sql());
+        let (has_request, was_overruled, needs_person) = (
+            has_request_sql(),
+            Fact::Overruled.sql(),
+            Fact::NeedsPerson.sql(),
+        );
         formats::prepare(inbox, &format!(
                 "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
                         EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure) AS has_final_failure,
@@ -145,7 +163,8 @@ impl History {
             })
     }
 
-    /// Whether at most one request reached the vendor, and the vendor refused it or reported its failure on every channel.
+    /// Whether at most one request reached the vendor, and the vendor refused it or reported its
+    /// failure on every channel.
     fn proves_failure(&self, record: &Record) -> bool {
         let was_refused = record.status == Status::Failed
             && !self.has_report

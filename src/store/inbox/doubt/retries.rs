@@ -1,5 +1,6 @@
-//! Messages that wait for a retry although they may have been sent. Such a message ends as SENT or ERROR, never in a status that says
-//! "not sent". [`crate::policy::idempotency`] decides when the retry is safe.
+//! Messages that wait for a retry although they may have been sent. Such a message ends as SENT or
+//! ERROR, never in a status that says "not sent". [`crate::policy::idempotency`] decides when the
+//! retry is safe.
 
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
@@ -11,8 +12,9 @@ use crate::store::inbox::Turn;
 /// The `reason` to store when a message's retries stop.
 pub(in crate::store::inbox) fn reason(cause: Option<&str>) -> String {
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();
-    ReasonCode::InDoubt
-        .with(format_args!("a request had an unknown outcome, and retries have stopped{cause}"))
+    ReasonCode::InDoubt.with(format_args!(
+        "a request had an unknown outcome, and retries have stopped{cause}"
+    ))
 }
 
 /// The ids of the messages that may be retried although they are in doubt.
@@ -44,7 +46,8 @@ impl Turn<'_> {
         .optional()
     }
 
-    /// Records doubt about a message in flight. Keeps the idempotency window of the first unknown outcome.
+    /// Records doubt about a message in flight. Keeps the idempotency window of the first unknown
+    /// outcome.
     pub(crate) fn add_retry_doubt(&self, id: i64, doubt: Doubt) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO doubt (message, scope, until_uptime_ms, until_ms)
@@ -55,35 +58,59 @@ impl Turn<'_> {
     }
 
     pub(in crate::store::inbox) fn remove_retry_doubt(&self, id: i64) -> rusqlite::Result<bool> {
-        Ok(self.prepare_cached("DELETE FROM doubt WHERE message = ?1 AND cause = 'RETRY'")?.execute([id])?
+        Ok(self
+            .prepare_cached("DELETE FROM doubt WHERE message = ?1 AND cause = 'RETRY'")?
+            .execute([id])?
             == 1)
     }
 
-    pub(crate) fn stop_retries(&self, id: i64, from: Status, cause: Option<&str>) -> rusqlite::Result<()> {
+    pub(crate) fn stop_retries(
+        &self,
+        id: i64,
+        from: Status,
+        cause: Option<&str>,
+    ) -> rusqlite::Result<()> {
         self.move_on(id, from, Status::Error, Some(&reason(cause)))?;
         self.doubt_if_restored(id)
     }
 
-    /// Stops retrying messages whose idempotency window has ended, even if their destination is paused or down.
+    /// Stops retrying messages whose idempotency window has ended, even if their destination is
+    /// paused or down.
     pub(crate) fn stop_overdue_retries(&self, uptime_ms: i64, limit: u32) -> rusqlite::Result<()> {
         let condition = "until_uptime_ms <= ?1 LIMIT ?2";
-        self.stop_retries_where(condition, params![uptime_ms, limit], &NoRetry::WindowOver.to_string())
+        self.stop_retries_where(
+            condition,
+            params![uptime_ms, limit],
+            &NoRetry::WindowOver.to_string(),
+        )
     }
 
-    /// At startup: stops retrying messages whose idempotency scope (a hash of the destination's settings and the boot id) is not in
-    /// `scopes`. A command that lacks the secrets passes `None`, which stops only the messages that a migration left without a scope.
+    /// At startup: stops retrying messages whose idempotency scope (a hash of the destination's
+    /// settings and the boot id) is not in `scopes`. A command that lacks the secrets passes
+    /// `None`, which stops only the messages that a migration left without a scope.
     pub(crate) fn stop_retries_outside(&self, scopes: Option<&[i64]>) -> rusqlite::Result<()> {
         let scopes = scopes.map(|scopes| serde_json::Value::from(scopes).to_string());
-        let condition = "(scope = 0 OR ?1 IS NOT NULL AND scope NOT IN (SELECT value FROM json_each(?1)))";
+        let condition =
+            "(scope = 0 OR ?1 IS NOT NULL AND scope NOT IN (SELECT value FROM json_each(?1)))";
         self.stop_retries_where(condition, [scopes], &NoRetry::OtherScope.to_string())
     }
 
-    /// Stops a source's retries before reconciling. A shared outbox takes PENDING to mean "not sent", and may reassign the message.
+    /// Stops a source's retries before reconciling. A shared outbox takes PENDING to mean "not
+    /// sent", and may reassign the message.
     pub(crate) fn stop_retries_from(&self, source: &str) -> rusqlite::Result<()> {
-        self.stop_retries_where("source = ?1", [source], "the agent had to reconcile with its shared outbox")
+        self.stop_retries_where(
+            "source = ?1",
+            [source],
+            "the agent had to reconcile with its shared outbox",
+        )
     }
 
-    fn stop_retries_where(&self, condition: &str, values: impl Params, cause: &str) -> rusqlite::Result<()> {
+    fn stop_retries_where(
+        &self,
+        condition: &str,
+        values: impl Params,
+        cause: &str,
+    ) -> rusqlite::Result<()> {
         let waiting: Vec<(i64, Status)> = self
             .prepare_cached(&format!(
                 "SELECT id, status FROM doubt CROSS JOIN inbox ON id = message
@@ -91,6 +118,8 @@ impl Turn<'_> {
             ))?
             .query_map(values, |row| Ok((row.get("id")?, row.get("status")?)))?
             .collect::<rusqlite::Result<_>>()?;
-        waiting.into_iter().try_for_each(|(id, status)| self.stop_retries(id, status, Some(cause)))
+        waiting
+            .into_iter()
+            .try_for_each(|(id, status)| self.stop_retries(id, status, Some(cause)))
     }
 }

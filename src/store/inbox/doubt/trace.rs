@@ -1,5 +1,6 @@
-//! Tracks whether a lookup can find a message in doubt, which is then *traceable*. A lookup can miss the message if its event was inserted
-//! again under a new id, if a lost update may have given its appointment to another message, or if an account or route has changed.
+//! Tracks whether a lookup can find a message in doubt, which is then *traceable*. A lookup can
+//! miss the message if its event was inserted again under a new id, if a lost update may have given
+//! its appointment to another message, or if an account or route has changed.
 
 use rusqlite::Connection;
 
@@ -9,16 +10,21 @@ use crate::model::message::MessageId;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::recovery::missing::MissingPeriod;
-use crate::store::inbox::{By, Did, Fact, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta};
+use crate::store::inbox::{
+    By, Did, Fact, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta,
+};
 
-/// A key in `meta`, kept from a restore until `adopt`. Its value is the last row id in the backup's `outbox.db`. Outbox rows up to that id
-/// still have the message ids that they had before the restore.
+/// A key in `meta`, kept from a restore until `adopt`. Its value is the last row id in the backup's
+/// `outbox.db`. Outbox rows up to that id still have the message ids that they had before the
+/// restore.
 const BACKUP_ROWS: Meta = Meta::BackupRows;
 
-/// A key in `meta`, kept until `adopt`. It is present if a vendor account or a route differs from the backup's.
+/// A key in `meta`, kept until `adopt`. It is present if a vendor account or a route differs from
+/// the backup's.
 const SETTINGS_CHANGED: Meta = Meta::SettingsChanged;
 
-/// A key in `meta`: the routes that were configured when the agent last started. A restore keeps the backup's value.
+/// A key in `meta`: the routes that were configured when the agent last started. A restore keeps
+/// the backup's value.
 const ROUTES: Meta = Meta::Routes;
 
 /// False if a lookup could answer "not found" although the message was sent.
@@ -34,7 +40,9 @@ pub(crate) fn note_backup_rows(inbox: &Connection, last_row: i64) -> rusqlite::R
 }
 
 pub(crate) fn backup_rows(inbox: &Connection) -> rusqlite::Result<i64> {
-    Ok(meta(inbox, BACKUP_ROWS)?.and_then(|row| row.parse().ok()).unwrap_or(0))
+    Ok(meta(inbox, BACKUP_ROWS)?
+        .and_then(|row| row.parse().ok())
+        .unwrap_or(0))
 }
 
 /// The other ids that a message had in the files that a restore merged.
@@ -47,9 +55,13 @@ pub(crate) fn former_ids(inbox: &Connection, id: &MessageId) -> rusqlite::Result
         .collect())
 }
 
-/// The time encoded in a message id that an outbox generated. `None` if the application chose the id.
+/// The time encoded in a message id that an outbox generated. `None` if the application chose the
+/// id.
 pub(crate) fn generated_at_ms(id: &MessageId) -> Option<i64> {
-    let digits = id.as_str().strip_prefix("ow-").filter(|digits| digits.len() == 27)?;
+    let digits = id
+        .as_str()
+        .strip_prefix("ow-")
+        .filter(|digits| digits.len() == 27)?;
     i64::from_str_radix(digits.get(..11)?, 16).ok()
 }
 
@@ -60,22 +72,36 @@ pub(crate) fn may_differ_from_lost_id(id: &MessageId) -> bool {
 
 impl Turn<'_> {
     pub(crate) fn lose_trace(&self, id: i64) -> rusqlite::Result<()> {
-        self.prepare_cached("UPDATE doubt SET is_traceable = 0 WHERE message = ?1")?.execute([id]).map(drop)
+        self.prepare_cached("UPDATE doubt SET is_traceable = 0 WHERE message = ?1")?
+            .execute([id])
+            .map(drop)
     }
 
-    /// Marks messages in doubt as untraceable after an account or route has changed, including those that `adopt` finds later. Messages
-    /// that only wait for a retry with an idempotency key are exempt.
+    /// Marks messages in doubt as untraceable after an account or route has changed, including
+    /// those that `adopt` finds later. Messages that only wait for a retry with an idempotency key
+    /// are exempt.
     pub(crate) fn lose_all_traces(&self) -> rusqlite::Result<()> {
-        self.execute("UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable", [])?;
+        self.execute(
+            "UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable",
+            [],
+        )?;
         needs_adopt(self)?.map_or(Ok(()), |_| set_meta(self, SETTINGS_CHANGED, ""))
     }
 
-    /// Stores the routes at startup. If they have changed, lookups may ask the wrong vendor, so messages in doubt become untraceable,
-    /// except those that only wait for a retry with an idempotency key.
+    /// Stores the routes at startup. If they have changed, lookups may ask the wrong vendor, so
+    /// messages in doubt become untraceable, except those that only wait for a retry with an
+    /// idempotency key.
     pub(crate) fn note_routes(&self, settings: &Settings) -> rusqlite::Result<()> {
         let describe = |one: &Route| {
-            let fallback = settings.fallbacks.iter().find(|fallback| fallback.route == *one);
-            serde_json::json!([one.kind, one.destination, fallback.map(|fallback| &fallback.destination)])
+            let fallback = settings
+                .fallbacks
+                .iter()
+                .find(|fallback| fallback.route == *one);
+            serde_json::json!([
+                one.kind,
+                one.destination,
+                fallback.map(|fallback| &fallback.destination)
+            ])
         };
         let routes = serde_json::Value::from_iter(settings.routes.iter().map(describe)).to_string();
         match meta(self, ROUTES)? {
@@ -86,8 +112,9 @@ impl Turn<'_> {
         set_meta(self, ROUTES, &routes)
     }
 
-    /// The last step of `adopt`, after the suspension is lifted: marks messages in doubt as untraceable if the settings have changed or
-    /// their ids may have, and deletes this module's temporary keys from `meta`.
+    /// The last step of `adopt`, after the suspension is lifted: marks messages in doubt as
+    /// untraceable if the settings have changed or their ids may have, and deletes this module's
+    /// temporary keys from `meta`.
     pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
         if meta(self, SETTINGS_CHANGED)?.is_some() {
             self.lose_all_traces()?;
@@ -95,13 +122,20 @@ impl Turn<'_> {
         if MissingPeriod::read(self)?.is_some() {
             self.lose_traces_of_reminders()?;
         }
-        remove_meta(self, BACKUP_ROWS).and(remove_meta(self, SETTINGS_CHANGED)).map(drop)
+        remove_meta(self, BACKUP_ROWS)
+            .and(remove_meta(self, SETTINGS_CHANGED))
+            .map(drop)
     }
 
-    /// A lost update of a list may have given an appointment to another message, which went once it was due. A reminder does not always
-    /// have a stored appointment, so every row with a deadline counts, unless its list is known to have no lead time.
+    /// A lost update of a list may have given an appointment to another message, which went once it
+    /// was due. A reminder does not always have a stored appointment, so every row with a deadline
+    /// counts, unless its list is known to have no lead time.
     fn lose_traces_of_reminders(&self) -> rusqlite::Result<()> {
-        let due_by_ms = if clock::now().trusted { self.now_ms } else { i64::MAX };
+        let due_by_ms = if clock::now().trusted {
+            self.now_ms
+        } else {
+            i64::MAX
+        };
         self.execute(
             "UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND EXISTS (
                SELECT 1 FROM inbox
@@ -132,7 +166,8 @@ impl Turn<'_> {
         })
     }
 
-    /// Deletes the links from a message's former ids to `kept`. Retention calls this when it deletes the message.
+    /// Deletes the links from a message's former ids to `kept`. Retention calls this when it
+    /// deletes the message.
     pub(crate) fn unlink_ids(&self, kept: &MessageId) -> rusqlite::Result<()> {
         for former in former_ids(self, kept)? {
             remove_meta(self, Meta::CurrentId.of(&former))?;

@@ -1,7 +1,9 @@
-//! Cursors into the event feed, and the check that a reader can continue from a cursor without missing an event.
+//! Cursors into the event feed, and the check that a reader can continue from a cursor without
+//! missing an event.
 //!
-//! A cursor has the agent's id, which changes when a copy is adopted, and the number and random token of the last event read. The token
-//! exposes a rollback that the agent cannot detect itself, such as a reverted snapshot of the whole machine.
+//! A cursor has the agent's id, which changes when a copy is adopted, and the number and random
+//! token of the last event read. The token exposes a rollback that the agent cannot detect itself,
+//! such as a reverted snapshot of the whole machine.
 
 use std::fmt;
 
@@ -20,9 +22,13 @@ pub(crate) struct Position {
 
 impl Position {
     pub(super) fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
-        // The time is mixed in because a machine restored from a memory snapshot repeats SQLite's random numbers.
+        // The time is mixed in because a machine restored from a memory snapshot repeats SQLite's
+        // random numbers.
         let token = row.lossy::<i64>("token")? ^ row.lossy::<i64>("at_ms")?;
-        Ok(Self { seq: row.get("seq")?, token: token.cast_unsigned() })
+        Ok(Self {
+            seq: row.get("seq")?,
+            token: token.cast_unsigned(),
+        })
     }
 
     pub(super) fn event_id(self) -> String {
@@ -37,19 +43,28 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// Accepts only text that `Display` produces. A truncated cursor could otherwise look like one that a restore invalidated.
+    /// Accepts only text that `Display` produces. A truncated cursor could otherwise look like one
+    /// that a restore invalidated.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('-');
         let agent = u32::from_str_radix(parts.next()?, 16).ok()?;
         let seq = parts.next()?.parse().ok()?;
         let token = u64::from_str_radix(parts.next()?, 16).ok()?;
-        Some(Self { agent, position: Position { seq, token } }).filter(|cursor| cursor.to_string() == text)
+        Some(Self {
+            agent,
+            position: Position { seq, token },
+        })
+        .filter(|cursor| cursor.to_string() == text)
     }
 }
 
 impl fmt::Display for Cursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:08x}-{}-{:016x}", self.agent, self.position.seq, self.position.token)
+        write!(
+            f,
+            "{:08x}-{}-{:016x}",
+            self.agent, self.position.seq, self.position.token
+        )
     }
 }
 
@@ -74,8 +89,15 @@ impl Feed {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
         let hash = digest(&SHA256, agent_id(inbox)?.as_bytes());
         let agent = u32::from_be_bytes(*hash.as_ref().first_chunk().expect("SHA-256 has 32 bytes"));
-        if !inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'event'")?.exists([])? {
-            return Ok(Self { agent, start: Position::default(), end: Position::default() });
+        if !inbox
+            .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'event'")?
+            .exists([])?
+        {
+            return Ok(Self {
+                agent,
+                start: Position::default(),
+                end: Position::default(),
+            });
         }
         let position = |sql| inbox.prepare_cached(sql)?.query_row([], Position::read);
         Ok(Self {
@@ -86,7 +108,10 @@ impl Feed {
     }
 
     pub(crate) fn cursor(&self, position: Position) -> Cursor {
-        Cursor { agent: self.agent, position }
+        Cursor {
+            agent: self.agent,
+            position,
+        }
     }
 
     /// The cursor's position, if every event after it is still in this feed.
@@ -110,6 +135,8 @@ impl Feed {
                 .query_row([position.seq], Position::read)
                 .optional()?
         };
-        Ok(stored.filter(|stored| *stored == position).ok_or(InvalidCursor::OtherHistory))
+        Ok(stored
+            .filter(|stored| *stored == position)
+            .ok_or(InvalidCursor::OtherHistory))
     }
 }

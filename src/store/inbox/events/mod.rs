@@ -1,4 +1,5 @@
-//! The event feed. Triggers on `inbox` append to the table `event` in the transaction that changes a message, and this module reads it.
+//! The event feed. Triggers on `inbox` append to the table `event` in the transaction that changes
+//! a message, and this module reads it.
 
 mod cursor;
 mod progress;
@@ -75,7 +76,11 @@ fn entry(row: &Row<'_>) -> rusqlite::Result<Entry> {
     let time = Timestamp::from_millisecond(row.lossy("at_ms")?).unwrap_or_default();
     let event = ResultEvent {
         id: position.event_id(),
-        event_type: if row.lossy("is_delivery")? { EventType::Delivery } else { EventType::Status },
+        event_type: if row.lossy("is_delivery")? {
+            EventType::Delivery
+        } else {
+            EventType::Status
+        },
         timestamp: format!("{time:.3}"),
         data: snapshot(&NamedRow::new(row)?)?,
     };

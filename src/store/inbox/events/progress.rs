@@ -1,4 +1,5 @@
-//! The event webhook's progress. It is stored in the same file as the events, so a restore rewinds both together.
+//! The event webhook's progress. It is stored in the same file as the events, so a restore rewinds
+//! both together.
 
 use rusqlite::{Connection, OptionalExtension};
 use serde::{Deserialize, Serialize};
@@ -38,14 +39,17 @@ impl Gap {
 }
 
 impl Progress {
-    /// `None` until an agent has started with a webhook. A damaged record reads as no progress, so that no event is skipped.
+    /// `None` until an agent has started with a webhook. A damaged record reads as no progress, so
+    /// that no event is skipped.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, Meta::EventWebhook)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+        Ok(meta(inbox, Meta::EventWebhook)?
+            .map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 }
 
 impl Turn<'_> {
-    /// Makes a newly configured webhook begin with the next event. A webhook with stored progress keeps it.
+    /// Makes a newly configured webhook begin with the next event. A webhook with stored progress
+    /// keeps it.
     pub(crate) fn subscribe_webhook(&self) -> rusqlite::Result<()> {
         if Progress::read(self)?.is_some() {
             return Ok(());
@@ -57,7 +61,11 @@ impl Turn<'_> {
     }
 
     pub(crate) fn store_webhook_progress(&self, progress: &Progress) -> rusqlite::Result<()> {
-        set_meta(self, Meta::EventWebhook, &serde_json::to_string(progress).unwrap_or_default())
+        set_meta(
+            self,
+            Meta::EventWebhook,
+            &serde_json::to_string(progress).unwrap_or_default(),
+        )
     }
 }
 
@@ -78,7 +86,9 @@ impl EventWebhookStatus {
         if settings.events.webhook.is_none() {
             return Ok(None);
         }
-        let Some(progress) = Progress::read(inbox)? else { return Ok(Some(Self::default())) };
+        let Some(progress) = Progress::read(inbox)? else {
+            return Ok(Some(Self::default()));
+        };
         let feed = Feed::read(inbox)?;
         let done = progress.acknowledged.max(feed.start.seq);
         let oldest_ms = inbox
@@ -86,7 +96,11 @@ impl EventWebhookStatus {
             .query_row([done], |row| row.lossy(0))
             .optional()?;
         let pending = feed.end.seq - done;
-        Ok(Some(Self { pending, oldest_ms, problem: problem(&progress, pending, oldest_ms) }))
+        Ok(Some(Self {
+            pending,
+            oldest_ms,
+            problem: problem(&progress, pending, oldest_ms),
+        }))
     }
 }
 
@@ -94,10 +108,18 @@ fn problem(progress: &Progress, pending: i64, oldest_ms: Option<i64>) -> Option<
     let now_ms = clock::wall_ms();
     let lag_ms = oldest_ms.map_or(0, |oldest_ms| now_ms.saturating_sub(oldest_ms));
     if let Some(failure) = &progress.failure {
-        return Some(format!("{failure}. Delivery will be retried ({pending} pending)"));
+        return Some(format!(
+            "{failure}. Delivery will be retried ({pending} pending)"
+        ));
     }
     if lag_ms > LAG_MAX_MS {
-        return Some(format!("delivery is {} min behind ({pending} pending)", lag_ms / 60_000));
+        return Some(format!(
+            "delivery is {} min behind ({pending} pending)",
+            lag_ms / 60_000
+        ));
     }
-    progress.gap.filter(|gap| gap.noticed_at_ms.abs_diff(now_ms) < GAP_SHOWN_MS).map(Gap::describe)
+    progress
+        .gap
+        .filter(|gap| gap.noticed_at_ms.abs_diff(now_ms) < GAP_SHOWN_MS)
+        .map(Gap::describe)
 }

@@ -1,4 +1,5 @@
-//! Deletes old events, always from the start of the feed, so that a cursor either misses nothing or is known to have expired.
+//! Deletes old events, always from the start of the feed, so that a cursor either misses nothing or
+//! is known to have expired.
 
 use std::time::Duration;
 
@@ -30,9 +31,12 @@ impl EventRetention {
 impl Turn<'_> {
     /// Deletes up to [`DELETE_BATCH`] expired events. Returns false if there were none.
     pub(crate) fn expire_events(&self, retention: EventRetention) -> rusqlite::Result<bool> {
-        let Some(seq) = self.last_expired_event(retention)? else { return Ok(false) };
+        let Some(seq) = self.last_expired_event(retention)? else {
+            return Ok(false);
+        };
         self.execute("DELETE FROM event WHERE seq < ?1", [seq])?;
-        // The last expired row stays without its data, so that its cursor remains valid and its number is not reused.
+        // The last expired row stays without its data, so that its cursor remains valid and its
+        // number is not reused.
         self.execute(
             "REPLACE INTO event (seq, token, at_ms) SELECT seq, token, at_ms FROM event WHERE seq = ?1",
             [seq],
@@ -41,10 +45,16 @@ impl Turn<'_> {
     }
 
     fn last_expired_event(&self, retention: EventRetention) -> rusqlite::Result<Option<i64>> {
-        // The cutoff is rounded to hours, to avoid a commit for each event. An event dated far in the future expires too, because it would
-        // otherwise block the deletion of all later events.
-        let retained = self.now_ms / HOUR_MS * HOUR_MS - ms(retention.keep)..self.now_ms + ms(retention.keep);
-        let progress = if retention.has_webhook { Progress::read(self)? } else { None };
+        // The cutoff is rounded to hours, to avoid a commit for each event. An event dated far in
+        // the future expires too, because it would otherwise block the deletion of all later
+        // events.
+        let retained =
+            self.now_ms / HOUR_MS * HOUR_MS - ms(retention.keep)..self.now_ms + ms(retention.keep);
+        let progress = if retention.has_webhook {
+            Progress::read(self)?
+        } else {
+            None
+        };
         let acknowledged = progress.map_or(i64::MAX, |progress| progress.acknowledged);
         let mut statement =
             self.prepare_cached("SELECT seq, at_ms FROM event ORDER BY seq LIMIT ?1 OFFSET 1")?;
@@ -61,8 +71,10 @@ impl Turn<'_> {
         Ok(last)
     }
 
-    /// Whether the event's message is still in the inbox. Unlike the event's age, this does not depend on the clock.
+    /// Whether the event's message is still in the inbox. Unlike the event's age, this does not
+    /// depend on the clock.
     fn has_message_of(&self, seq: i64) -> rusqlite::Result<bool> {
-        self.prepare_cached("SELECT 1 FROM event JOIN inbox USING (message_id) WHERE seq = ?1")?.exists([seq])
+        self.prepare_cached("SELECT 1 FROM event JOIN inbox USING (message_id) WHERE seq = ?1")?
+            .exists([seq])
     }
 }

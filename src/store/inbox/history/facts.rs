@@ -1,4 +1,5 @@
-//! The table `fact`. A restore takes the union of both files' facts, and retention deletes them with their message.
+//! The table `fact`. A restore takes the union of both files' facts, and retention deletes them
+//! with their message.
 
 use rusqlite::{Connection, Result, params};
 
@@ -23,7 +24,8 @@ crate::base::named::named_enum! {
         Overruled = "OVERRULED",
         /// A lookup has requeued it once, or an operator has stopped its retries.
         NeedsPerson = "NEEDS_PERSON",
-        /// It, or the message that it is a copy of, has failed over from the destination in the value.
+        /// It, or the message that it is a copy of, has failed over from the destination in the
+        /// value.
         FailedOver = "FAILED_OVER",
         /// Its producer, and not a route, has chosen the destination in the value.
         NamedDestination = "NAMED_DESTINATION",
@@ -66,9 +68,12 @@ impl Fact {
 
     /// The oldest comes first.
     pub(crate) fn values(self, inbox: &Connection, subject: &str) -> Result<Vec<String>> {
-        formats::prepare(inbox, "SELECT value FROM fact WHERE subject = ?1 AND kind = ?2 ORDER BY id")?
-            .query_map([subject, self.as_str()], |row| row.lossy(0))?
-            .collect()
+        formats::prepare(
+            inbox,
+            "SELECT value FROM fact WHERE subject = ?1 AND kind = ?2 ORDER BY id",
+        )?
+        .query_map([subject, self.as_str()], |row| row.lossy(0))?
+        .collect()
     }
 
     pub(crate) fn is_true_of(self, inbox: &Connection, subject: &str) -> Result<bool> {
@@ -77,7 +82,12 @@ impl Fact {
 }
 
 impl Turn<'_> {
-    pub(in crate::store::inbox) fn establish(&self, fact: Fact, subject: &str, value: &str) -> Result<()> {
+    pub(in crate::store::inbox) fn establish(
+        &self,
+        fact: Fact,
+        subject: &str,
+        value: &str,
+    ) -> Result<()> {
         self.prepare_cached(
             "INSERT OR IGNORE INTO fact (at_ms, subject, kind, value) VALUES (?1, ?2, ?3, ?4)",
         )?
@@ -106,7 +116,9 @@ impl Turn<'_> {
                 establish(Fact::Overruled, "")?;
             }
         }
-        let Some(did) = Did::parse(by.did) else { return Ok(()) };
+        let Some(did) = Did::parse(by.did) else {
+            return Ok(());
+        };
         match (did, before, after) {
             (Did::LateCancel, ..) | (Did::Cancel, _, Some("CANCELLED")) => {
                 establish(Fact::Cancelled, &by.who)
@@ -121,7 +133,8 @@ impl Turn<'_> {
             (Did::Failover, Some(destination), _) => establish(Fact::FailedOver, destination),
             (Did::Merge, Some(id), _) => establish(Fact::FormerId, id),
             (Did::AddSource, _, file) => {
-                file.iter().try_for_each(|file| establish(Fact::SourceFile, file))?;
+                file.iter()
+                    .try_for_each(|file| establish(Fact::SourceFile, file))?;
                 establish(Fact::SourceAdded, &self.now_ms.to_string())
             }
             (Did::RemoveSource, ..) => establish(Fact::SourceRemoved, &self.now_ms.to_string()),

@@ -1,4 +1,5 @@
-//! What has been done. Each action is a row of the log `audit`, for people, and establishes [`Fact`]s, from which the agent decides.
+//! What has been done. Each action is a row of the log `audit`, for people, and establishes
+//! [`Fact`]s, from which the agent decides.
 
 mod did;
 pub(crate) mod facts;
@@ -22,12 +23,19 @@ pub struct By {
 
 impl By {
     pub(crate) fn new(who: impl Into<String>, did: Did, note: Option<String>) -> Self {
-        Self { who: who.into(), did: did.as_str(), note }
+        Self {
+            who: who.into(),
+            did: did.as_str(),
+            note,
+        }
     }
 
     /// The same actor and note.
     pub(crate) fn doing(&self, did: Did) -> Self {
-        Self { did: did.as_str(), ..self.clone() }
+        Self {
+            did: did.as_str(),
+            ..self.clone()
+        }
     }
 }
 

@@ -1,4 +1,5 @@
-//! The messages of `enqueue --job`. They enter the inbox directly, so that each commits together with its holds.
+//! The messages of `enqueue --job`. They enter the inbox directly, so that each commits together
+//! with its holds.
 
 use rusqlite::{Connection, OptionalExtension, Result};
 
@@ -36,22 +37,36 @@ pub(crate) fn look_up(inbox: &Connection, key: &str) -> Result<Option<KnownKey>>
         let text = |column: &str| row.lossy::<String>(column);
         let fingerprint = match row.get("is_wiped")? {
             true => None,
-            false => Some(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?)),
+            false => Some(fingerprint::of_parts(
+                &text("kind")?,
+                &text("recipient")?,
+                &text("payload")?,
+            )),
         };
         let status: Status = row.lossy("status")?;
-        let ended_ms =
-            (status.is_finished() && !status.needs_a_person()).then_some(row.lossy("updated_at_ms")?);
-        Ok(KnownKey { id: row.get("id")?, change: row.lossy("change")?, fingerprint, ended_ms })
+        let ended_ms = (status.is_finished() && !status.needs_a_person())
+            .then_some(row.lossy("updated_at_ms")?);
+        Ok(KnownKey {
+            id: row.get("id")?,
+            change: row.lossy("change")?,
+            fingerprint,
+            ended_ms,
+        })
     };
     select.query_row([OWN, key], read).optional()
 }
 
 /// Whether this content is stored as a key conflict already.
 pub(crate) fn has_conflict(inbox: &Connection, message: &Message) -> Result<bool> {
-    has_key(inbox, OWN, &conflict_key(&message.dedup_key, &fingerprint::of(message)))
+    has_key(
+        inbox,
+        OWN,
+        &conflict_key(&message.dedup_key, &fingerprint::of(message)),
+    )
 }
 
-/// The last tenth of the retention of keys. Retention counts days and `purge` reads the clock, so a key can enter it in either way.
+/// The last tenth of the retention of keys. Retention counts days and `purge` reads the clock, so a
+/// key can enter it in either way.
 pub(crate) struct LastTenth {
     ended_before_ms: i64,
     wiped_up_to_change: Option<i64>,
@@ -61,7 +76,11 @@ pub(crate) struct LastTenth {
 }
 
 impl LastTenth {
-    pub(crate) fn read(inbox: &Connection, retention: &RetentionSettings, now_ms: i64) -> Result<Self> {
+    pub(crate) fn read(
+        inbox: &Connection,
+        retention: &RetentionSettings,
+        now_ms: i64,
+    ) -> Result<Self> {
         let days: Vec<(i64, i64)> = inbox
             .prepare_cached("SELECT change, began_ms FROM day ORDER BY change, began_ms")?
             .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
@@ -69,19 +88,32 @@ impl LastTenth {
 
         let safe_ms = ms(retention.keys) / 10 * 9;
         let safe_days = (safe_ms - ms(retention.bodies)).max(0) / DAY_MS;
-        let wiped_up_to_change = days.iter().rev().nth(safe_days as usize).map(|(change, _)| *change);
-        Ok(Self { ended_before_ms: now_ms - safe_ms, wiped_up_to_change, days, now_ms })
+        let wiped_up_to_change = days
+            .iter()
+            .rev()
+            .nth(safe_days as usize)
+            .map(|(change, _)| *change);
+        Ok(Self {
+            ended_before_ms: now_ms - safe_ms,
+            wiped_up_to_change,
+            days,
+            now_ms,
+        })
     }
 
     /// When the retention of a key began. `None` while its message waits, or needs a person.
     ///
-    /// A message that ended under an old clock has a time that is too early. Retention goes by the counted days, which need a trusted
-    /// clock, so the result is no earlier than they allow.
+    /// A message that ended under an old clock has a time that is too early. Retention goes by the
+    /// counted days, which need a trusted clock, so the result is no earlier than they allow.
     pub(crate) fn retained_since_ms(&self, key: &KnownKey) -> Option<i64> {
         // The change of a wiped message is its wiping, which does not tell when it had ended.
         let is_wiped = key.fingerprint.is_none();
-        let days_before =
-            if is_wiped { 0 } else { self.days.partition_point(|(change, _)| *change < key.change) };
+        let days_before = if is_wiped {
+            0
+        } else {
+            self.days
+                .partition_point(|(change, _)| *change < key.change)
+        };
 
         let day = self.days.get(days_before.saturating_sub(1));
         let earliest_ms = day.map_or(self.now_ms, |(_, began_ms)| *began_ms);
@@ -89,12 +121,15 @@ impl LastTenth {
     }
 
     pub(crate) fn contains(&self, inbox: &Connection, key: &KnownKey) -> Result<bool> {
-        let Some(since_ms) = self.retained_since_ms(key) else { return Ok(false) };
+        let Some(since_ms) = self.retained_since_ms(key) else {
+            return Ok(false);
+        };
         if since_ms <= self.ended_before_ms {
             return Ok(true);
         }
 
-        let was_wiped_long_ago = key.fingerprint.is_none() && Some(key.change) <= self.wiped_up_to_change;
+        let was_wiped_long_ago =
+            key.fingerprint.is_none() && Some(key.change) <= self.wiped_up_to_change;
         Ok(was_wiped_long_ago && meta(inbox, Meta::ErasedEarly.of(key.id))?.is_none())
     }
 }
@@ -106,7 +141,10 @@ pub(crate) fn may_have_forgotten_keys(inbox: &Connection) -> Result<bool> {
 
 /// Derived from the line, so that a lookup finds the message after the agent has lost its record.
 pub(crate) fn message_id(message: &Message) -> MessageId {
-    derived_id("ow-j", &format!("{} {}", fingerprint::of(message), message.dedup_key))
+    derived_id(
+        "ow-j",
+        &format!("{} {}", fingerprint::of(message), message.dedup_key),
+    )
 }
 
 pub(crate) struct JobLine {
@@ -117,7 +155,8 @@ pub(crate) struct JobLine {
 }
 
 impl Turn<'_> {
-    /// `new_job` is the name of the job, if it holds its messages. A key conflict has a hold of its own instead.
+    /// `new_job` is the name of the job, if it holds its messages. A key conflict has a hold of its
+    /// own instead.
     pub(crate) fn take_job_line(
         &self,
         line: &JobLine,
@@ -131,11 +170,17 @@ impl Turn<'_> {
             ReasonCode::Adopted.with("its job may have sent it in a period that a restore has lost")
         });
         let holds = Holds::parse(doubt.as_deref()).with(&Holds::parse(review.as_deref()));
-        let initial =
-            if holds.is_empty() { InitialStatus::Wait } else { InitialStatus::Hold(holds.to_string()) };
+        let initial = if holds.is_empty() {
+            InitialStatus::Wait
+        } else {
+            InitialStatus::Hold(holds.to_string())
+        };
 
         let last_known = self.last_row()?;
-        let arrival = Arrival { message: line.message.clone(), initial };
+        let arrival = Arrival {
+            message: line.message.clone(),
+            initial,
+        };
         let message_id = self.take_over_rendered(OWN, &arrival, line.rendered.as_ref())?;
         let id = self.last_row()?;
         if id == last_known {
@@ -149,7 +194,8 @@ impl Turn<'_> {
             self.note_named_destination(&message_id, name)?;
         }
         if doubt.is_some() {
-            // The lost history may have had other content, and so another id. It may also have resent the message.
+            // The lost history may have had other content, and so another id. It may also have
+            // resent the message.
             self.lose_trace(id)?;
             self.note_lost_history()?;
             self.recover_copies_of(id)?;

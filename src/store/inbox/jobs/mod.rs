@@ -17,10 +17,10 @@ pub(crate) const SEND: &str = "send";
 
 const COLUMNS: &str = "name, command, overdue_ms, is_new, failure, since_ms, boot_id, uptime_ms, agent, last_new_ms, oldest_key_ms,
                        gap_from_ms, gap_until_ms, cancelled_at_ms";
-const COLUMNS_SINCE_25: &str = "started_boot_id, started_uptime_ms, has_printed, warnings, time_zone";
+const COLUMNS_SINCE_25: &str =
+    "started_boot_id, started_uptime_ms, has_printed, warnings, time_zone";
 /// Read-only commands do not migrate.
-const COLUMNS_BEFORE_25: &str =
-    "'' AS started_boot_id, 0 AS started_uptime_ms, 1 AS has_printed, '{}' AS warnings, NULL AS time_zone";
+const COLUMNS_BEFORE_25: &str = "'' AS started_boot_id, 0 AS started_uptime_ms, 1 AS has_printed, '{}' AS warnings, NULL AS time_zone";
 
 const WARNINGS_KEPT_MS: i64 = 86_400_000;
 
@@ -53,7 +53,11 @@ pub(crate) struct Job {
 
 impl Job {
     pub(crate) fn new(name: &str) -> Self {
-        let mut job = Self { name: name.to_owned(), is_new: true, ..Self::default() };
+        let mut job = Self {
+            name: name.to_owned(),
+            is_new: true,
+            ..Self::default()
+        };
         job.restart_wait();
         job
     }
@@ -73,10 +77,15 @@ impl Job {
         }
 
         let by_uptime_ms = clock::uptime_ms(clock::mono()).saturating_sub(self.uptime_ms);
-        if now.trusted { by_uptime_ms.max(by_wall_ms) } else { by_uptime_ms }
+        if now.trusted {
+            by_uptime_ms.max(by_wall_ms)
+        } else {
+            by_uptime_ms
+        }
     }
 
-    /// Notes that a run's program started at this uptime. False if a run that started later has come first.
+    /// Notes that a run's program started at this uptime. False if a run that started later has
+    /// come first.
     pub(crate) fn note_start(&mut self, uptime_ms: i64) -> bool {
         if self.started_boot_id == clock::boot_id() && self.started_uptime_ms > uptime_ms {
             return false;
@@ -87,7 +96,8 @@ impl Job {
         true
     }
 
-    /// The codes of the last success, and of those in the day before it. Each has the time of the last success that had it.
+    /// The codes of the last success, and of those in the day before it. Each has the time of the
+    /// last success that had it.
     pub(crate) fn warnings(&self) -> BTreeMap<String, i64> {
         serde_json::from_str(&self.warnings).unwrap_or_default()
     }
@@ -97,7 +107,8 @@ impl Job {
         let mut warnings = self.warnings();
         warnings.retain(|_, at_ms| (1..WARNINGS_KEPT_MS).contains(&(self.since_ms - *at_ms)));
         warnings.extend(codes.iter().map(|code| (code.clone(), self.since_ms)));
-        self.warnings = serde_json::to_string(&warnings).expect("it consists of strings and numbers");
+        self.warnings =
+            serde_json::to_string(&warnings).expect("it consists of strings and numbers");
     }
 
     pub(crate) fn is_from_this_boot(&self) -> bool {
@@ -120,7 +131,11 @@ pub(crate) fn all(inbox: &Connection) -> Result<Vec<Job>> {
     }
 
     let is_current = inbox.column_exists(None, "job", "warnings")?;
-    let newer_columns = if is_current { COLUMNS_SINCE_25 } else { COLUMNS_BEFORE_25 };
+    let newer_columns = if is_current {
+        COLUMNS_SINCE_25
+    } else {
+        COLUMNS_BEFORE_25
+    };
     inbox
         .prepare_cached(&format!("SELECT {COLUMNS}, {newer_columns} FROM job ORDER BY name"))?
         .query_map([], |row| {
@@ -140,7 +155,9 @@ pub(crate) fn named(inbox: &Connection, name: &str) -> Result<Option<Job>> {
 /// The names of those that have not succeeded under this agent's id, which a restore changes.
 pub(crate) fn not_run_since_restore(inbox: &Connection) -> Result<Vec<String>> {
     let agent = agent_id(inbox)?;
-    let waiting = all(inbox)?.into_iter().filter(|job| job.agent.as_ref() != Some(&agent));
+    let waiting = all(inbox)?
+        .into_iter()
+        .filter(|job| job.agent.as_ref() != Some(&agent));
     Ok(waiting.map(|job| job.name).collect())
 }
 
@@ -149,7 +166,8 @@ pub(crate) fn reported(inbox: &Connection, name: &str) -> Result<BTreeSet<Digest
     digests(inbox, "reported", name)
 }
 
-/// The keys whose lines were invalid while a period was missing. They may have been valid, and sent, in that period.
+/// The keys whose lines were invalid while a period was missing. They may have been valid, and
+/// sent, in that period.
 pub(crate) fn doubted(inbox: &Connection, name: &str) -> Result<BTreeSet<Digest>> {
     digests(inbox, "doubted", name)
 }
@@ -159,15 +177,24 @@ fn digests(inbox: &Connection, column: &str, name: &str) -> Result<BTreeSet<Dige
         .prepare_cached(&format!("SELECT {column} FROM job WHERE name = ?1"))?
         .query_row([name], |row| row.get(0))
         .optional()?;
-    Ok(bytes.unwrap_or_default().as_chunks().0.iter().copied().collect())
+    Ok(bytes
+        .unwrap_or_default()
+        .as_chunks()
+        .0
+        .iter()
+        .copied()
+        .collect())
 }
 
 /// The reason with which a new job holds its messages.
 pub(crate) fn new_job_hold(name: &str) -> String {
-    ReasonCode::NewJob.with(format_args!("the job {name} is new, and may have selected old events"))
+    ReasonCode::NewJob.with(format_args!(
+        "the job {name} is new, and may have selected old events"
+    ))
 }
 
-/// The HELD messages that this job has queued while it was new, by `inbox.id`. An inbox that was rebuilt has only their reasons.
+/// The HELD messages that this job has queued while it was new, by `inbox.id`. An inbox that was
+/// rebuilt has only their reasons.
 pub(crate) fn held_by(inbox: &Connection, name: &str) -> Result<BTreeSet<i64>> {
     inbox
         .prepare(

@@ -9,12 +9,14 @@ use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
 use crate::store::inbox::{Fact, Meta, OWN, Turn, doubt, formats, set_meta};
 
-/// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that range.
+/// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that
+/// range.
 pub(crate) const PREFIX: &str = Meta::Batch.as_str();
 
 const ROW_ID_PREFIX: &str = "ow-l";
 
-/// The id of a list's row in `outbox.db`: the digits of its key. A row that is uploaded again after a restore has the id that the vendor knows.
+/// The id of a list's row in `outbox.db`: the digits of its key. A row that is uploaded again after
+/// a restore has the id that the vendor knows.
 pub(crate) fn row_id(key: &str) -> MessageId {
     let digits = key.rsplit(':').next().unwrap_or(key).replace('-', "");
     MessageId::new(format!("{ROW_ID_PREFIX}{digits:0<26.26}"))
@@ -24,7 +26,8 @@ pub(crate) fn is_row_id(id: &MessageId) -> bool {
     id.as_str().starts_with(ROW_ID_PREFIX)
 }
 
-/// Whether two messages with this key are one row of a list, although an update may have changed its text.
+/// Whether two messages with this key are one row of a list, although an update may have changed
+/// its text.
 pub(crate) fn is_same_row(key: &str, one: &MessageId, other: &MessageId) -> bool {
     key.starts_with(PREFIX) && (one == other || is_row_id(one) || is_row_id(other))
 }
@@ -66,7 +69,9 @@ pub(crate) struct RowFacts {
 
 impl RowFacts {
     fn parse(kinds: Option<&str>) -> Self {
-        let has = |fact: Fact| kinds.is_some_and(|kinds| kinds.split(',').any(|kind| kind == fact.as_str()));
+        let has = |fact: Fact| {
+            kinds.is_some_and(|kinds| kinds.split(',').any(|kind| kind == fact.as_str()))
+        };
         Self {
             is_cancelled_in_bulk: has(Fact::CancelledInBulk),
             was_removed_on_hold: has(Fact::RemovedOnHold),
@@ -104,7 +109,11 @@ pub(crate) struct MemberQuery<'a> {
 }
 
 pub(crate) fn definitions(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
-    Ok(Meta::Batch.all(inbox)?.into_iter().map(|(_, json)| json).collect())
+    Ok(Meta::Batch
+        .all(inbox)?
+        .into_iter()
+        .map(|(_, json)| json)
+        .collect())
 }
 
 /// Visits the messages of a batch in all sources, including removed ones.
@@ -148,9 +157,14 @@ impl Turn<'_> {
         self.hold(&ids, &reason)
     }
 
-    /// Tells a message that was cancelled with the rest of its list from one that its customer does not want.
+    /// Tells a message that was cancelled with the rest of its list from one that its customer does
+    /// not want.
     pub(crate) fn note_bulk_cancel(&self, key: &str, id: &MessageId) -> rusqlite::Result<()> {
-        if key.starts_with(PREFIX) { self.establish(Fact::CancelledInBulk, id.as_str(), "") } else { Ok(()) }
+        if key.starts_with(PREFIX) {
+            self.establish(Fact::CancelledInBulk, id.as_str(), "")
+        } else {
+            Ok(())
+        }
     }
 
     pub(crate) fn define_batch(&self, name: &str, json: &str) -> rusqlite::Result<()> {

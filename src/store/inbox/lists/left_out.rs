@@ -1,6 +1,8 @@
-//! The rows of a list that got no message, and that a person should know of. They are in `sheet_row`, and are erased and aged as any row is.
+//! The rows of a list that got no message, and that a person should know of. They are in
+//! `sheet_row`, and are erased and aged as any row is.
 //!
-//! Their key is `batch:NAME:RECIPIENT!DIGEST`. The recipient's part is empty if the number is invalid.
+//! Their key is `batch:NAME:RECIPIENT!DIGEST`. The recipient's part is empty if the number is
+//! invalid.
 
 use rusqlite::{Connection, Result, params};
 use serde::{Deserialize, Serialize};
@@ -32,7 +34,8 @@ pub(crate) fn with_prefix(inbox: &Connection, prefix: &str) -> Result<Vec<LeftOu
     }
 
     let read = |row: &rusqlite::Row<'_>| {
-        let (code, text, korean) = serde_json::from_str(&row.lossy::<String>("remark")?).unwrap_or_default();
+        let (code, text, korean) =
+            serde_json::from_str(&row.lossy::<String>("remark")?).unwrap_or_default();
         Ok(LeftOutRow {
             key: row.lossy("dedup_key")?,
             row: sheet_rows::read(row)?,
@@ -51,8 +54,14 @@ pub(crate) fn with_prefix(inbox: &Connection, prefix: &str) -> Result<Vec<LeftOu
 
 impl Turn<'_> {
     pub(crate) fn store_left_out(&self, one: &LeftOutRow) -> Result<()> {
-        let SheetRow { number, key_cell, name, appointment } = &one.row;
-        let remark = serde_json::json!([one.remark.code, one.remark.text, one.remark.korean]).to_string();
+        let SheetRow {
+            number,
+            key_cell,
+            name,
+            appointment,
+        } = &one.row;
+        let remark =
+            serde_json::json!([one.remark.code, one.remark.text, one.remark.korean]).to_string();
         self.prepare_cached(
             "INSERT OR REPLACE INTO sheet_row (dedup_key, number, key_cell, name, appointment, due_ms, remark, text, name_digest)
              VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
@@ -74,10 +83,15 @@ impl Turn<'_> {
 
     /// After that text is queued.
     pub(crate) fn end_left_out(&self, key: &str) -> Result<()> {
-        self.execute("DELETE FROM sheet_row WHERE dedup_key = ?1 AND text IS NOT NULL", [key]).map(drop)
+        self.execute(
+            "DELETE FROM sheet_row WHERE dedup_key = ?1 AND text IS NOT NULL",
+            [key],
+        )
+        .map(drop)
     }
 
-    /// A row without a valid number may be any customer's, so every erasure removes the names of all such rows.
+    /// A row without a valid number may be any customer's, so every erasure removes the names of
+    /// all such rows.
     pub(crate) fn erase_left_out(&self) -> Result<()> {
         self.execute(
             "UPDATE main.sheet_row SET name = NULL, key_cell = NULL WHERE dedup_key GLOB 'batch:*:!*'",

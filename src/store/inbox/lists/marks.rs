@@ -1,5 +1,5 @@
-//! The table `mark`. While a reminder has its row, its state shows its marks, so sending writes none.
-//! They are stored just before it loses its time, its name or its row.
+//! The table `mark`. While a reminder has its row, its state shows its marks, so sending writes
+//! none. They are stored just before it loses its time, its name or its row.
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
@@ -13,7 +13,8 @@ use crate::store::inbox::doubt::was_never_requested;
 use crate::store::inbox::privacy::erase::cancel_reason;
 use crate::store::inbox::{Fact, Record, Turn, records};
 
-/// Retention counts these days after an appointment, so that neither a time zone nor a wrong clock ends a mark early.
+/// Retention counts these days after an appointment, so that neither a time zone nor a wrong clock
+/// ends a mark early.
 const SPARE_DAYS: u32 = 3;
 
 /// A batch's marks with their keys. Empty in a format that has no such table.
@@ -43,16 +44,25 @@ impl Turn<'_> {
         self.prepare_cached(
             "INSERT OR IGNORE INTO main.mark VALUES (?1, ?2, ?3, ?4, ifnull(?5, 0), ifnull(?6, 0))",
         )?
-        .execute(params![key, mark.kind.as_str(), mark.time, mark.is_deadline, mark.name, mark.key_cell])
+        .execute(params![
+            key,
+            mark.kind.as_str(),
+            mark.time,
+            mark.is_deadline,
+            mark.name,
+            mark.key_cell
+        ])
         .map(drop)
     }
 
     /// Stores the marks that a reminder's state shows. Does nothing for any other message.
     pub(in crate::store::inbox) fn keep_marks(&self, id: i64) -> Result<()> {
-        self.reminder(id)?.map_or(Ok(()), |record| self.store_marks(&record, None))
+        self.reminder(id)?
+            .map_or(Ok(()), |record| self.store_marks(&record, None))
     }
 
-    /// A reminder that has lost its row shows no cancellation, so one that comes later is stored at once.
+    /// A reminder that has lost its row shows no cancellation, so one that comes later is stored at
+    /// once.
     pub(in crate::store::inbox) fn keep_cancellation(&self, record: &Record) -> Result<()> {
         let key = &record.message.dedup_key;
         let gone = sheet_rows::with_identity(self, key)?.filter(|(row, _)| row.number.is_none());
@@ -62,16 +72,29 @@ impl Turn<'_> {
 
         let time = row.appointment().map(mark::time);
         let mark = Mark::new(MarkKind::Cancelled, time.unwrap_or(deadline_ms), identity);
-        self.add_mark(key, &Mark { is_deadline: time.is_none(), ..mark })
+        self.add_mark(
+            key,
+            &Mark {
+                is_deadline: time.is_none(),
+                ..mark
+            },
+        )
     }
 
-    /// Stores them before a reminder is wiped or erased, as `ending` says. Its marks lose their names.
+    /// Stores them before a reminder is wiped or erased, as `ending` says. Its marks lose their
+    /// names.
     pub(in crate::store::inbox) fn keep_last_marks(&self, id: i64, ending: MarkKind) -> Result<()> {
-        let Some(record) = self.reminder(id)? else { return Ok(()) };
+        let Some(record) = self.reminder(id)? else {
+            return Ok(());
+        };
         self.store_marks(&record, Some(ending))?;
 
         let key = &record.message.dedup_key;
-        self.make_marks_nameless(if ending == MarkKind::Erased { sheet_rows::number_of(key) } else { key })
+        self.make_marks_nameless(if ending == MarkKind::Erased {
+            sheet_rows::number_of(key)
+        } else {
+            key
+        })
     }
 
     pub(super) fn make_marks_nameless(&self, prefix: &str) -> Result<()> {
@@ -100,7 +123,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Returns whether there may be more to delete. A deadline can be long before its appointment, so its mark stays as long as keys do.
+    /// Returns whether there may be more to delete. A deadline can be long before its appointment,
+    /// so its mark stays as long as keys do.
     pub(in crate::store::inbox) fn age_marks(&self, limit: u32) -> Result<bool> {
         let deleted = self
             .prepare_cached(
@@ -138,16 +162,34 @@ impl Turn<'_> {
         }
 
         // Without its row, it has stored its stop already, and a release may have ended that.
-        let stop = self.stop_of(record)?.filter(|_| has_row || record.status.is_waiting());
-        for kind in [self.request_of(record)?, stop, ending].into_iter().flatten() {
-            let mark = Mark::new(kind, time.or(record.message.expires_at_ms).unwrap_or(0), identity);
-            self.add_mark(key, &Mark { is_deadline: time.is_none(), ..mark })?;
+        let stop = self
+            .stop_of(record)?
+            .filter(|_| has_row || record.status.is_waiting());
+        for kind in [self.request_of(record)?, stop, ending]
+            .into_iter()
+            .flatten()
+        {
+            let mark = Mark::new(
+                kind,
+                time.or(record.message.expires_at_ms).unwrap_or(0),
+                identity,
+            );
+            self.add_mark(
+                key,
+                &Mark {
+                    is_deadline: time.is_none(),
+                    ..mark
+                },
+            )?;
         }
         Ok(())
     }
 
     fn request_of(&self, record: &Record) -> Result<Option<MarkKind>> {
-        if matches!(record.status, Status::Sending | Status::Sent | Status::Failed | Status::Error) {
+        if matches!(
+            record.status,
+            Status::Sending | Status::Sent | Status::Failed | Status::Error
+        ) {
             return Ok(Some(MarkKind::Reminded));
         }
 
@@ -160,8 +202,13 @@ impl Turn<'_> {
             _ if record.may_return() => Fact::RemovedOnHold
                 .is_true_of(self, record.message.message_id.as_str())?
                 .then_some(MarkKind::Held),
-            Status::Cancelled if record.reason != Some(cancel_reason()) => Some(MarkKind::Cancelled),
-            _ => record.holds().has(ReasonCode::Hold).then_some(MarkKind::Held),
+            Status::Cancelled if record.reason != Some(cancel_reason()) => {
+                Some(MarkKind::Cancelled)
+            }
+            _ => record
+                .holds()
+                .has(ReasonCode::Hold)
+                .then_some(MarkKind::Held),
         })
     }
 }

@@ -1,4 +1,5 @@
-//! Where each message of a list stood in its sheet, and whose it is. This is personal data, and goes when the message's text does.
+//! Where each message of a list stood in its sheet, and whose it is. This is personal data, and
+//! goes when the message's text does.
 
 use jiff::civil::DateTime;
 use rusqlite::{Connection, OptionalExtension, params};
@@ -22,7 +23,8 @@ pub struct SheetRow {
     pub key_cell: Option<String>,
     /// The customer's name, if the sheet has a column for it.
     pub name: Option<String>,
-    /// The local time that the message reminds of, such as `2027-01-05T14:30:00`. Midnight if the sheet has only a date.
+    /// The local time that the message reminds of, such as `2027-01-05T14:30:00`. Midnight if the
+    /// sheet has only a date.
     #[serde(default)]
     pub appointment: Option<String>,
 }
@@ -35,7 +37,10 @@ impl SheetRow {
 
 pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
     let column = row.as_ref().column_index("appointment").ok(); // not before format 19
-    let appointment = column.map(|column| row.lossy(column)).transpose()?.flatten();
+    let appointment = column
+        .map(|column| row.lossy(column))
+        .transpose()?
+        .flatten();
     Ok(SheetRow {
         number: row.lossy("number")?,
         key_cell: row.lossy("key_cell")?,
@@ -46,7 +51,10 @@ pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
 
 /// `None` before format 23.
 fn read_identity(row: &rusqlite::Row<'_>) -> Option<Identity> {
-    Some(Identity { name: row.get("name_digest").ok()?, key_cell: row.get("key_digest").ok()? })
+    Some(Identity {
+        name: row.get("name_digest").ok()?,
+        key_cell: row.get("key_digest").ok()?,
+    })
 }
 
 /// The beginning that all keys of one number have in a batch.
@@ -56,16 +64,23 @@ pub(crate) fn number_of(key: &str) -> &str {
     &key[..key.len() - rest.len()]
 }
 
-pub(super) fn with_identity(inbox: &Connection, key: &str) -> rusqlite::Result<Option<(SheetRow, Identity)>> {
+pub(super) fn with_identity(
+    inbox: &Connection,
+    key: &str,
+) -> rusqlite::Result<Option<(SheetRow, Identity)>> {
     inbox
         .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key = ?1")?
-        .query_row([key], |row| Ok((read(row)?, read_identity(row).unwrap_or_default())))
+        .query_row([key], |row| {
+            Ok((read(row)?, read_identity(row).unwrap_or_default()))
+        })
         .optional()
 }
 
 /// A command may read a file that has not been migrated.
 fn has_table(inbox: &Connection) -> rusqlite::Result<bool> {
-    inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'sheet_row'")?.exists([])
+    inbox
+        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'sheet_row'")?
+        .exists([])
 }
 
 /// Also for a copy of the message.
@@ -104,11 +119,16 @@ pub(crate) fn visit(
     if !has_table(inbox)? {
         return Ok(());
     }
-    let mut select = inbox
-        .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'")?;
+    let mut select = inbox.prepare_cached(
+        "SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'",
+    )?;
     let mut rows = select.query([batch_key])?;
     while let Some(row) = rows.next()? {
-        visit(&row.lossy::<String>("dedup_key")?, &read(row)?, read_identity(row));
+        visit(
+            &row.lossy::<String>("dedup_key")?,
+            &read(row)?,
+            read_identity(row),
+        );
     }
     Ok(())
 }
@@ -129,12 +149,16 @@ pub(crate) fn visit_statuses(
     )?;
     let mut rows = select.query([batch_key])?;
     while let Some(row) = rows.next()? {
-        visit(&row.lossy::<String>("dedup_key")?, row.get_ref("statuses")?.as_blob()?);
+        visit(
+            &row.lossy::<String>("dedup_key")?,
+            row.get_ref("statuses")?.as_blob()?,
+        );
     }
     Ok(())
 }
 
-/// The rows that the latest upload had for the number of `key`, except those left out. The earliest appointment is first.
+/// The rows that the latest upload had for the number of `key`, except those left out. The earliest
+/// appointment is first.
 pub(crate) fn of_number(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<SheetRow>> {
     inbox
         .prepare_cached(
@@ -148,12 +172,15 @@ pub(crate) fn of_number(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<S
 pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<bool> {
     Ok(has_table(inbox)?
         && inbox
-            .prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'")?
+            .prepare_cached(
+                "SELECT 1 FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'",
+            )?
             .exists([prefix])?)
 }
 
 impl Turn<'_> {
-    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure. Without an appointment, the stored one stays.
+    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure. Without
+    /// an appointment, the stored one stays.
     pub(crate) fn store_sheet_row(
         &self,
         key: &str,
@@ -162,7 +189,10 @@ impl Turn<'_> {
         send_time_ms: i64,
     ) -> rusqlite::Result<()> {
         let is_renamed = "SELECT 1 FROM sheet_row WHERE dedup_key = ?1 AND name_digest <> ?2";
-        if self.prepare_cached(is_renamed)?.exists(params![key, identity.name])? {
+        if self
+            .prepare_cached(is_renamed)?
+            .exists(params![key, identity.name])?
+        {
             self.keep_marks_of(key)?;
         }
 
@@ -178,9 +208,11 @@ impl Turn<'_> {
     }
 
     pub(crate) fn store_statuses(&self, key: &str, digests: &[u8]) -> rusqlite::Result<()> {
-        self.prepare_cached("UPDATE sheet_row SET statuses = ?2 WHERE dedup_key = ?1 AND statuses IS NOT ?2")?
-            .execute((key, digests))
-            .map(drop)
+        self.prepare_cached(
+            "UPDATE sheet_row SET statuses = ?2 WHERE dedup_key = ?1 AND statuses IS NOT ?2",
+        )?
+        .execute((key, digests))
+        .map(drop)
     }
 
     fn keep_marks_of(&self, key: &str) -> rusqlite::Result<()> {
@@ -200,10 +232,15 @@ impl Turn<'_> {
     }
 
     pub(in crate::store::inbox) fn starts_held(&self, key: &str) -> rusqlite::Result<bool> {
-        self.prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key = ?1 AND starts_held")?.exists([key])
+        self.prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key = ?1 AND starts_held")?
+            .exists([key])
     }
 
-    pub(crate) fn renumber_sheet_row(&self, key: &str, number: Option<u32>) -> rusqlite::Result<()> {
+    pub(crate) fn renumber_sheet_row(
+        &self,
+        key: &str,
+        number: Option<u32>,
+    ) -> rusqlite::Result<()> {
         if number.is_none() {
             self.keep_marks_of(key)?;
         }
@@ -216,19 +253,22 @@ impl Turn<'_> {
     /// Deletes the rows whose keys begin with `prefix`.
     pub(crate) fn delete_sheet_rows(&self, prefix: &str) -> rusqlite::Result<()> {
         self.make_marks_nameless(prefix)?;
-        self.prepare_cached("DELETE FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'")?
-            .execute([prefix])
-            .map(drop)
+        self.prepare_cached(
+            "DELETE FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'",
+        )?
+        .execute([prefix])
+        .map(drop)
     }
 
-    /// Deletes old rows whose message another server has sent, or that an interrupted upload never inserted. Returns whether there
-    /// may be more.
+    /// Deletes old rows whose message another server has sent, or that an interrupted upload never
+    /// inserted. Returns whether there may be more.
     pub(in crate::store::inbox) fn age_sheet_rows(
         &self,
         before_ms: i64,
         limit: u32,
     ) -> rusqlite::Result<bool> {
-        const OLDEST: &str = "SELECT dedup_key FROM sheet_row WHERE due_ms < ?1 ORDER BY due_ms LIMIT ?2";
+        const OLDEST: &str =
+            "SELECT dedup_key FROM sheet_row WHERE due_ms < ?1 ORDER BY due_ms LIMIT ?2";
         let keys: Vec<String> = self
             .prepare_cached(OLDEST)?
             .query_map((before_ms, limit), |row| row.lossy(0))?
@@ -239,7 +279,8 @@ impl Turn<'_> {
                     AND EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key = ?1 AND fingerprint IS NULL)"
             );
             if self.prepare_cached(&is_kept)?.execute((key, self.now_ms))? == 0 {
-                self.prepare_cached("DELETE FROM sheet_row WHERE dedup_key = ?1")?.execute([key])?;
+                self.prepare_cached("DELETE FROM sheet_row WHERE dedup_key = ?1")?
+                    .execute([key])?;
             }
         }
         Ok(keys.len() == limit as usize)

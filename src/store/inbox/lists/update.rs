@@ -1,5 +1,6 @@
-//! What an update of a list does to the message of one row. The inbox decides, and the relay then copies the new content to the outbox
-//! row (see [`crate::store::inbox::actions::requests::Revised`]).
+//! What an update of a list does to the message of one row. The inbox decides, and the relay then
+//! copies the new content to the outbox row (see
+//! [`crate::store::inbox::actions::requests::Revised`]).
 
 use rusqlite::params;
 
@@ -12,7 +13,9 @@ use crate::model::revision::Edit;
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::{Cause, trace};
 use crate::store::inbox::sources::OWN;
-use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key};
+use crate::store::inbox::{
+    Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key,
+};
 
 pub(crate) const REMOVED: &str = "ROW_REMOVED: an update of its list no longer has the row";
 pub(crate) const OUTDATED: &str = "its row has changed or was removed";
@@ -33,21 +36,40 @@ impl Record {
 }
 
 impl Turn<'_> {
-    /// Ingests a row that is still in `outbox.db`, so that it can be changed before anything claims it. The relay later finds it to be a
-    /// duplicate.
+    /// Ingests a row that is still in `outbox.db`, so that it can be changed before anything claims
+    /// it. The relay later finds it to be a duplicate.
     pub(crate) fn ingest_ahead(&self, message: &Message) -> rusqlite::Result<()> {
         if !has_key(self, OWN, &message.dedup_key)? {
-            self.take_over(OWN, &Arrival { message: message.clone(), initial: InitialStatus::Wait })?;
+            self.take_over(
+                OWN,
+                &Arrival {
+                    message: message.clone(),
+                    initial: InitialStatus::Wait,
+                },
+            )?;
             self.doubt_if_restored(self.last_row()?)?;
         }
         Ok(())
     }
 
-    /// Gives the message with `new`'s key its content, time and deadline. It keeps its doubt, and its holds but that for an
-    /// invalid row. Returns false if it no longer waits. The outdated text is then never retried or resent.
-    pub(crate) fn update_row(&self, new: &Message, rendered: &Rendered, by: &By) -> rusqlite::Result<bool> {
-        let Some(record) = self.untouched(&new.dedup_key, by)? else { return Ok(false) };
-        let Record { id, status, ref message, .. } = record;
+    /// Gives the message with `new`'s key its content, time and deadline. It keeps its doubt, and
+    /// its holds but that for an invalid row. Returns false if it no longer waits. The outdated
+    /// text is then never retried or resent.
+    pub(crate) fn update_row(
+        &self,
+        new: &Message,
+        rendered: &Rendered,
+        by: &By,
+    ) -> rusqlite::Result<bool> {
+        let Some(record) = self.untouched(&new.dedup_key, by)? else {
+            return Ok(false);
+        };
+        let Record {
+            id,
+            status,
+            ref message,
+            ..
+        } = record;
         self.keep_marks(id)?;
 
         let holds = record.holds().without(ReasonCode::RowInvalid);
@@ -64,7 +86,9 @@ impl Turn<'_> {
                 id,
                 status,
                 to,
-                Some(holds.to_string()).filter(|_| to != Status::Pending).as_deref(),
+                Some(holds.to_string())
+                    .filter(|_| to != Status::Pending)
+                    .as_deref(),
             )?;
             self.revise_if_holds_changed(&record)?;
         }
@@ -73,17 +97,30 @@ impl Turn<'_> {
         if message.destination == new.destination {
             self.store_rendered(id, rendered)?;
         }
-        // An overdue reminder is as fresh as a new row, or `max_age` and the quiet hours would count from a time before the update.
+        // An overdue reminder is as fresh as a new row, or `max_age` and the quiet hours would
+        // count from a time before the update.
         let is_new_time = status == Status::Cancelled || new.not_before_ms != message.not_before_ms;
-        let earliest_ms = if is_new_time && clock::now().trusted { self.now_ms } else { i64::MIN };
+        let earliest_ms = if is_new_time && clock::now().trusted {
+            self.now_ms
+        } else {
+            i64::MIN
+        };
         self.set_requested_time(id, new.not_before_ms.max(earliest_ms))?;
         let by = by.doing(Did::UpdateRow);
-        self.audit(&by, message.message_id.as_str(), Some(status.as_str()), Some(to.as_str())).map(|()| true)
+        self.audit(
+            &by,
+            message.message_id.as_str(),
+            Some(status.as_str()),
+            Some(to.as_str()),
+        )
+        .map(|()| true)
     }
 
     /// Cancels the message with this key. Returns false if it no longer waits.
     pub(crate) fn remove_row(&self, key: &str, by: &By) -> rusqlite::Result<bool> {
-        let Some(record) = self.untouched(key, by)? else { return Ok(false) };
+        let Some(record) = self.untouched(key, by)? else {
+            return Ok(false);
+        };
         if self.mark_removed(&record)? {
             let (before, after) = (record.status.as_str(), Status::Cancelled.as_str());
             self.audit(
@@ -98,9 +135,11 @@ impl Turn<'_> {
 
     /// Holds the waiting messages with this key, until an update has a valid row for them or none.
     pub(crate) fn hold_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
-        let reason =
-            ReasonCode::RowInvalid.with("its row may be one that an update of its list could not read");
-        for record in event_group::members(self, OWN, key)?.iter().filter(|record| record.status.is_waiting())
+        let reason = ReasonCode::RowInvalid
+            .with("its row may be one that an update of its list could not read");
+        for record in event_group::members(self, OWN, key)?
+            .iter()
+            .filter(|record| record.status.is_waiting())
         {
             self.hold(&[record.id], &reason)?;
             self.audit(
@@ -115,12 +154,13 @@ impl Turn<'_> {
 
     /// Holds a reminder for a customer whose earlier one a person has stopped.
     pub(crate) fn hold_again(&self, key: &str) -> rusqlite::Result<()> {
-        let reason =
-            ReasonCode::Hold.with("an earlier reminder to this customer may have been held or cancelled");
+        let reason = ReasonCode::Hold
+            .with("an earlier reminder to this customer may have been held or cancelled");
         known_key(self, OWN, key)?.map_or(Ok(()), |known| self.hold(&[known.id], &reason))
     }
 
-    /// A lost history may have reminded of a message's new appointment under another id, which no lookup would ask for.
+    /// A lost history may have reminded of a message's new appointment under another id, which no
+    /// lookup would ask for.
     pub(crate) fn note_new_appointment(&self, key: &str) -> rusqlite::Result<()> {
         for record in event_group::members(self, OWN, key)? {
             if record.status.is_waiting() && record.doubt.is_none() {
@@ -132,7 +172,9 @@ impl Turn<'_> {
     }
 
     pub(crate) fn set_superseded(&self, key: &str, is_superseded: bool) -> rusqlite::Result<()> {
-        let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else { return Ok(()) };
+        let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else {
+            return Ok(());
+        };
         let id = record.message.message_id.as_str();
         if is_superseded {
             self.establish(Fact::Superseded, id, "")
@@ -160,22 +202,35 @@ impl Turn<'_> {
 
     /// Keeps an outdated message from being retried or resent, and cancels its waiting copies.
     pub(crate) fn stop_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
-        let (reason, by) =
-            (ReasonCode::Cancel.with(OUTDATED), By::new(&by.who, Did::Cancel, Some(OUTDATED.to_owned())));
-        for record in event_group::members(self, OWN, key)?.iter().filter(|record| !record.may_return()) {
+        let (reason, by) = (
+            ReasonCode::Cancel.with(OUTDATED),
+            By::new(&by.who, Did::Cancel, Some(OUTDATED.to_owned())),
+        );
+        for record in event_group::members(self, OWN, key)?
+            .iter()
+            .filter(|record| !record.may_return())
+        {
             self.cancel(record, Some(&reason), &by)?;
         }
         Ok(())
     }
 
-    /// Puts the customer of an outdated message on the list of those to call, or takes them off because it is right again.
+    /// Puts the customer of an outdated message on the list of those to call, or takes them off
+    /// because it is right again.
     pub(crate) fn set_to_call(&self, key: &str, is_to_call: bool) -> rusqlite::Result<()> {
-        let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else { return Ok(()) };
+        let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else {
+            return Ok(());
+        };
         let id = record.message.message_id.as_str();
-        if is_to_call { self.establish(Fact::ToCall, id, "") } else { self.withdraw_call(id) }
+        if is_to_call {
+            self.establish(Fact::ToCall, id, "")
+        } else {
+            self.withdraw_call(id)
+        }
     }
 
-    /// Lets a removed row wait again, on hold if it was on hold or is in doubt. Any other message stays as it is.
+    /// Lets a removed row wait again, on hold if it was on hold or is in doubt. Any other message
+    /// stays as it is.
     pub(in crate::store::inbox) fn undo_removal(&self, record: &Record) -> rusqlite::Result<()> {
         if !record.may_return() {
             return Ok(());
@@ -194,14 +249,18 @@ impl Turn<'_> {
         if Fact::RemovedOnHold.is_true_of(self, record.message.message_id.as_str())? {
             self.add_holds(
                 id,
-                &Holds::parse(Some(&ReasonCode::Hold.with("it was on hold when its row was removed"))),
+                &Holds::parse(Some(
+                    &ReasonCode::Hold.with("it was on hold when its row was removed"),
+                )),
             )?;
         }
         Ok(())
     }
 
     pub(crate) fn is_changeable(&self, key: &str) -> rusqlite::Result<bool> {
-        Ok(event_group::members(self, OWN, key)?.first().is_some_and(Record::is_changeable))
+        Ok(event_group::members(self, OWN, key)?
+            .first()
+            .is_some_and(Record::is_changeable))
     }
 
     /// The message, if it could still go and may be changed. Otherwise stops it.
@@ -212,7 +271,8 @@ impl Turn<'_> {
         }
     }
 
-    /// The message is rendered again when it is released or claimed. Its appointment and name are unknown until an update stores them again.
+    /// The message is rendered again when it is released or claimed. Its appointment and name are
+    /// unknown until an update stores them again.
     pub(in crate::store::inbox) fn set_content(
         &self,
         id: i64,

@@ -1,5 +1,6 @@
-//! An alias stands for an erased recipient in `suppress`: `erased:SALT:HASH`. It is stored and replicated like any other recipient, and
-//! includes its salt, so that every agent can match it. It avoids digits, because they could be read as a phone number.
+//! An alias stands for an erased recipient in `suppress`: `erased:SALT:HASH`. It is stored and
+//! replicated like any other recipient, and includes its salt, so that every agent can match it. It
+//! avoids digits, because they could be read as a phone number.
 
 use ring::hmac;
 use rusqlite::{Connection, OptionalExtension};
@@ -11,7 +12,10 @@ const PREFIX: &str = "erased:";
 
 /// The alias for `key`, a normalised recipient. Aliases are stored, so this format must not change.
 pub(super) fn alias(salt: &str, key: &str) -> String {
-    let hash = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, salt.as_bytes()), key.as_bytes());
+    let hash = hmac::sign(
+        &hmac::Key::new(hmac::HMAC_SHA256, salt.as_bytes()),
+        key.as_bytes(),
+    );
     format!("{PREFIX}{salt}:{}", letters(hash))
 }
 
@@ -47,13 +51,21 @@ impl Salts {
         )
     }
 
-    /// Reads the salts with one index seek each. Seeking to `SALT;` skips that salt's aliases, because `;` sorts right after `:`.
+    /// Reads the salts with one index seek each. Seeking to `SALT;` skips that salt's aliases,
+    /// because `;` sorts right after `:`.
     fn read(database: &Connection, sql: &str) -> rusqlite::Result<Self> {
         let mut next = database.prepare_cached(sql)?;
         let (mut salts, mut after) = (Vec::new(), PREFIX.to_owned());
-        while let Some(found) = next.query_row([&after], |row| row.lossy::<String>(0)).optional()? {
+        while let Some(found) = next
+            .query_row([&after], |row| row.lossy::<String>(0))
+            .optional()?
+        {
             let salt = found.split(':').nth(1).unwrap_or_default();
-            let end = if is_alias(&found) { format!("{PREFIX}{salt};") } else { found.clone() };
+            let end = if is_alias(&found) {
+                format!("{PREFIX}{salt};")
+            } else {
+                found.clone()
+            };
             if end <= after {
                 return Err(crate::store::db::other(
                     "an opt-out that begins with `erased:` is not valid UTF-8. Delete it from suppress",
@@ -69,10 +81,15 @@ impl Salts {
         self.0.iter().map(|salt| alias(salt, key)).collect()
     }
 
-    /// Returns `keys` (normalised recipients), followed by the normalised form of each one's alias under every salt.
+    /// Returns `keys` (normalised recipients), followed by the normalised form of each one's alias
+    /// under every salt.
     pub(crate) fn expand(&self, mut keys: Vec<String>) -> Vec<String> {
         let aliases: Vec<String> = keys.iter().flat_map(|key| self.aliases(key)).collect();
-        keys.extend(aliases.iter().flat_map(|alias| recipient::keys(alias, Region::KOREA)));
+        keys.extend(
+            aliases
+                .iter()
+                .flat_map(|alias| recipient::keys(alias, Region::KOREA)),
+        );
         keys
     }
 }

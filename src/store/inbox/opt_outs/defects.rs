@@ -1,4 +1,5 @@
-//! Finds opt-outs that can never match a message. Each distinct [`Shape`] is checked once, so more rows do not make this slower.
+//! Finds opt-outs that can never match a message. Each distinct [`Shape`] is checked once, so more
+//! rows do not make this slower.
 
 use std::collections::BTreeMap;
 
@@ -25,8 +26,10 @@ pub(super) struct Shape {
 impl Shape {
     /// The value for `opt_out.shape`. `None` if the row is valid under any settings.
     pub(super) fn stored(&self) -> Option<String> {
-        let is_general = self.scope.destination.is_empty() && channel::is_built_in(&self.scope.channel);
-        (self.kind != RecipientKind::Phone || !is_general).then(|| serde_json::json!(self).to_string())
+        let is_general =
+            self.scope.destination.is_empty() && channel::is_built_in(&self.scope.channel);
+        (self.kind != RecipientKind::Phone || !is_general)
+            .then(|| serde_json::json!(self).to_string())
     }
 }
 
@@ -37,7 +40,8 @@ pub(crate) struct DefectiveRows {
 }
 
 impl DefectiveRows {
-    /// The alert's headline. It also identifies the alert, so it must stay the same while the defect lasts.
+    /// The alert's headline. It also identifies the alert, so it must stay the same while the
+    /// defect lasts.
     pub(crate) fn headline(&self) -> String {
         let problem = match self.defect {
             Defect::Unreadable => "an unreadable recipient",
@@ -51,13 +55,27 @@ impl DefectiveRows {
 
     pub(crate) fn cause(&self) -> String {
         let ids: Vec<String> = self.ids.iter().take(IDS_MAX).map(i64::to_string).collect();
-        let more = if self.ids.len() > IDS_MAX { " and more" } else { "" };
-        format!("{} {}{more} of table suppress in outbox.db: {}", self.rows(), ids.join(", "), self.defect)
+        let more = if self.ids.len() > IDS_MAX {
+            " and more"
+        } else {
+            ""
+        };
+        format!(
+            "{} {}{more} of table suppress in outbox.db: {}",
+            self.rows(),
+            ids.join(", "),
+            self.defect
+        )
     }
 
     pub(crate) fn remedy(&self) -> String {
-        let shared = " on each server, or insert the same values into onceward.suppress with opt_in = true";
-        format!("Update or delete the {} by id{}", self.rows(), if self.is_shared { shared } else { "" })
+        let shared =
+            " on each server, or insert the same values into onceward.suppress with opt_in = true";
+        format!(
+            "Update or delete the {} by id{}",
+            self.rows(),
+            if self.is_shared { shared } else { "" }
+        )
     }
 
     fn rows(&self) -> &'static str {
@@ -70,21 +88,26 @@ pub(crate) fn defective_rows(
     settings: &Settings,
 ) -> rusqlite::Result<Vec<DefectiveRows>> {
     let names = Names::under(inbox, settings)?;
-    let mut next_shape =
-        inbox.prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
+    let mut next_shape = inbox
+        .prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
     let mut ids = inbox.prepare_cached("SELECT id FROM opt_out WHERE shape = ?1 LIMIT ?2")?;
     let (mut found, mut stored) = (BTreeMap::<Defect, Vec<i64>>::new(), String::new());
     for _ in 0..SHAPES_MAX {
-        let Some(next) = next_shape.query_row([&stored], |row| row.get(0)).optional()? else { break };
+        let Some(next) = next_shape
+            .query_row([&stored], |row| row.get(0))
+            .optional()?
+        else {
+            break;
+        };
         stored = next;
         let shape = serde_json::from_str::<Shape>(&stored).map(|mut shape| {
             let written = shape.scope.destination.trim().to_ascii_lowercase();
             shape.scope.destination = names.current(&written).to_owned();
             shape
         });
-        if let Some(defect) =
-            shape.map_or(Some(Defect::Unreadable), |shape| defect(shape.kind, &shape.scope, settings))
-        {
+        if let Some(defect) = shape.map_or(Some(Defect::Unreadable), |shape| {
+            defect(shape.kind, &shape.scope, settings)
+        }) {
             for id in ids.query_map(params![stored, IDS_MAX as i64 + 1], |row| row.get(0))? {
                 found.entry(defect).or_default().push(id?);
             }
@@ -92,5 +115,12 @@ pub(crate) fn defective_rows(
     }
     found.values_mut().for_each(|ids| ids.sort_unstable());
     let is_shared = !settings.sources.is_empty();
-    Ok(found.into_iter().map(|(defect, ids)| DefectiveRows { defect, ids, is_shared }).collect())
+    Ok(found
+        .into_iter()
+        .map(|(defect, ids)| DefectiveRows {
+            defect,
+            ids,
+            is_shared,
+        })
+        .collect())
 }

@@ -21,7 +21,8 @@ use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::{Did, Meta};
 
-/// Key in `meta`: the highest `opt_out.entry` ever deleted. If that number were reused, `published.rs` would miss the new row.
+/// Key in `meta`: the highest `opt_out.entry` ever deleted. If that number were reused,
+/// `published.rs` would miss the new row.
 const LAST_DELETED_ENTRY: Meta = Meta::LastDeletedOptOut;
 
 pub(crate) enum Change {
@@ -46,13 +47,17 @@ impl Turn<'_> {
     pub(crate) fn update_opt_outs(&self, update: &Update) -> rusqlite::Result<()> {
         match update {
             Update::Apply { changes, cursor } => self.apply_opt_outs(changes, *cursor),
-            Update::RememberRegions(regions) => regions
-                .iter()
-                .try_for_each(|region| super::set_meta(self, Meta::Region.of(region), region.as_str())),
+            Update::RememberRegions(regions) => regions.iter().try_for_each(|region| {
+                super::set_meta(self, Meta::Region.of(region), region.as_str())
+            }),
         }
     }
 
-    fn apply_opt_outs(&self, changes: &[Change], cursor: Option<LogPosition>) -> rusqlite::Result<()> {
+    fn apply_opt_outs(
+        &self,
+        changes: &[Change],
+        cursor: Option<LogPosition>,
+    ) -> rusqlite::Result<()> {
         let mut unaudited = Vec::new();
         for change in changes {
             match change {
@@ -64,17 +69,24 @@ impl Turn<'_> {
             }
         }
         if !unaudited.is_empty() {
-            let by = By::new("SQL", Did::OptIn, Some(format!("row ids: {}", unaudited.join(", "))));
+            let by = By::new(
+                "SQL",
+                Did::OptIn,
+                Some(format!("row ids: {}", unaudited.join(", "))),
+            );
             self.audit(&by, "suppress", None, None)?;
         }
-        self.prepare_cached("DELETE FROM opt_out_cursor")?.execute([])?;
+        self.prepare_cached("DELETE FROM opt_out_cursor")?
+            .execute([])?;
         if let Some(LogPosition { seq, token }) = cursor {
-            self.prepare_cached("INSERT INTO opt_out_cursor VALUES (?1, ?2)")?.execute([seq, token])?;
+            self.prepare_cached("INSERT INTO opt_out_cursor VALUES (?1, ?2)")?
+                .execute([seq, token])?;
         }
         Ok(())
     }
 
-    /// Adds an opt-out to the index. One that is already there keeps its `keys`, so it still blocks the same recipients.
+    /// Adds an opt-out to the index. One that is already there keeps its `keys`, so it still blocks
+    /// the same recipients.
     fn add_opt_out(&self, Entry { row, keys, shape }: &Entry) -> rusqlite::Result<()> {
         let inserted = self
             .prepare_cached(
@@ -96,11 +108,15 @@ impl Turn<'_> {
             let mut update = self.prepare_cached(
                 "UPDATE opt_out SET id = ?5, note = ?6, at_ms = ?7 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)",
             )?;
-            return update.execute(row.identity.params(params![row.id, row.note, row.at_ms])).map(drop);
+            return update
+                .execute(row.identity.params(params![row.id, row.note, row.at_ms]))
+                .map(drop);
         }
         let entry = self.last_insert_rowid();
-        let mut insert = self.prepare_cached("INSERT OR IGNORE INTO opt_out_key VALUES (?1, ?2)")?;
-        keys.iter().try_for_each(|key| insert.execute(params![key, entry]).map(drop))
+        let mut insert =
+            self.prepare_cached("INSERT OR IGNORE INTO opt_out_key VALUES (?1, ?2)")?;
+        keys.iter()
+            .try_for_each(|key| insert.execute(params![key, entry]).map(drop))
     }
 
     fn remove_opt_out(&self, identity: &Identity) -> rusqlite::Result<()> {
@@ -110,13 +126,17 @@ impl Turn<'_> {
             )?
             .query_row(identity.params(&[]), |row| Ok((row.get::<_, i64>("entry")?, keys(row)?)))
             .optional()?;
-        let Some((entry, keys)) = deleted else { return Ok(()) };
+        let Some((entry, keys)) = deleted else {
+            return Ok(());
+        };
         self.prepare_cached(
             "INSERT INTO meta (key, value) VALUES (?1, ?2) ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), ?2)",
         )?
         .execute(params![LAST_DELETED_ENTRY, entry])?;
-        let mut delete = self.prepare_cached("DELETE FROM opt_out_key WHERE key = ?1 AND entry = ?2")?;
-        keys.iter().try_for_each(|key| delete.execute(params![key, entry]).map(drop))
+        let mut delete =
+            self.prepare_cached("DELETE FROM opt_out_key WHERE key = ?1 AND entry = ?2")?;
+        keys.iter()
+            .try_for_each(|key| delete.execute(params![key, entry]).map(drop))
     }
 }
 
@@ -128,20 +148,35 @@ pub(crate) fn has_index(inbox: &Connection) -> rusqlite::Result<bool> {
 pub(crate) fn cursor(inbox: &Connection) -> rusqlite::Result<Option<LogPosition>> {
     inbox
         .prepare_cached("SELECT seq, token FROM opt_out_cursor")?
-        .query_row([], |row| Ok(LogPosition { seq: row.lossy("seq")?, token: row.lossy("token")? }))
+        .query_row([], |row| {
+            Ok(LogPosition {
+                seq: row.lossy("seq")?,
+                token: row.lossy("token")?,
+            })
+        })
         .optional()
 }
 
 /// The values that the `region` setting has had, apart from the default.
 pub(crate) fn regions(inbox: &Connection) -> rusqlite::Result<Vec<Region>> {
-    Ok(Meta::Region.all(inbox)?.into_iter().map(|(_, region)| region.parse().unwrap_or_default()).collect())
+    Ok(Meta::Region
+        .all(inbox)?
+        .into_iter()
+        .map(|(_, region)| region.parse().unwrap_or_default())
+        .collect())
 }
 
 pub(crate) fn with_key(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<Entry>> {
     inbox
-        .prepare_cached("SELECT opt_out.* FROM opt_out_key CROSS JOIN opt_out USING (entry) WHERE key = ?1")?
+        .prepare_cached(
+            "SELECT opt_out.* FROM opt_out_key CROSS JOIN opt_out USING (entry) WHERE key = ?1",
+        )?
         .query_map([key], |row| {
-            Ok(Entry { row: OptOutRow::read(row)?, keys: keys(row)?, shape: row.lossy("shape")? })
+            Ok(Entry {
+                row: OptOutRow::read(row)?,
+                keys: keys(row)?,
+                shape: row.lossy("shape")?,
+            })
         })?
         .collect()
 }
@@ -154,7 +189,11 @@ pub(crate) fn of_recipient(
 ) -> rusqlite::Result<Vec<OptOut>> {
     let mut scopes = Vec::new();
     for key in alias::Salts::in_index(inbox)?.expand(consent::keys(message, region)) {
-        scopes.extend(with_key(inbox, &key)?.iter().map(|entry| entry.row.identity.scope()));
+        scopes.extend(
+            with_key(inbox, &key)?
+                .iter()
+                .map(|entry| entry.row.identity.scope()),
+        );
     }
     if scopes.iter().all(|scope| scope.destination.is_empty()) {
         return Ok(scopes);
@@ -162,7 +201,10 @@ pub(crate) fn of_recipient(
     Names::read(inbox)?.extend_opt_outs(&mut scopes);
     // A message that has failed over is still covered by the opt-outs of its original destination.
     if let Some(origin) = super::destinations::failover::origin(inbox, &message.message_id)? {
-        for scope in scopes.iter_mut().filter(|scope| scope.covers_destination(origin.as_str())) {
+        for scope in scopes
+            .iter_mut()
+            .filter(|scope| scope.covers_destination(origin.as_str()))
+        {
             scope.destination.clear();
         }
     }
@@ -170,7 +212,11 @@ pub(crate) fn of_recipient(
 }
 
 /// The next page of all opt-outs. Advances `after`, which starts at 0.
-pub(crate) fn page(inbox: &Connection, after: &mut i64, limit: u32) -> rusqlite::Result<Vec<OptOutRow>> {
+pub(crate) fn page(
+    inbox: &Connection,
+    after: &mut i64,
+    limit: u32,
+) -> rusqlite::Result<Vec<OptOutRow>> {
     let first = [*after, limit.into()];
     inbox
         .prepare_cached("SELECT * FROM opt_out WHERE entry > ?1 ORDER BY entry LIMIT ?2")?

@@ -1,5 +1,6 @@
-//! Opt-outs that a vendor reports. They enter the index in the commit that stores the report or refusal, so they apply at once and
-//! survive a crash. `src/service/maintenance/opt_outs.rs` then copies them to `suppress`.
+//! Opt-outs that a vendor reports. They enter the index in the commit that stores the report or
+//! refusal, so they apply at once and survive a crash. `src/service/maintenance/opt_outs.rs` then
+//! copies them to `suppress`.
 
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
@@ -13,7 +14,8 @@ use crate::policy::consent::OptOut;
 use crate::store::db;
 use crate::store::inbox::Turn;
 
-/// Minimum interval between updates of `seen_at_ms`, so that polling a vendor's unchanged opt-out list rarely causes a write.
+/// Minimum interval between updates of `seen_at_ms`, so that polling a vendor's unchanged opt-out
+/// list rarely causes a write.
 const SEEN_EVERY_MS: i64 = 86_400_000;
 
 /// An opt-out that is not yet copied to `suppress`.
@@ -29,7 +31,9 @@ pub(crate) struct ReportedOptOut {
 impl ReportedOptOut {
     pub(crate) fn pending(inbox: &Connection, limit: u32) -> rusqlite::Result<Vec<Self>> {
         inbox
-            .prepare_cached("SELECT pending FROM vendor_opt_out WHERE pending IS NOT NULL LIMIT ?1")?
+            .prepare_cached(
+                "SELECT pending FROM vendor_opt_out WHERE pending IS NOT NULL LIMIT ?1",
+            )?
             .query_map([limit], |row| {
                 serde_json::from_str(&row.get::<_, String>(0)?)
                     .map_err(|_| db::other("a row of vendor_opt_out is damaged"))
@@ -45,7 +49,11 @@ impl ReportedOptOut {
 impl From<OptOutScope> for OptOut {
     fn from(scope: OptOutScope) -> Self {
         let class = scope.class.map_or("", Class::as_str).to_owned();
-        Self { destination: String::new(), channel: scope.channel.to_owned(), class }
+        Self {
+            destination: String::new(),
+            channel: scope.channel.to_owned(),
+            class,
+        }
     }
 }
 
@@ -56,19 +64,30 @@ impl Turn<'_> {
         entries: &[VendorOptOut],
         region: Region,
     ) -> rusqlite::Result<()> {
-        entries
-            .iter()
-            .try_for_each(|one| self.add_reported(from, &one.recipient, one.scope.into(), &one.entry, region))
+        entries.iter().try_for_each(|one| {
+            self.add_reported(from, &one.recipient, one.scope.into(), &one.entry, region)
+        })
     }
 
     /// Adds an opt-out for the recipient of a message that the vendor has blocked.
-    pub(crate) fn opt_out_recipient(&self, id: i64, scope: OptOut, region: Region) -> rusqlite::Result<()> {
+    pub(crate) fn opt_out_recipient(
+        &self,
+        id: i64,
+        scope: OptOut,
+        region: Region,
+    ) -> rusqlite::Result<()> {
         let message = self.outgoing(id)?;
         if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope, region)? {
             return Ok(());
         }
         let recipient = recipient::with_origin(&message.recipient, &message.payload, region);
-        self.add_reported(&message.destination, &recipient, scope, message.message_id.as_str(), region)
+        self.add_reported(
+            &message.destination,
+            &recipient,
+            scope,
+            message.message_id.as_str(),
+            region,
+        )
     }
 
     pub(super) fn add_reported(
@@ -79,7 +98,11 @@ impl Turn<'_> {
         entry: &str,
         region: Region,
     ) -> rusqlite::Result<()> {
-        let digest = fingerprint::of_parts(entry, recipient, &format!("{}/{}", scope.channel, scope.class));
+        let digest = fingerprint::of_parts(
+            entry,
+            recipient,
+            &format!("{}/{}", scope.channel, scope.class),
+        );
         let recipient = recipient::stored_form(recipient, region);
         if !(1..=200).contains(&recipient.chars().count()) {
             log::warn!(
@@ -112,18 +135,28 @@ impl Turn<'_> {
                 "SELECT 1 FROM opt_out WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)",
             )?
             .exists(row.identity.params(&[]))?;
-        if is_indexed { Ok(()) } else { self.add_opt_out(&Entry::new(row, &[region])) }
+        if is_indexed {
+            Ok(())
+        } else {
+            self.add_opt_out(&Entry::new(row, &[region]))
+        }
     }
 
-    /// Records that these opt-outs are now in `suppress`. Only their hashes stay in `vendor_opt_out`.
+    /// Records that these opt-outs are now in `suppress`. Only their hashes stay in
+    /// `vendor_opt_out`.
     pub(crate) fn mark_opt_outs_copied(&self, done: &[ReportedOptOut]) -> rusqlite::Result<()> {
-        let mut update =
-            self.prepare("UPDATE vendor_opt_out SET is_copied = 1, pending = NULL WHERE digest = ?1")?;
-        done.iter().try_for_each(|one| update.execute([&one.digest]).map(drop))
+        let mut update = self
+            .prepare("UPDATE vendor_opt_out SET is_copied = 1, pending = NULL WHERE digest = ?1")?;
+        done.iter()
+            .try_for_each(|one| update.execute([&one.digest]).map(drop))
     }
 
-    /// Deletes the hashes of opt-outs that no vendor has reported again for as long as deduplication keys are retained.
-    pub(in crate::store::inbox) fn forget_reported_opt_outs(&self, limit: u32) -> rusqlite::Result<()> {
+    /// Deletes the hashes of opt-outs that no vendor has reported again for as long as
+    /// deduplication keys are retained.
+    pub(in crate::store::inbox) fn forget_reported_opt_outs(
+        &self,
+        limit: u32,
+    ) -> rusqlite::Result<()> {
         self.prepare_cached(
             "DELETE FROM vendor_opt_out WHERE digest IN (
                SELECT digest FROM vendor_opt_out WHERE seen_at_ms < (SELECT min(began_ms) - 2 * ?1 FROM day) AND pending IS NULL LIMIT ?2)",

@@ -9,7 +9,8 @@ use crate::policy::consent::OptOut;
 use crate::policy::opt_out_validity::RecipientKind;
 use crate::store::db::{Lossy, RawText};
 
-/// The columns that identify an opt-out in both `suppress` and the index. A row id cannot, because a restored file reuses ids.
+/// The columns that identify an opt-out in both `suppress` and the index. A row id cannot, because
+/// a restored file reuses ids.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Identity {
     pub recipient: RawText,
@@ -38,7 +39,12 @@ impl Identity {
 
     /// The four columns as parameters ?1 to ?4, followed by `more`.
     pub(crate) fn params<'a>(&'a self, more: &'a [&'a dyn ToSql]) -> impl rusqlite::Params + 'a {
-        let own: [&dyn ToSql; 4] = [&self.recipient, &self.destination, &self.channel, &self.class];
+        let own: [&dyn ToSql; 4] = [
+            &self.recipient,
+            &self.destination,
+            &self.channel,
+            &self.class,
+        ];
         rusqlite::params_from_iter(own.into_iter().chain(more.iter().copied()))
     }
 }
@@ -55,7 +61,12 @@ pub(crate) struct OptOutRow {
 
 impl OptOutRow {
     pub(crate) fn new(recipient: &str, scope: &OptOut, note: Option<&str>, at_ms: i64) -> Self {
-        Self { id: 0, identity: Identity::new(recipient, scope), note: note.map(str::to_owned), at_ms }
+        Self {
+            id: 0,
+            identity: Identity::new(recipient, scope),
+            note: note.map(str::to_owned),
+            at_ms,
+        }
     }
 
     pub(crate) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
@@ -65,7 +76,12 @@ impl OptOutRow {
             channel: row.get("channel")?,
             class: row.get("class")?,
         };
-        Ok(Self { id: row.lossy("id")?, identity, note: row.lossy("note")?, at_ms: row.lossy("at_ms")? })
+        Ok(Self {
+            id: row.lossy("id")?,
+            identity,
+            note: row.lossy("note")?,
+            at_ms: row.lossy("at_ms")?,
+        })
     }
 }
 
@@ -79,12 +95,16 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    /// Normalises the recipient for each of `regions`, the current one first. All are needed, because a row does not record which `region`
-    /// setting applied when it was written.
+    /// Normalises the recipient for each of `regions`, the current one first. All are needed,
+    /// because a row does not record which `region` setting applied when it was written.
     pub(crate) fn new(row: OptOutRow, regions: &[Region]) -> Self {
         let text = row.identity.recipient.lossy();
         let mut keys = Vec::new();
-        let mut kind = if is_alias(&text) { RecipientKind::Phone } else { RecipientKind::Unreadable };
+        let mut kind = if is_alias(&text) {
+            RecipientKind::Phone
+        } else {
+            RecipientKind::Unreadable
+        };
         for &region in regions {
             kind = kind.min(RecipientKind::of(&text, region));
             for key in recipient::keys(&text, region) {
@@ -93,6 +113,14 @@ impl Entry {
                 }
             }
         }
-        Self { shape: Shape { kind, scope: row.identity.scope() }.stored(), keys, row }
+        Self {
+            shape: Shape {
+                kind,
+                scope: row.identity.scope(),
+            }
+            .stored(),
+            keys,
+            row,
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! Opt-outs that a vendor reports after the message was wiped. They are stored under the recipient's alias.
+//! Opt-outs that a vendor reports after the message was wiped. They are stored under the
+//! recipient's alias.
 
 use ring::hmac;
 use rusqlite::{OptionalExtension, params};
@@ -10,8 +11,8 @@ use crate::policy::consent::OptOut;
 use crate::store::db::Lossy;
 use crate::store::inbox::{Meta, Turn};
 
-/// How long after a message's last change a report may still come. Recipient hashes are kept only this long, because a phone number can be
-/// guessed from its hash.
+/// How long after a message's last change a report may still come. Recipient hashes are kept only
+/// this long, because a phone number can be guessed from its hash.
 const REPORT_PERIOD_MS: i64 = 30 * 86_400_000;
 
 impl Turn<'_> {
@@ -21,23 +22,32 @@ impl Turn<'_> {
             .prepare_cached("SELECT recipient, coalesce(rendered_payload, payload) AS sent FROM inbox WHERE id = ?1 AND updated_at_ms > ?2")?
             .query_row([id, self.now_ms - REPORT_PERIOD_MS], |row| Ok((row.lossy("recipient")?, row.lossy("sent")?)))
             .optional()?;
-        let Some((text, payload)) = recent else { return Ok(()) };
+        let Some((text, payload)) = recent else {
+            return Ok(());
+        };
         let mut insert = self.prepare_cached("INSERT OR IGNORE INTO wiped_recipient SELECT message_id, ?2, updated_at_ms FROM inbox WHERE id = ?1")?;
         for region in super::regions(self)?.into_iter().chain([Region::KOREA]) {
             let keys = recipient::keys_with_payload(&text, &payload, region);
-            insert.execute(params![id, self.recipient_hash(keys.first().unwrap_or(&text))?])?;
+            insert.execute(params![
+                id,
+                self.recipient_hash(keys.first().unwrap_or(&text))?
+            ])?;
         }
         Ok(())
     }
 
     /// Deletes up to `limit` expired hashes. Returns whether more may remain.
-    pub(in crate::store::inbox) fn forget_recipient_hashes(&self, limit: u32) -> rusqlite::Result<bool> {
+    pub(in crate::store::inbox) fn forget_recipient_hashes(
+        &self,
+        limit: u32,
+    ) -> rusqlite::Result<bool> {
         self.prepare_cached("DELETE FROM wiped_recipient WHERE message_id IN (SELECT message_id FROM wiped_recipient WHERE at_ms < ?1 LIMIT ?2)")?
             .execute(params![self.now_ms - REPORT_PERIOD_MS, limit])
             .map(|deleted| deleted > 0)
     }
 
-    /// Adds an opt-out for a wiped message's recipient. Returns false if no hash of the recipient is left.
+    /// Adds an opt-out for a wiped message's recipient. Returns false if no hash of the recipient
+    /// is left.
     pub(super) fn add_wiped_opt_out(
         &self,
         message: &Message,
@@ -61,6 +71,12 @@ impl Turn<'_> {
     }
 
     fn recipient_hash(&self, key: &str) -> rusqlite::Result<String> {
-        Ok(alias(&letters(hmac::sign(&self.hash_key(Meta::WipedRecipientsKey)?, b"salt")), key))
+        Ok(alias(
+            &letters(hmac::sign(
+                &self.hash_key(Meta::WipedRecipientsKey)?,
+                b"salt",
+            )),
+            key,
+        ))
     }
 }

@@ -11,42 +11,59 @@ use crate::model::recipient::RecipientSearch;
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::{Relation, Role, conflict_key};
 use crate::store::inbox::{
-    Arrival, By, InitialStatus, Meta, Record, Turn, has_key, meta, named, records, remove_meta, set_meta,
+    Arrival, By, InitialStatus, Meta, Record, Turn, has_key, meta, named, records, remove_meta,
+    set_meta,
 };
 
 pub(crate) fn cancel_reason() -> String {
     ReasonCode::Cancel.with("the customer's data was erased")
 }
 
-/// Whether an inbox or outbox row has this customer's data. A row that a release before 0.5.0 has wiped still has its `ordering_key`, often the phone number.
-pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) -> rusqlite::Result<bool> {
-    let text = |column: &str| row.lossy::<Option<String>>(column).map(Option::unwrap_or_default);
+/// Whether an inbox or outbox row has this customer's data. A row that a release before 0.5.0 has
+/// wiped still has its `ordering_key`, often the phone number.
+pub(crate) fn is_customers(
+    row: &rusqlite::Row<'_>,
+    customer: &RecipientSearch,
+) -> rusqlite::Result<bool> {
+    let text = |column: &str| {
+        row.lossy::<Option<String>>(column)
+            .map(Option::unwrap_or_default)
+    };
     Ok(match text("recipient")?.as_str() {
         "" => customer.occurs_in(&text("ordering_key")?),
         recipient => customer.matches(recipient, &text("payload")?),
     })
 }
 
-/// SQL condition for the rows that may still have customer data, and that [`is_customers`] must therefore examine.
-pub(crate) const NOT_ERASED: &str =
-    "(recipient <> '' OR ordering_key IS NOT NULL AND length(payload) IN (0, 34) AND payload NOT GLOB '{*')";
+/// SQL condition for the rows that may still have customer data, and that [`is_customers`] must
+/// therefore examine.
+pub(crate) const NOT_ERASED: &str = "(recipient <> '' OR ordering_key IS NOT NULL AND length(payload) IN (0, 34) AND payload NOT GLOB '{*')";
 
-/// The ids of the customer's messages. This reads every row, because no index covers every phone number format.
+/// The ids of the customer's messages. This reads every row, because no index covers every phone
+/// number format.
 pub(crate) fn find(inbox: &Connection, customer: &RecipientSearch) -> rusqlite::Result<Vec<i64>> {
-    let mut statement = inbox
-        .prepare(&format!("SELECT id, recipient, payload, ordering_key FROM inbox WHERE {NOT_ERASED}"))?;
-    let ids =
-        statement.query_map([], |row| is_customers(row, customer)?.then(|| row.get("id")).transpose())?;
+    let mut statement = inbox.prepare(&format!(
+        "SELECT id, recipient, payload, ordering_key FROM inbox WHERE {NOT_ERASED}"
+    ))?;
+    let ids = statement.query_map([], |row| {
+        is_customers(row, customer)?
+            .then(|| row.get("id"))
+            .transpose()
+    })?;
     ids.filter_map(Result::transpose).collect()
 }
 
 impl Turn<'_> {
-    /// Wipes a message, cancelling it first if it is waiting. A message in flight is left until its outcome is recorded.
+    /// Wipes a message, cancelling it first if it is waiting. A message in flight is left until its
+    /// outcome is recorded.
     pub(crate) fn erase(&self, id: i64, by: &By) -> rusqlite::Result<Option<Record>> {
         let status = self
             .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
             .query_row([id], |row| row.lossy::<Status>(0));
-        let Some(before) = status.optional()?.filter(|status| *status != Status::Sending) else {
+        let Some(before) = status
+            .optional()?
+            .filter(|status| *status != Status::Sending)
+        else {
             return Ok(None);
         };
         self.keep_last_marks(id, MarkKind::Erased)?;
@@ -71,7 +88,8 @@ impl Turn<'_> {
         Ok(record)
     }
 
-    /// Ingests an outbox row, unless it is known, and erases it. The inbox then has its key even if the application deletes the row.
+    /// Ingests an outbox row, unless it is known, and erases it. The inbox then has its key even if
+    /// the application deletes the row.
     pub(crate) fn erase_arrival(
         &self,
         source: &str,
@@ -80,21 +98,31 @@ impl Turn<'_> {
         by: &By,
     ) -> rusqlite::Result<Option<Record>> {
         let (mut message, mut relation) = (message.clone(), Relation::of_arrival(message));
-        // A key conflict must not take the plain key. That belongs to the original row, which may be another customer's.
+        // A key conflict must not take the plain key. That belongs to the original row, which may
+        // be another customer's.
         if is_conflict && !has_key(self, source, &message.dedup_key)? {
-            relation = Some(Relation { role: Role::Conflict, parent: message.dedup_key.clone() });
+            relation = Some(Relation {
+                role: Role::Conflict,
+                parent: message.dedup_key.clone(),
+            });
             message.dedup_key = conflict_key(&message.dedup_key, &fingerprint::of(&message));
         }
         let message_id = self.take_over_as(
             source,
-            &Arrival { message, initial: InitialStatus::Wait },
+            &Arrival {
+                message,
+                initial: InitialStatus::Wait,
+            },
             None,
             relation.as_ref(),
         )?;
-        named(self, message_id.as_str(), None)?.first().map_or(Ok(None), |id| self.erase(*id, by))
+        named(self, message_id.as_str(), None)?
+            .first()
+            .map_or(Ok(None), |id| self.erase(*id, by))
     }
 
-    /// Makes the next `purge` or round of maintenance rebuild the database files, which removes the remains of deleted text.
+    /// Makes the next `purge` or round of maintenance rebuild the database files, which removes the
+    /// remains of deleted text.
     pub(crate) fn request_rebuild(&self) -> rusqlite::Result<()> {
         self.next_change();
         self.track_wipes(1, false)
@@ -104,8 +132,8 @@ impl Turn<'_> {
         Ok(meta(self, Meta::ErasedEarly.of(id))?.is_some())
     }
 
-    /// Wipes a message for retention. If `erase` wiped it earlier, it still gets a new change number, so that its
-    /// deduplication key is kept for the usual period.
+    /// Wipes a message for retention. If `erase` wiped it earlier, it still gets a new change
+    /// number, so that its deduplication key is kept for the usual period.
     pub(super) fn wipe_on_schedule(&self, id: i64) -> rusqlite::Result<bool> {
         let is_new = self.wipe(id)?;
         if !is_new && remove_meta(self, Meta::ErasedEarly.of(id))? {

@@ -1,5 +1,6 @@
-//! Tracks across restarts whether the database files may still contain deleted text. [`crate::service::maintenance`] scrubs or
-//! rebuilds such files, and "rebuilt" stands for both here.
+//! Tracks across restarts whether the database files may still contain deleted text.
+//! [`crate::service::maintenance`] scrubs or rebuilds such files, and "rebuilt" stands for both
+//! here.
 
 use rusqlite::Connection;
 
@@ -18,7 +19,8 @@ pub(crate) struct Erasure {
 
 impl Erasure {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
-        let number = |key| meta(inbox, key).map(|text| text.and_then(|text| text.parse().ok()).unwrap_or(0));
+        let number =
+            |key| meta(inbox, key).map(|text| text.and_then(|text| text.parse().ok()).unwrap_or(0));
         Ok(Self {
             is_inherited: meta(inbox, Meta::EraseAtStart)?.is_some(),
             wiped: number(Meta::EraseWiped)?,
@@ -32,7 +34,8 @@ impl Erasure {
 }
 
 impl Turn<'_> {
-    /// Records a step of retention. A rebuild becomes due only after the last step, so that it happens once a day.
+    /// Records a step of retention. A rebuild becomes due only after the last step, so that it
+    /// happens once a day.
     pub(super) fn track_wipes(&self, wiped: usize, has_more: bool) -> rusqlite::Result<()> {
         if wiped > 0 {
             set_meta(self, Meta::EraseAfterWiping, "1")?;

@@ -1,8 +1,9 @@
-//! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and later *forgotten* (deleted with its
-//! key). `undecided.rs` ends those that wait for a person.
+//! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and
+//! later *forgotten* (deleted with its key). `undecided.rs` ends those that wait for a person.
 //!
-//! The table `day` has the change number at the start of each day. Deletion counts these rows instead of reading the clock, so a wrong
-//! clock deletes at most one day of keys per day. Only an operator can make deletion follow the clock.
+//! The table `day` has the change number at the start of each day. Deletion counts these rows
+//! instead of reading the clock, so a wrong clock deletes at most one day of keys per day. Only an
+//! operator can make deletion follow the clock.
 
 use std::time::Duration;
 
@@ -34,26 +35,34 @@ pub struct Aged {
     pub more: bool,
 }
 
-/// The time before which retention has deleted finished messages. It is derived from the table `day`, not from the clock.
+/// The time before which retention has deleted finished messages. It is derived from the table
+/// `day`, not from the clock.
 pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<i64> {
-    let first_day_ms: Option<i64> =
-        inbox.prepare_cached("SELECT min(began_ms) FROM day")?.query_row([], |row| row.lossy(0))?;
+    let first_day_ms: Option<i64> = inbox
+        .prepare_cached("SELECT min(began_ms) FROM day")?
+        .query_row([], |row| row.lossy(0))?;
     Ok(first_day_ms.map_or(0, |began_ms| began_ms - ms(wiped_after)))
 }
 
 pub(crate) fn is_retained(inbox: &Connection, message_id: &str) -> rusqlite::Result<bool> {
-    inbox.prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?1")?.exists([message_id])
+    inbox
+        .prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?1")?
+        .exists([message_id])
 }
 
 impl Turn<'_> {
-    /// Runs one short retention step. With `at_once`, deletes by the clock instead of by counted days.
+    /// Runs one short retention step. With `at_once`, deletes by the clock instead of by counted
+    /// days.
     pub fn age(&self, settings: &RetentionSettings, at_once: bool) -> rusqlite::Result<Aged> {
-        self.prepare_cached("INSERT OR IGNORE INTO day (day, began_ms, change) VALUES (?1, ?2, ?3)")?
-            .execute(params![self.day, self.now_ms, self.next.get().change])?;
+        self.prepare_cached(
+            "INSERT OR IGNORE INTO day (day, began_ms, change) VALUES (?1, ?2, ?3)",
+        )?
+        .execute(params![self.day, self.now_ms, self.next.get().change])?;
         let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
         let (wiped, more_to_wipe) = self.walk(Meta::WipedUpTo, bodies, Self::wipe_on_schedule)?;
         self.track_wipes(wiped, more_to_wipe)?;
-        // Wiping is a message's last change, so the rest of its key's retention is counted from there.
+        // Wiping is a message's last change, so the rest of its key's retention is counted from
+        // there.
         let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
         let keys = if at_once {
             self.change_before(self.now_ms - rest_ms)?
@@ -84,8 +93,9 @@ impl Turn<'_> {
             .query_row([ms], |row| row.lossy(0))
     }
 
-    /// Applies `work` to the next finished messages, in order of change number, and keeps a cursor per source in `meta`. Returns how many
-    /// messages `work` changed, and whether a cursor advanced.
+    /// Applies `work` to the next finished messages, in order of change number, and keeps a cursor
+    /// per source in `meta`. Returns how many messages `work` changed, and whether a cursor
+    /// advanced.
     fn walk(
         &self,
         cursor: Meta,
@@ -100,14 +110,18 @@ impl Turn<'_> {
             .query_map([], |row| row.lossy(0))?
             .collect::<rusqlite::Result<_>>()?;
         for source in sources {
-            let from = meta(self, cursor.of(&source))?.and_then(|change| change.parse().ok()).unwrap_or(0);
+            let from = meta(self, cursor.of(&source))?
+                .and_then(|change| change.parse().ok())
+                .unwrap_or(0);
             let mut reached = from;
             for (id, change, status) in self.next_changed(&source, from, up_to)? {
-                // Process at least one row, even on a slow machine, because callers stop when no cursor advances.
+                // Process at least one row, even on a slow machine, because callers stop when no
+                // cursor advances.
                 if reached > from && clock::mono().saturating_duration_since(began) > STEP {
                     break;
                 }
-                // The cursor can pass the other messages, because each gets a new change number when it finishes or is settled.
+                // The cursor can pass the other messages, because each gets a new change number
+                // when it finishes or is settled.
                 if status.is_finished() && !status.needs_a_person() {
                     done += usize::from(work(self, id)?);
                 }
@@ -121,7 +135,12 @@ impl Turn<'_> {
         Ok((done, has_advanced))
     }
 
-    fn next_changed(&self, source: &str, from: i64, up_to: i64) -> rusqlite::Result<Vec<(i64, i64, Status)>> {
+    fn next_changed(
+        &self,
+        source: &str,
+        from: i64,
+        up_to: i64,
+    ) -> rusqlite::Result<Vec<(i64, i64, Status)>> {
         self.prepare_cached(
             "SELECT id, change, status FROM inbox WHERE source = ?1 AND change > ?2 AND change <= ?3 ORDER BY change LIMIT ?4",
         )?
@@ -144,12 +163,18 @@ impl Turn<'_> {
             .query_row([id], |row| {
                 let text = |column: &str| row.lossy::<String>(column);
                 let payload = text("payload")?;
-                // Rows from earlier releases have no `message_type`. Derive it now, because that is impossible without the payload.
+                // Rows from earlier releases have no `message_type`. Derive it now, because that is
+                // impossible without the payload.
                 let message_type = Native::parse(&payload).message_type();
-                Ok((fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload), message_type))
+                Ok((
+                    fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload),
+                    message_type,
+                ))
             })
             .optional()?;
-        let Some((fingerprint, message_type)) = kept else { return Ok(false) };
+        let Some((fingerprint, message_type)) = kept else {
+            return Ok(false);
+        };
         self.keep_recipient_hash(id)?;
         self.keep_last_marks(id, MarkKind::Wiped)?;
         self.prepare_cached(
@@ -181,27 +206,39 @@ impl Turn<'_> {
             )?
             .query_row([id], |row| row.lossy(0))
             .optional()?;
-        let Some(message_id) = message_id else { return Ok(false) };
+        let Some(message_id) = message_id else {
+            return Ok(false);
+        };
         self.remove_doubt(id)?;
         self.stop_awaiting_report(id)?;
-        self.prepare_cached("DELETE FROM lookup WHERE message = ?1")?.execute([id])?;
-        self.prepare_cached("DELETE FROM attempt WHERE message = ?1")?.execute([id])?;
-        self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?.execute([&message_id])?;
+        self.prepare_cached("DELETE FROM lookup WHERE message = ?1")?
+            .execute([id])?;
+        self.prepare_cached("DELETE FROM attempt WHERE message = ?1")?
+            .execute([id])?;
+        self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?
+            .execute([&message_id])?;
         self.unlink_ids(&MessageId::new(&message_id))?;
-        self.prepare_cached("DELETE FROM audit WHERE target = ?1")?.execute([&message_id])?;
-        self.prepare_cached("DELETE FROM fact WHERE subject = ?1")?.execute([&message_id])?;
-        self.prepare_cached("DELETE FROM request WHERE message_id = ?1")?.execute([&message_id])?;
+        self.prepare_cached("DELETE FROM audit WHERE target = ?1")?
+            .execute([&message_id])?;
+        self.prepare_cached("DELETE FROM fact WHERE subject = ?1")?
+            .execute([&message_id])?;
+        self.prepare_cached("DELETE FROM request WHERE message_id = ?1")?
+            .execute([&message_id])?;
         Ok(true)
     }
 
     /// Deletes the days before `change`, their tallies, and old rows that belong to no message.
     fn forget_days(&self, change: i64) -> rusqlite::Result<()> {
-        self.prepare_cached("DELETE FROM day WHERE change < ?1")?.execute([change])?;
+        self.prepare_cached("DELETE FROM day WHERE change < ?1")?
+            .execute([change])?;
         // The page's chart needs 30 days, however short retention is.
         self.prepare_cached("DELETE FROM tally WHERE day > '' AND day < min((SELECT min(day) FROM day), date(?1, '-30 days'))")?.execute([&self.day])?;
-        for (table, message) in
-            [("report", "message_id"), ("audit", "target"), ("fact", "subject"), ("request", "message_id")]
-        {
+        for (table, message) in [
+            ("report", "message_id"),
+            ("audit", "target"),
+            ("fact", "subject"),
+            ("request", "message_id"),
+        ] {
             self.prepare_cached(&format!(
                 "DELETE FROM {table} WHERE id IN (
                    SELECT id FROM (SELECT id, at_ms, {message} AS message FROM {table} ORDER BY id LIMIT {ROWS}) AS old
@@ -229,7 +266,9 @@ mod tests {
     fn on_day(inbox: &mut Inbox, day: i64, at_once: bool, work: impl FnOnce(&Turn<'_>)) -> Aged {
         let (mut work, mut all) = (Some(work), Aged::default());
         loop {
-            let turn = inbox.begin(day * DAY_MS, &format!("day {day}")).expect("begins");
+            let turn = inbox
+                .begin(day * DAY_MS, &format!("day {day}"))
+                .expect("begins");
             let aged = turn.age(&SETTINGS, at_once).expect("ages");
             if let Some(work) = work.take() {
                 work(&turn);
@@ -247,10 +286,19 @@ mod tests {
     }
 
     fn arrives(turn: &Turn<'_>, key: &str, status: Status) {
-        turn.take_over("outbox", &Arrival { message: Message::for_tests(key), initial: InitialStatus::Wait })
-            .expect("taken");
+        turn.take_over(
+            "outbox",
+            &Arrival {
+                message: Message::for_tests(key),
+                initial: InitialStatus::Wait,
+            },
+        )
+        .expect("taken");
         let id = turn.last_insert_rowid();
-        assert!(turn.move_on(id, Status::Pending, status, Some("any")).expect("moved"));
+        assert!(
+            turn.move_on(id, Status::Pending, status, Some("any"))
+                .expect("moved")
+        );
     }
 
     fn inbox() -> (tempfile::TempDir, Inbox) {
@@ -271,15 +319,29 @@ mod tests {
         for day in 1_001..1_500 {
             let aged = on_day(&mut inbox, day, false, |turn| {
                 if day == 1_100 {
-                    let id = turn
-                        .query_row("SELECT id FROM inbox WHERE message_id = 'lost'", [], |row| row.get(0));
-                    turn.move_on(id.expect("still there"), Status::Error, Status::Failed, None)
-                        .expect("moved");
+                    let id = turn.query_row(
+                        "SELECT id FROM inbox WHERE message_id = 'lost'",
+                        [],
+                        |row| row.get(0),
+                    );
+                    turn.move_on(
+                        id.expect("still there"),
+                        Status::Error,
+                        Status::Failed,
+                        None,
+                    )
+                    .expect("moved");
                 }
                 if day == 1_100 {
                     // The event is inserted again.
-                    let again = Arrival { message: Message::for_tests("sent"), initial: InitialStatus::Wait };
-                    assert_eq!(turn.take_over("outbox", &again).expect("taken").as_str(), "sent");
+                    let again = Arrival {
+                        message: Message::for_tests("sent"),
+                        initial: InitialStatus::Wait,
+                    };
+                    assert_eq!(
+                        turn.take_over("outbox", &again).expect("taken").as_str(),
+                        "sent"
+                    );
                 }
             });
             if aged != Aged::default() {
@@ -293,11 +355,17 @@ mod tests {
     fn f20_a_clock_that_is_years_ahead_costs_one_day_of_keys_a_day() {
         let (_folder, mut inbox) = inbox();
         for day in 0..500 {
-            on_day(&mut inbox, day, false, |turn| arrives(turn, &format!("key {day}"), Status::Sent));
+            on_day(&mut inbox, day, false, |turn| {
+                arrives(turn, &format!("key {day}"), Status::Sent)
+            });
         }
-        let ahead: Vec<usize> =
-            (9_000..9_003).map(|day| on_day(&mut inbox, day, false, |_| ()).forgotten).collect();
+        let ahead: Vec<usize> = (9_000..9_003)
+            .map(|day| on_day(&mut inbox, day, false, |_| ()).forgotten)
+            .collect();
         assert_eq!(ahead, [1, 1, 1]);
-        assert!(on_day(&mut inbox, 9_003, true, |_| ()).forgotten > 300, "a person can ask for more");
+        assert!(
+            on_day(&mut inbox, 9_003, true, |_| ()).forgotten > 300,
+            "a person can ask for more"
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! `[retention] undecided`: ends the messages that have waited too long for a person. Their keys stay.
+//! `[retention] undecided`: ends the messages that have waited too long for a person. Their keys
+//! stay.
 
 use std::time::Duration;
 
@@ -42,20 +43,28 @@ impl Walk {
 
 /// How many undecided messages have had their texts, and have been due, since before this time.
 pub(crate) fn count_before(inbox: &Connection, time_ms: i64) -> Result<u32> {
-    let sql =
-        format!("SELECT count(*) FROM inbox WHERE {IS_UNDECIDED} AND max(updated_at_ms, not_before_ms) < ?1");
+    let sql = format!(
+        "SELECT count(*) FROM inbox WHERE {IS_UNDECIDED} AND max(updated_at_ms, not_before_ms) < ?1"
+    );
     inbox.query_row(&sql, [time_ms], |row| row.get(0))
 }
 
 impl Turn<'_> {
     /// Runs one short step. A new walk begins each day.
     pub(crate) fn end_undecided(&self, settings: &Settings, mut walk: Walk) -> Result<Walk> {
-        let Some(period) = settings.undecided else { return Ok(Walk::default()) };
+        let Some(period) = settings.undecided else {
+            return Ok(Walk::default());
+        };
         let day = self.first_day_of(period)?;
         if walk.has_ended() && walk.day != day {
-            walk = Walk { day, position: Some(0) };
+            walk = Walk {
+                day,
+                position: Some(0),
+            };
         }
-        let Some(position) = walk.position else { return Ok(walk) };
+        let Some(position) = walk.position else {
+            return Ok(walk);
+        };
 
         // That day may have had a wrong date.
         let due_ms = day.began_ms.min(self.now_ms - ms(period));
@@ -79,8 +88,12 @@ impl Turn<'_> {
         }
 
         for record in records(self, &ids)? {
-            // The messages behind it are still in the shared outbox, where this agent cannot hold them.
-            let is_shared = settings.sources.iter().any(|source| source.name == record.source);
+            // The messages behind it are still in the shared outbox, where this agent cannot hold
+            // them.
+            let is_shared = settings
+                .sources
+                .iter()
+                .any(|source| source.name == record.source);
             if !(is_shared && record.status.is_waiting() && record.message.ordering_key.is_some()) {
                 self.end(&record)?;
             }
@@ -93,7 +106,12 @@ impl Turn<'_> {
         self.prepare_cached(
             "SELECT change, began_ms FROM day ORDER BY change DESC, day DESC LIMIT 1 OFFSET ?1",
         )?
-        .query_row([days], |row| Ok(Day { change: row.lossy(0)?, began_ms: row.lossy(1)? }))
+        .query_row([days], |row| {
+            Ok(Day {
+                change: row.lossy(0)?,
+                began_ms: row.lossy(1)?,
+            })
+        })
         .optional()
         .map(Option::unwrap_or_default)
     }
@@ -107,10 +125,20 @@ impl Turn<'_> {
 
             if record.doubt.is_none() && was_never_requested(self, record.id)? {
                 // It is alerted, and wiped later, as any expired message is.
-                self.move_on(record.id, record.status, Status::Expired, Some(&ReasonCode::MaxAge.with(WHY)))?;
+                self.move_on(
+                    record.id,
+                    record.status,
+                    Status::Expired,
+                    Some(&ReasonCode::MaxAge.with(WHY)),
+                )?;
                 return Ok(());
             }
-            self.move_on(record.id, record.status, Status::Error, Some(&ReasonCode::MayBeSent.with(WHY)))?;
+            self.move_on(
+                record.id,
+                record.status,
+                Status::Error,
+                Some(&ReasonCode::MayBeSent.with(WHY)),
+            )?;
         }
 
         self.wipe(record.id)?;
@@ -124,10 +152,18 @@ impl Turn<'_> {
                 "SELECT id FROM inbox WHERE source = ?1 AND ordering_key = ?2
                  AND status = 'PENDING' AND behind & 1 AND max(not_before_ms, taken_at_ms) <= ?3",
             )?
-            .query_map(params![record.source, record.message.ordering_key, self.now_ms - DAY_MS], |row| {
-                row.get(0)
-            })?
+            .query_map(
+                params![
+                    record.source,
+                    record.message.ordering_key,
+                    self.now_ms - DAY_MS
+                ],
+                |row| row.get(0),
+            )?
             .collect::<Result<_>>()?;
-        self.hold(&ids, &ReasonCode::Hold.with("it has waited behind a message that nobody decided"))
+        self.hold(
+            &ids,
+            &ReasonCode::Hold.with("it has waited behind a message that nobody decided"),
+        )
     }
 }

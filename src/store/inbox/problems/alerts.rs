@@ -16,11 +16,13 @@ pub(in crate::store::inbox) const IN_TROUBLE: &str = "(status = 'ERROR' OR statu
 /// A group of messages with the same problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewTrouble {
-    /// The status of these messages. SENT here means that the vendor accepted them, but reported them as undelivered.
+    /// The status of these messages. SENT here means that the vendor accepted them, but reported
+    /// them as undelivered.
     pub status: Status,
     /// Their destination.
     pub destination: String,
-    /// The label that alerts show for these messages' reason, from `Reason::alert_label`. Empty if they have no reason.
+    /// The label that alerts show for these messages' reason, from `Reason::alert_label`. Empty if
+    /// they have no reason.
     pub cause: String,
     /// The number of messages.
     pub count: u32,
@@ -33,20 +35,29 @@ pub(crate) struct Explained {
     pub examples: Examples,
 }
 
-/// Returns the problems after change number `after`, and the number to continue from. Omits problems that an operator caused.
+/// Returns the problems after change number `after`, and the number to continue from. Omits
+/// problems that an operator caused.
 pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
     let (groups, last) = explained_trouble(inbox, after)?;
-    Ok((groups.into_iter().map(|group| group.trouble).collect(), last))
+    Ok((
+        groups.into_iter().map(|group| group.trouble).collect(),
+        last,
+    ))
 }
 
 /// Like [`new_trouble`], with each group's reason code and a few of its messages.
-pub(crate) fn explained_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<Explained>, i64)> {
+pub(crate) fn explained_trouble(
+    inbox: &Connection,
+    after: i64,
+) -> rusqlite::Result<(Vec<Explained>, i64)> {
     let last: Option<i64> = inbox
         .prepare_cached(&format!(
             "SELECT max(change) FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= (SELECT change FROM turn)"
         ))?
         .query_row([after], |row| row.lossy(0))?;
-    let Some(last) = last else { return Ok((Vec::new(), after)) };
+    let Some(last) = last else {
+        return Ok((Vec::new(), after));
+    };
     let mut statement = inbox
         .prepare_cached(&format!(
             "SELECT status, destination, reason, kind, message_id, dedup_key
@@ -59,17 +70,28 @@ pub(crate) fn explained_trouble(inbox: &Connection, after: i64) -> rusqlite::Res
     let mut rows = statement.query([after, last])?;
     let mut found = BTreeMap::new();
     while let Some(row) = rows.next()? {
-        let (status, destination): (Status, String) = (row.lossy("status")?, row.lossy("destination")?);
+        let (status, destination): (Status, String) =
+            (row.lossy("status")?, row.lossy("destination")?);
         let stored: Option<String> = row.lossy("reason")?;
         let reason = stored.as_deref().map(Reason::parse);
         let cause = reason.map(Reason::alert_label).unwrap_or_default();
         let code = reason.map(|reason| reason.code);
 
         let group = found.entry((status.as_str(), destination.clone(), cause.clone()));
-        let trouble = NewTrouble { status, destination, cause, count: 0 };
-        let group = group.or_insert(Explained { trouble, code, examples: Examples::default() });
+        let trouble = NewTrouble {
+            status,
+            destination,
+            cause,
+            count: 0,
+        };
+        let group = group.or_insert(Explained {
+            trouble,
+            code,
+            examples: Examples::default(),
+        });
         group.trouble.count += 1;
-        let [kind, id, key] = ["kind", "message_id", "dedup_key"].map(|column| row.lossy::<String>(column));
+        let [kind, id, key] =
+            ["kind", "message_id", "dedup_key"].map(|column| row.lossy::<String>(column));
         group.examples.add(&kind?, &id?, &key?);
     }
     Ok((found.into_values().collect(), last))

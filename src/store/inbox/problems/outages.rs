@@ -1,4 +1,5 @@
-//! The current outage and the summary of the last one. An outage is a time in which a destination is closed or the agent is not running.
+//! The current outage and the summary of the last one. An outage is a time in which a destination
+//! is closed or the agent is not running.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,8 @@ const UNKNOWN_BEFORE_MS: i64 = 300_000;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Outage {
     pub(crate) began_ms: i64,
-    /// Set once every destination is open. The outage stays current until its backlog has been dealt with.
+    /// Set once every destination is open. The outage stays current until its backlog has been
+    /// dealt with.
     pub(crate) ended_ms: Option<i64>,
     pub(crate) destinations: BTreeSet<String>,
     pub(crate) was_agent_down: bool,
@@ -53,7 +55,8 @@ impl Outage {
         read(inbox, Meta::Outage)
     }
 
-    /// Reads every message that has ended since the outage began, so keep this out of the dispatcher.
+    /// Reads every message that has ended since the outage began, so keep this out of the
+    /// dispatcher.
     pub(crate) fn count(&self, inbox: &Connection) -> Result<Counts> {
         let in_status = |table: &str, status: &str| {
             format!(
@@ -101,10 +104,15 @@ impl Summary {
     }
 }
 
-/// Whether an outage is under way, or has left messages that still wait. A destination that is closed for over 30 days is no outage.
+/// Whether an outage is under way, or has left messages that still wait. A destination that is
+/// closed for over 30 days is no outage.
 pub(crate) fn has_backlog(turn: &Turn<'_>) -> Result<bool> {
-    Ok(Outage::current(turn)?.is_some_and(|outage| turn.now_ms - outage.began_ms < 30 * 86_400_000)
-        || Summary::recent(turn, turn.now_ms)?.is_some_and(|summary| summary.counts.waiting > 0))
+    Ok(
+        Outage::current(turn)?
+            .is_some_and(|outage| turn.now_ms - outage.began_ms < 30 * 86_400_000)
+            || Summary::recent(turn, turn.now_ms)?
+                .is_some_and(|summary| summary.counts.waiting > 0),
+    )
 }
 
 impl Turn<'_> {
@@ -116,20 +124,33 @@ impl Turn<'_> {
     }
 
     pub(crate) fn store_outage_summary(&self, summary: &Summary) -> Result<()> {
-        set_meta(self, Meta::LastOutage, &serde_json::json!(summary).to_string())
+        set_meta(
+            self,
+            Meta::LastOutage,
+            &serde_json::json!(summary).to_string(),
+        )
     }
 
-    /// At startup, before the first heartbeat: counts the time since the last one as an outage. A restored inbox has an old heartbeat and
-    /// perhaps an old outage, although the agent may have been sending since.
+    /// At startup, before the first heartbeat: counts the time since the last one as an outage. A
+    /// restored inbox has an old heartbeat and perhaps an old outage, although the agent may have
+    /// been sending since.
     pub(crate) fn note_downtime(&self) -> Result<()> {
         if needs_adopt(self)?.is_some() {
             return self.store_outage(None);
         }
-        let Some(seen_ms) = last_seen_ms(self)?.filter(|seen_ms| self.now_ms - seen_ms > DOWNTIME_MIN_MS)
+        let Some(seen_ms) =
+            last_seen_ms(self)?.filter(|seen_ms| self.now_ms - seen_ms > DOWNTIME_MIN_MS)
         else {
             return Ok(());
         };
-        let outage = Outage::current(self)?.unwrap_or(Outage { began_ms: seen_ms, ..Outage::default() });
-        self.store_outage(Some(&Outage { ended_ms: None, was_agent_down: true, ..outage }))
+        let outage = Outage::current(self)?.unwrap_or(Outage {
+            began_ms: seen_ms,
+            ..Outage::default()
+        });
+        self.store_outage(Some(&Outage {
+            ended_ms: None,
+            was_agent_down: true,
+            ..outage
+        }))
     }
 }

@@ -1,4 +1,5 @@
-//! The table `unused_input`. A refusal ends when its key has a message, so accepting a message costs nothing here.
+//! The table `unused_input`. A refusal ends when its key has a message, so accepting a message
+//! costs nothing here.
 
 use std::collections::{HashMap, HashSet};
 
@@ -15,7 +16,8 @@ pub(crate) const SHOWN_MS: i64 = 7 * 86_400_000;
 /// The end of the key of a row that a job has missed. Its entry outlasts the row.
 pub(crate) const MISSED: &str = ":late";
 
-/// `?1` is the time, and `?2` is [`SHOWN_MS`]. The rows of other sources are about keys that have a message already.
+/// `?1` is the time, and `?2` is [`SHOWN_MS`]. The rows of other sources are about keys that have a
+/// message already.
 const IS_OPEN: &str = "abs(?1 - at_ms) < ?2 AND NOT (source = 'outbox' AND EXISTS (
     SELECT 1 FROM inbox WHERE inbox.source = 'outbox' AND inbox.dedup_key = unused_input.dedup_key))";
 
@@ -25,7 +27,9 @@ pub(crate) fn open(inbox: &Connection, now_ms: i64) -> Result<Vec<UnusedInput>> 
         return Ok(Vec::new());
     }
     inbox
-        .prepare_cached(&format!("SELECT * FROM unused_input WHERE {IS_OPEN} ORDER BY id DESC"))?
+        .prepare_cached(&format!(
+            "SELECT * FROM unused_input WHERE {IS_OPEN} ORDER BY id DESC"
+        ))?
         .query_map([now_ms, SHOWN_MS], entry)?
         .collect()
 }
@@ -61,7 +65,14 @@ impl Turn<'_> {
             "INSERT OR REPLACE INTO unused_input (at_ms, source, dedup_key, origin, field, cause) SELECT ?1, ?2, ?3, ?4, ?5, ?6
               WHERE NOT (?2 = 'outbox' AND EXISTS (SELECT 1 FROM inbox WHERE source = ?2 AND dedup_key = ?3))",
         )?;
-        for UnusedInput { at_ms, dedup_key, origin, field, cause } in inputs {
+        for UnusedInput {
+            at_ms,
+            dedup_key,
+            origin,
+            field,
+            cause,
+        } in inputs
+        {
             insert.execute(params![at_ms, source, dedup_key, origin, field, cause])?;
         }
 
@@ -70,21 +81,27 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// Ends the entries of a job that are not among the invalid lines of its last run, and keeps the others from expiring.
+    /// Ends the entries of a job that are not among the invalid lines of its last run, and keeps
+    /// the others from expiring.
     pub(crate) fn keep_only_unused(&self, origin: &str, invalid: &[UnusedInput]) -> Result<()> {
         let entries: Vec<(i64, UnusedInput)> = self
             .prepare_cached("SELECT * FROM unused_input WHERE origin = ?1 ORDER BY id DESC")?
             .query_map([origin], |row| Ok((row.get("id")?, entry(row)?)))?
             .collect::<Result<_>>()?;
 
-        let invalid_keys = HashSet::<_>::from_iter(invalid.iter().filter_map(|line| line.dedup_key.as_ref()));
+        let invalid_keys =
+            HashSet::<_>::from_iter(invalid.iter().filter_map(|line| line.dedup_key.as_ref()));
         let entry_keys =
             HashSet::<_>::from_iter(entries.iter().filter_map(|(_, one)| one.dedup_key.as_ref()));
 
         // An entry without a key stands for any line that has its cause, and no entry of its own.
         let mut unmatched = HashMap::<&str, u32>::new();
         for line in invalid {
-            if line.dedup_key.as_ref().is_none_or(|key| !entry_keys.contains(key)) {
+            if line
+                .dedup_key
+                .as_ref()
+                .is_none_or(|key| !entry_keys.contains(key))
+            {
                 *unmatched.entry(&line.cause).or_default() += 1;
             }
         }
@@ -101,9 +118,13 @@ impl Turn<'_> {
             };
 
             if !is_current {
-                self.prepare_cached("DELETE FROM unused_input WHERE id = ?1")?.execute([id])?;
+                self.prepare_cached("DELETE FROM unused_input WHERE id = ?1")?
+                    .execute([id])?;
             } else if self.now_ms - entry.at_ms > SHOWN_MS / 2 {
-                self.execute("UPDATE unused_input SET at_ms = ?2 WHERE id = ?1", [*id, self.now_ms])?;
+                self.execute(
+                    "UPDATE unused_input SET at_ms = ?2 WHERE id = ?1",
+                    [*id, self.now_ms],
+                )?;
             }
         }
         Ok(())
@@ -113,7 +134,8 @@ impl Turn<'_> {
     pub(crate) fn end_unused(&self, handled: &Handled) -> Result<usize> {
         let ids = handled.ids(self, self.now_ms)?;
         for id in &ids {
-            self.prepare_cached("DELETE FROM unused_input WHERE id = ?1")?.execute([id])?;
+            self.prepare_cached("DELETE FROM unused_input WHERE id = ?1")?
+                .execute([id])?;
         }
         Ok(ids.len())
     }
@@ -124,15 +146,22 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// An entry has no recipient, so any key may be the customer's. Those that do not name the customer stay without their keys.
-    /// A job's keys stay, because its next run has them again.
+    /// An entry has no recipient, so any key may be the customer's. Those that do not name the
+    /// customer stay without their keys. A job's keys stay, because its next run has them again.
     pub(crate) fn erase_unused(&self, customer: &RecipientSearch) -> Result<()> {
         self.delete_ended_unused()?;
-        for key in open(self, self.now_ms)?.into_iter().filter_map(|input| input.dedup_key) {
+        for key in open(self, self.now_ms)?
+            .into_iter()
+            .filter_map(|input| input.dedup_key)
+        {
             if customer.occurs_in(&key) {
                 self.execute("DELETE FROM unused_input WHERE dedup_key = ?1", [key])?;
             }
         }
-        self.execute("UPDATE unused_input SET dedup_key = NULL WHERE origin NOT GLOB 'job *'", []).map(drop)
+        self.execute(
+            "UPDATE unused_input SET dedup_key = NULL WHERE origin NOT GLOB 'job *'",
+            [],
+        )
+        .map(drop)
     }
 }

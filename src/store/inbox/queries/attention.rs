@@ -25,10 +25,17 @@ pub(crate) fn open(
 ) -> Result<Vec<OpenProblem>> {
     let (view, mut found) = (troubled_messages(inbox, now_ms)?, Vec::new());
     for &kind in kinds {
-        let sql =
-            format!("SELECT id, updated_at_ms FROM ({view}) WHERE problem = '{}' LIMIT ?1", kind.as_str());
-        let read =
-            |row: &rusqlite::Row<'_>| Ok(OpenProblem { id: row.get(0)?, kind, since_ms: row.lossy(1)? });
+        let sql = format!(
+            "SELECT id, updated_at_ms FROM ({view}) WHERE problem = '{}' LIMIT ?1",
+            kind.as_str()
+        );
+        let read = |row: &rusqlite::Row<'_>| {
+            Ok(OpenProblem {
+                id: row.get(0)?,
+                kind,
+                since_ms: row.lossy(1)?,
+            })
+        };
         for problem in formats::prepare(inbox, &sql)?.query_map([limit], read)? {
             found.push(problem?);
         }
@@ -38,20 +45,26 @@ pub(crate) fn open(
 }
 
 /// The problems of one message.
-pub(crate) fn of_message(inbox: &Connection, message_id: &str, now_ms: i64) -> Result<Vec<ProblemKind>> {
+pub(crate) fn of_message(
+    inbox: &Connection,
+    message_id: &str,
+    now_ms: i64,
+) -> Result<Vec<ProblemKind>> {
     let sql = format!(
         "SELECT problem FROM ({}) WHERE id = (SELECT id FROM inbox WHERE message_id = ?1)",
         troubled_messages(inbox, now_ms)?
     );
-    let names: Vec<String> =
-        formats::prepare(inbox, &sql)?.query_map([message_id], |row| row.get(0))?.collect::<Result<_>>()?;
+    let names: Vec<String> = formats::prepare(inbox, &sql)?
+        .query_map([message_id], |row| row.get(0))?
+        .collect::<Result<_>>()?;
     Ok(ProblemKind::TO_HANDLE
         .into_iter()
         .filter(|kind| names.iter().any(|name| name == kind.as_str()))
         .collect())
 }
 
-/// Up to `limit` messages with this problem that still have their text, and whose deadline has not passed.
+/// Up to `limit` messages with this problem that still have their text, and whose deadline has not
+/// passed.
 pub(crate) fn still_current(
     inbox: &Connection,
     kind: ProblemKind,
@@ -65,5 +78,7 @@ pub(crate) fn still_current(
         kind.as_str(),
         super::views::COUNT_MAX
     );
-    formats::prepare(inbox, &sql)?.query_map((now_ms, limit), |row| row.get(0))?.collect()
+    formats::prepare(inbox, &sql)?
+        .query_map((now_ms, limit), |row| row.get(0))?
+        .collect()
 }

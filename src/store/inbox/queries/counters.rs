@@ -1,5 +1,5 @@
-//! The counters of `onceward metrics`. Prometheus reads any decrease as a reset, so they depend neither on the rows that
-//! retention has left nor on the current settings.
+//! The counters of `onceward metrics`. Prometheus reads any decrease as a reset, so they depend
+//! neither on the rows that retention has left nor on the current settings.
 
 use std::collections::BTreeSet;
 
@@ -8,11 +8,14 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::{EVER, Meta, Turn, meta, set_meta};
 
-/// Key in `meta`: the number of messages ever ingested, unless the highest row id is larger. So it needs no write until an id is reused.
+/// Key in `meta`: the number of messages ever ingested, unless the highest row id is larger. So it
+/// needs no write until an id is reused.
 const ENQUEUED: Meta = Meta::Enqueued;
-/// Key in `meta`: the destinations that have their own Prometheus series, separated by spaces. The list only grows.
+/// Key in `meta`: the destinations that have their own Prometheus series, separated by spaces. The
+/// list only grows.
 const LABELS: Meta = Meta::CounterLabels;
-/// The label of destinations that are not configured. Their names come from applications, and could be anything.
+/// The label of destinations that are not configured. Their names come from applications, and could
+/// be anything.
 pub(crate) const OTHER: &str = "OTHER";
 
 /// How many messages the agent has ever ingested.
@@ -36,7 +39,13 @@ pub(crate) fn finished(inbox: &Connection) -> rusqlite::Result<Vec<(String, Stat
         .prepare_cached(
             "SELECT destination, status, count FROM tally WHERE day = ?1 AND status <> 'DELIVERED'",
         )?
-        .query_map([EVER], |row| Ok((row.get("destination")?, row.get("status")?, row.get("count")?)))?
+        .query_map([EVER], |row| {
+            Ok((
+                row.get("destination")?,
+                row.get("status")?,
+                row.get("count")?,
+            ))
+        })?
         .collect()
 }
 
@@ -54,7 +63,8 @@ impl Turn<'_> {
         set_meta(self, ENQUEUED, &taken_over(self)?.to_string())
     }
 
-    /// Stores the enqueued count, and gives each new destination its own series. Call this in the first turn, before retention runs.
+    /// Stores the enqueued count, and gives each new destination its own series. Call this in the
+    /// first turn, before retention runs.
     pub(crate) fn start_counters<'a>(
         &self,
         destinations: impl Iterator<Item = &'a str>,
@@ -70,7 +80,8 @@ impl Turn<'_> {
         set_meta(self, LABELS, &Vec::from_iter(labels).join(" "))
     }
 
-    /// Moves a newly configured destination's totals to `OTHER`. They were reported under that label, whose counter must not decrease.
+    /// Moves a newly configured destination's totals to `OTHER`. They were reported under that
+    /// label, whose counter must not decrease.
     fn keep_under_other(&self, destination: &str) -> rusqlite::Result<()> {
         self.execute(
             "INSERT INTO tally (day, destination, status, count)
@@ -78,6 +89,10 @@ impl Turn<'_> {
              ON CONFLICT (day, destination, status) DO UPDATE SET count = count + excluded.count",
             [EVER, destination, OTHER],
         )?;
-        self.execute("DELETE FROM tally WHERE day = ?1 AND destination = ?2", [EVER, destination]).map(drop)
+        self.execute(
+            "DELETE FROM tally WHERE day = ?1 AND destination = ?2",
+            [EVER, destination],
+        )
+        .map(drop)
     }
 }

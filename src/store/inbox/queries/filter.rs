@@ -1,5 +1,5 @@
-//! The message filter for listings and actions. Most searches use an index and take milliseconds among millions of messages.
-//! Others, such as by kind among SENT messages, return partial pages.
+//! The message filter for listings and actions. Most searches use an index and take milliseconds
+//! among millions of messages. Others, such as by kind among SENT messages, return partial pages.
 
 use std::ops::Deref;
 use std::time::Duration;
@@ -17,7 +17,8 @@ use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
 use crate::store::inbox::formats;
 
-/// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot widen an action.
+/// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot
+/// widen an action.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Filter {
@@ -39,8 +40,8 @@ pub struct Filter {
     /// Only to this destination.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
-    /// Only messages whose last change number is at most this one, so that an action covers just what the operator confirmed. New PENDING
-    /// messages have no change number, and always match.
+    /// Only messages whose last change number is at most this one, so that an action covers just
+    /// what the operator confirmed. New PENDING messages have no change number, and always match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub as_of: Option<i64>,
     /// Only messages ingested at or after this time, UTC milliseconds.
@@ -49,8 +50,8 @@ pub struct Filter {
     /// Only messages reported as undelivered.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undelivered: bool,
-    /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those of customers to call, and the last week's
-    /// undelivered ones and failed copies, unless they were handled.
+    /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those of customers to call,
+    /// and the last week's undelivered ones and failed copies, unless they were handled.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
 }
@@ -66,7 +67,10 @@ pub(crate) struct Selection {
 
 impl From<Filter> for Selection {
     fn from(filter: Filter) -> Self {
-        Self { filter, meant_before_ms: None }
+        Self {
+            filter,
+            meant_before_ms: None,
+        }
     }
 }
 
@@ -82,7 +86,8 @@ impl Deref for Selection {
 pub struct Matches {
     /// Values of `inbox.id`, newest first.
     pub ids: Vec<i64>,
-    /// The value to pass as `before` to get the next page. It is also set when a scan times out, even if `ids` is empty.
+    /// The value to pass as `before` to get the next page. It is also set when a scan times out,
+    /// even if `ids` is empty.
     pub next: Option<i64>,
 }
 
@@ -101,7 +106,8 @@ const OF_EVENT: &str = "dedup_key >= ? AND dedup_key < ? || '$' AND (dedup_key =
       SELECT inbox.parent
       UNION SELECT copy.parent FROM above CROSS JOIN inbox AS copy ON copy.source = inbox.source AND copy.dedup_key = key AND copy.role IS NOT NULL)
     SELECT key FROM above))";
-/// SQL that limits a search of the index `inbox_to` to the ids from ?1 to ?2. That index groups rows into blocks of 2,000 ids.
+/// SQL that limits a search of the index `inbox_to` to the ids from ?1 to ?2. That index groups
+/// rows into blocks of 2,000 ids.
 const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (number) AS (
     SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
 
@@ -114,10 +120,13 @@ pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) A
 impl Filter {
     /// Whether the filter can match a message that has not been ingested yet.
     pub(crate) fn can_match_waiting(&self) -> bool {
-        self.states().is_none_or(|states| states.contains(&Status::Pending)) && !self.undelivered
+        self.states()
+            .is_none_or(|states| states.contains(&Status::Pending))
+            && !self.undelivered
     }
 
-    /// Whether the filter names a recipient or a key. Only then does a search include other agents' messages.
+    /// Whether the filter names a recipient or a key. Only then does a search include other agents'
+    /// messages.
     pub(crate) fn is_specific(&self) -> bool {
         self.to.is_some() || self.key.is_some()
     }
@@ -138,18 +147,30 @@ impl Filter {
 
     /// Defines the SQL function that [`Selection::conditions`] uses for the recipient.
     pub(crate) fn prepare(&self, connection: &Connection, region: Region) -> rusqlite::Result<()> {
-        let Some(search) = self.recipient(region) else { return Ok(()) };
-        connection.create_scalar_function("is_wanted_recipient", 2, FunctionFlags::SQLITE_UTF8, move |call| {
-            let text = |index| String::from_utf8_lossy(call.get_raw(index).as_bytes().unwrap_or_default());
-            Ok(search.matches(&text(0), &text(1)))
-        })
+        let Some(search) = self.recipient(region) else {
+            return Ok(());
+        };
+        connection.create_scalar_function(
+            "is_wanted_recipient",
+            2,
+            FunctionFlags::SQLITE_UTF8,
+            move |call| {
+                let text = |index| {
+                    String::from_utf8_lossy(call.get_raw(index).as_bytes().unwrap_or_default())
+                };
+                Ok(search.matches(&text(0), &text(1)))
+            },
+        )
     }
 }
 
 impl Selection {
     /// The same selection with another filter.
     pub(crate) fn with(&self, filter: Filter) -> Self {
-        Self { filter, meant_before_ms: self.meant_before_ms }
+        Self {
+            filter,
+            meant_before_ms: self.meant_before_ms,
+        }
     }
 
     /// SQL conditions on an outbox, each beginning with AND. Appends their parameters to `values`.
@@ -161,7 +182,10 @@ impl Selection {
         let mut sql = String::new();
         let mut and = |condition: &str, value: String| {
             values.push(value.into());
-            sql.push_str(&format!(" AND {}", condition.replace('?', &format!("?{}", values.len()))));
+            sql.push_str(&format!(
+                " AND {}",
+                condition.replace('?', &format!("?{}", values.len()))
+            ));
         };
         if let Some(destination) = &self.destination {
             and("destination = ?", destination.clone());
@@ -174,12 +198,17 @@ impl Selection {
                 Some((begin, _)) => {
                     and(&format!("{column} >= ?"), begin.to_owned());
                     and(&format!("{column} < ? || char(1114111)"), begin.to_owned());
-                    and(&format!("{column} GLOB ?"), pattern.replace('[', "[[]").replace('?', "[?]"));
+                    and(
+                        &format!("{column} GLOB ?"),
+                        pattern.replace('[', "[[]").replace('?', "[?]"),
+                    );
                 }
             }
         }
         if let Some(before_ms) = self.meant_before_ms {
-            sql.push_str(&format!(" AND max(created_at_ms, ifnull(not_before_ms, 0)) < {before_ms}"));
+            sql.push_str(&format!(
+                " AND max(created_at_ms, ifnull(not_before_ms, 0)) < {before_ms}"
+            ));
         }
         if self.to.is_some() {
             sql.push_str(" AND is_wanted_recipient(recipient, payload)");
@@ -187,7 +216,8 @@ impl Selection {
         sql
     }
 
-    /// A page of matches with ids below `before`. Numbers without a country code belong to `region`.
+    /// A page of matches with ids below `before`. Numbers without a country code belong to
+    /// `region`.
     pub(crate) fn find_in(
         &self,
         region: Region,
@@ -201,8 +231,9 @@ impl Selection {
                 "SELECT (SELECT coalesce(min(id), 0) FROM inbox) AS first, (SELECT coalesce(max(id), 0) FROM inbox) AS last",
             )?
             .query_row([], |row| Ok((row.lossy("first")?, row.lossy("last")?)))?;
-        let mut first =
-            self.since_ms.map_or(Ok(first), |since_ms| first_since(inbox, since_ms, first, last))?;
+        let mut first = self.since_ms.map_or(Ok(first), |since_ms| {
+            first_since(inbox, since_ms, first, last)
+        })?;
         if self.to.is_some() {
             first = first.max(first_unwiped(inbox)?.unwrap_or(last + 1));
         }
@@ -225,7 +256,8 @@ impl Selection {
                 found.next = found.ids.last().copied();
                 break;
             } else if self.to.is_some() || self.key.is_some() {
-                step = step.saturating_mul(2); // no timeout: an empty result must prove that there is no message
+                // no timeout: an empty result must prove that there is no message
+                step = step.saturating_mul(2);
             } else if clock::mono() > end && before > first {
                 found.next = Some(before);
                 break;
@@ -242,11 +274,16 @@ impl Selection {
         ids: &[i64],
     ) -> rusqlite::Result<Vec<i64>> {
         self.prepare(inbox, region)?;
-        let mut values =
-            vec![serde_json::json!(ids).to_string().into(), self.since_ms.unwrap_or(i64::MIN).into()];
+        let mut values = vec![
+            serde_json::json!(ids).to_string().into(),
+            self.since_ms.unwrap_or(i64::MIN).into(),
+        ];
         let conditions = self.inbox_conditions(&mut values);
-        let any: String =
-            self.groups(inbox)?.iter().map(|(_, condition)| format!("{condition} OR ")).collect();
+        let any: String = self
+            .groups(inbox)?
+            .iter()
+            .map(|(_, condition)| format!("{condition} OR "))
+            .collect();
         let sql = format!(
             "SELECT id FROM inbox {BY_ID} WHERE id IN (SELECT value FROM json_each(?1)) AND taken_at_ms >= ?2
                 AND ({any} FALSE) {conditions} ORDER BY id DESC"
@@ -275,7 +312,8 @@ impl Selection {
         conditions
     }
 
-    /// Returns SQL that selects at most ?3 matching ids in the range ?1..?2, and the number of ids to scan per query.
+    /// Returns SQL that selects at most ?3 matching ids in the range ?1..?2, and the number of ids
+    /// to scan per query.
     fn build_query(
         &self,
         inbox: &Connection,
@@ -290,10 +328,16 @@ impl Selection {
             )
         };
         let groups = self.groups(inbox)?;
-        let any: String = groups.iter().map(|(_, condition)| format!("{condition} OR ")).collect();
+        let any: String = groups
+            .iter()
+            .map(|(_, condition)| format!("{condition} OR "))
+            .collect();
         let any = any + "FALSE";
         Ok(if self.has_few_keys(inbox)? {
-            (walk(BY_KEY, &format!("source IN ({SOURCES}) AND ({any})")), i64::MAX)
+            (
+                walk(BY_KEY, &format!("source IN ({SOURCES}) AND ({any})")),
+                i64::MAX,
+            )
         } else if let Some(search) = self.recipient(region) {
             values.push(serde_json::json!(search.tail_ranges()).to_string().into());
             let candidates = format!(
@@ -301,12 +345,21 @@ impl Selection {
                   WHERE {BLOCKS} AND substr(recipient, -4) >= low AND substr(recipient, -4) < high",
                 values.len()
             );
-            (walk(BY_ID, &format!("id IN ({candidates}) AND ({any})")), SCAN_ROWS)
+            (
+                walk(BY_ID, &format!("id IN ({candidates}) AND ({any})")),
+                SCAN_ROWS,
+            )
         } else if groups.is_empty() || groups.iter().any(|(index, _)| *index == BY_ID) {
             (walk(BY_ID, &any), SCAN_ROWS)
         } else {
-            let walks: Vec<String> = groups.iter().map(|(index, condition)| walk(index, condition)).collect();
-            (format!("{} ORDER BY id DESC LIMIT ?3", walks.join(" UNION ALL ")), i64::MAX)
+            let walks: Vec<String> = groups
+                .iter()
+                .map(|(index, condition)| walk(index, condition))
+                .collect();
+            (
+                format!("{} ORDER BY id DESC LIMIT ?3", walks.join(" UNION ALL ")),
+                i64::MAX,
+            )
         })
     }
 
@@ -314,10 +367,16 @@ impl Selection {
         let recent = || (UNDELIVERED, undelivered_since(wall_ms()));
         if self.undelivered {
             let fits = self.states.is_empty() || self.states.contains(&Status::Sent);
-            let group = if self.trouble { recent() } else { (UNDELIVERED, NOT_ARRIVED.to_owned()) };
+            let group = if self.trouble {
+                recent()
+            } else {
+                (UNDELIVERED, NOT_ARRIVED.to_owned())
+            };
             return Ok(fits.then_some(group).into_iter().collect());
         }
-        let Some(states) = self.states() else { return Ok(vec![(BY_ID, "TRUE".to_owned())]) };
+        let Some(states) = self.states() else {
+            return Ok(vec![(BY_ID, "TRUE".to_owned())]);
+        };
         let group = |status| {
             let index = match status {
                 Status::Sent => BY_ID,
@@ -339,7 +398,8 @@ impl Selection {
         Ok(groups)
     }
 
-    /// Whether the source and key match so few rows that the key index is fastest, despite the extra sort.
+    /// Whether the source and key match so few rows that the key index is fastest, despite the
+    /// extra sort.
     fn has_few_keys(&self, inbox: &Connection) -> rusqlite::Result<bool> {
         let begin = match (&self.key, &self.source) {
             (Some(key), _) => match key.split_once('*') {
@@ -369,15 +429,19 @@ fn first_unwiped(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
         .optional()
 }
 
-/// The first id ingested at or after `since_ms`. A binary search finds it, because ids are in order of ingest.
+/// The first id ingested at or after `since_ms`. A binary search finds it, because ids are in order
+/// of ingest.
 fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusqlite::Result<i64> {
-    let mut at =
-        inbox.prepare_cached("SELECT id, taken_at_ms FROM inbox WHERE id >= ?1 ORDER BY id LIMIT 1")?;
+    let mut at = inbox
+        .prepare_cached("SELECT id, taken_at_ms FROM inbox WHERE id >= ?1 ORDER BY id LIMIT 1")?;
     let (mut low, mut high) = (first, last + 1);
     while low < high {
         let middle = low + (high - low) / 2;
-        let found: Option<(i64, i64)> =
-            at.query_row([middle], |row| Ok((row.lossy("id")?, row.lossy("taken_at_ms")?))).optional()?;
+        let found: Option<(i64, i64)> = at
+            .query_row([middle], |row| {
+                Ok((row.lossy("id")?, row.lossy("taken_at_ms")?))
+            })
+            .optional()?;
         match found {
             Some((id, taken_at_ms)) if taken_at_ms < since_ms => low = id + 1,
             _ => high = middle,
@@ -386,7 +450,8 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
     Ok(low)
 }
 
-/// The `inbox.id` of the message whose message id is `name`, or else of each message whose key is `name` (one per source).
+/// The `inbox.id` of the message whose message id is `name`, or else of each message whose key is
+/// `name` (one per source).
 pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::Result<Vec<i64>> {
     let by_id = inbox
         .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
@@ -444,17 +509,25 @@ mod tests {
                 json!({"states": ["SENT", "PENDING"], "kind": "K"}),
                 "status IN ('SENT', 'PENDING') AND kind = 'K'",
             ),
-            (json!({"states": ["HELD", "PENDING"]}), "status IN ('HELD', 'PENDING')"),
+            (
+                json!({"states": ["HELD", "PENDING"]}),
+                "status IN ('HELD', 'PENDING')",
+            ),
             (json!({"undelivered": true}), "delivery = 'UNDELIVERED'"),
             (json!({"trouble": true}), "status = 'HELD'"),
             (json!({"to": "7919"}), "recipient LIKE '%7919'"),
             (json!({"to": "010-0007-919", "states": ["SENT"]}), "FALSE"),
             (json!({"key": "K:6999*"}), "dedup_key GLOB 'K:6999*'"),
             (json!({"key": "K:500"}), "i IN (500, 7)"),
-            (json!({"key": "*00", "since_ms": 40_000}), "i % 100 = 0 AND i >= 40000"),
+            (
+                json!({"key": "*00", "since_ms": 40_000}),
+                "i % 100 = 0 AND i >= 40000",
+            ),
         ] {
             let wanted: Vec<i64> = inbox
-                .prepare(&format!("SELECT id, id AS i FROM inbox WHERE {condition} ORDER BY id DESC"))
+                .prepare(&format!(
+                    "SELECT id, id AS i FROM inbox WHERE {condition} ORDER BY id DESC"
+                ))
                 .and_then(|mut all| all.query_map([], |row| row.get(0))?.collect())
                 .expect("found");
             let parsed: Filter = serde_json::from_value(filter.clone()).expect("a filter");
@@ -464,7 +537,12 @@ mod tests {
                 found.extend(page.ids);
                 before = page.next;
             }
-            assert!(found == wanted, "{filter}: {} instead of {}", found.len(), wanted.len());
+            assert!(
+                found == wanted,
+                "{filter}: {} instead of {}",
+                found.len(),
+                wanted.len()
+            );
         }
     }
 }

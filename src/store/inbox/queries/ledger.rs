@@ -34,7 +34,10 @@ pub fn stuck(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
 }
 
 fn ids(inbox: &Connection, sql: &str) -> rusqlite::Result<Vec<String>> {
-    inbox.prepare(sql)?.query_map([], |row| row.lossy(0))?.collect()
+    inbox
+        .prepare(sql)?
+        .query_map([], |row| row.lossy(0))?
+        .collect()
 }
 
 /// The state that a message's outbox row should show.
@@ -47,7 +50,8 @@ pub struct Entry {
     pub change: Option<i64>,
 }
 
-/// The message for an outbox row. Prefers a match by id to one by key, because a key conflict is a separate message.
+/// The message for an outbox row. Prefers a match by id to one by key, because a key conflict is a
+/// separate message.
 pub fn entry(
     inbox: &Connection,
     source: &str,

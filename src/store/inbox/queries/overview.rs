@@ -1,4 +1,5 @@
-//! Queue sizes, and the state of destinations and sources. Counts use indexes, and take milliseconds among millions of messages.
+//! Queue sizes, and the state of destinations and sources. Counts use indexes, and take
+//! milliseconds among millions of messages.
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -87,8 +88,9 @@ pub struct SourceState {
 pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, Load)>> {
     let mut loads: Vec<(String, Load)> = inbox
         .prepare_cached(
-            // A retry moves `due_ms` forward, which would hide how long a message has waited. So `oldest` also considers `not_before_ms` of
-            // the due message with the lowest id, which is nearly always the oldest.
+            // A retry moves `due_ms` forward, which would hide how long a message has waited. So
+            // `oldest` also considers `not_before_ms` of the due message with the lowest id, which
+            // is nearly always the oldest.
             "SELECT destination, waiting, later, next,
                     max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due))) AS oldest
                FROM (SELECT destination, sum(due_ms <= ?1) AS waiting, sum(due_ms > ?1) AS later,
@@ -110,27 +112,38 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
         .collect::<rusqlite::Result<_>>()?;
     let mut add = |counts: Vec<(String, u32)>, field: fn(&mut Load) -> &mut u32| {
         for (name, count) in counts {
-            let at = loads.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
-                loads.push((name, Load::default()));
-                loads.len() - 1
-            });
+            let at = loads
+                .iter()
+                .position(|(known, _)| *known == name)
+                .unwrap_or_else(|| {
+                    loads.push((name, Load::default()));
+                    loads.len() - 1
+                });
             *field(&mut loads[at].1) += count;
         }
     };
     add(count(inbox, Status::Sending)?, |load| &mut load.sending);
-    add(count_where(inbox, &undelivered_since(now_ms))?, |load| &mut load.undelivered);
-    for status in Status::ALL.into_iter().filter(|status| status.needs_a_person()) {
+    add(count_where(inbox, &undelivered_since(now_ms))?, |load| {
+        &mut load.undelivered
+    });
+    for status in Status::ALL
+        .into_iter()
+        .filter(|status| status.needs_a_person())
+    {
         add(count(inbox, status)?, |load| &mut load.needs_you);
     }
     Ok(loads)
 }
 
-/// SQL: whether a SENT message was reported as undelivered. It must match the condition of the index `inbox_undelivered`.
+/// SQL: whether a SENT message was reported as undelivered. It must match the condition of the
+/// index `inbox_undelivered`.
 pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
 
-/// SQL for the last week's undelivered messages, except handled ones and those with a copy that has not failed or ended unsent.
+/// SQL for the last week's undelivered messages, except handled ones and those with a copy that has
+/// not failed or ended unsent.
 pub(super) fn undelivered_since(now_ms: i64) -> String {
-    let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // rounded, so the cached statement lasts a day
+    // rounded, so the cached statement lasts a day
+    let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000;
     format!(
         "{NOT_ARRIVED} AND updated_at_ms > {since_ms}
          AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED' AND value = 'UNDELIVERED')
@@ -145,7 +158,11 @@ pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> 
 }
 
 /// Such a delay is at most ten minutes, so this reads only that range of each queue in the index.
-pub(crate) fn wait_for_clock_up_to(inbox: &Connection, now_ms: i64, limit: u32) -> rusqlite::Result<u32> {
+pub(crate) fn wait_for_clock_up_to(
+    inbox: &Connection,
+    now_ms: i64,
+    limit: u32,
+) -> rusqlite::Result<u32> {
     let urgencies = serde_json::to_string(&VALID_URGENCIES.collect::<Vec<_>>()).unwrap_or_default();
     inbox
         .prepare_cached(
@@ -205,7 +222,14 @@ pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>>
 impl SourceState {
     pub(crate) fn new(name: &str, path: &str) -> Self {
         let state = SourceCondition::Ok.as_str().into();
-        Self { name: name.into(), path: path.into(), state, reason: None, reason_code: None, since_ms: None }
+        Self {
+            name: name.into(),
+            path: path.into(),
+            state,
+            reason: None,
+            reason_code: None,
+            since_ms: None,
+        }
     }
 
     pub(crate) fn kind(&self) -> SourceKind {
@@ -229,7 +253,8 @@ pub fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
         .collect()
 }
 
-/// Finished messages by destination and status, for a local date or [`EVER`](crate::store::inbox::EVER).
+/// Finished messages by destination and status, for a local date or
+/// [`EVER`](crate::store::inbox::EVER).
 pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, Status, u32)>> {
     inbox
         .prepare_cached(
@@ -242,11 +267,14 @@ pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, 
 /// How many messages were reported as delivered on a local date.
 pub fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
     inbox
-        .prepare_cached("SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'DELIVERED'")?
+        .prepare_cached(
+            "SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'DELIVERED'",
+        )?
         .query_row([day], |row| row.lossy(0))
 }
 
-/// How many PENDING messages expire before `before_ms`, and the earliest deadline, UTC milliseconds.
+/// How many PENDING messages expire before `before_ms`, and the earliest deadline, UTC
+/// milliseconds.
 pub fn deadlines(inbox: &Connection, before_ms: i64) -> rusqlite::Result<(u32, Option<i64>)> {
     inbox
         .prepare_cached(

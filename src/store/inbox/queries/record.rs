@@ -95,7 +95,11 @@ impl Record {
 /// The messages with these ids, in the same order. Omits deleted ones.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
     let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
-    let phone = if INBOX.version(inbox)? < 12 { "NULL AS phone" } else { "phone" };
+    let phone = if INBOX.version(inbox)? < 12 {
+        "NULL AS phone"
+    } else {
+        "phone"
+    };
     let mut statement = formats::prepare(inbox, &format!(
         "SELECT {MESSAGE}, {phone}, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
                 vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
@@ -111,8 +115,13 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
 
 fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     let row = &NamedRow::new(row)?;
-    let role = row.lossy::<Option<String>>("role")?.as_deref().and_then(Role::parse);
-    let relation = role.zip(row.lossy("parent")?).map(|(role, parent)| Relation { role, parent });
+    let role = row
+        .lossy::<Option<String>>("role")?
+        .as_deref()
+        .and_then(Role::parse);
+    let relation = role
+        .zip(row.lossy("parent")?)
+        .map(|(role, parent)| Relation { role, parent });
     from_row!(row => Record {
         relation: relation,
         message: message(row)?, phone, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
@@ -123,7 +132,9 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
 /// The later of a message's insertion and its send time.
 pub(crate) fn meant_ms(inbox: &Connection, message_id: &str) -> rusqlite::Result<Option<i64>> {
     inbox
-        .prepare_cached("SELECT max(created_at_ms, not_before_ms) FROM inbox WHERE message_id = ?1")?
+        .prepare_cached(
+            "SELECT max(created_at_ms, not_before_ms) FROM inbox WHERE message_id = ?1",
+        )?
         .query_row([message_id], |row| row.lossy(0))
         .optional()
 }
@@ -161,7 +172,8 @@ pub struct KeptReport {
     pub code: Option<String>,
     /// The description of the vendor's code.
     pub text: Option<String>,
-    /// Onceward's reason code for this report, parsed from its stored text. `code` is the vendor's own.
+    /// Onceward's reason code for this report, parsed from its stored text. `code` is the vendor's
+    /// own.
     pub reason_code: Option<ReasonCode>,
 }
 
@@ -214,20 +226,31 @@ pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEn
         .prepare_cached(
             "SELECT at_ms, who, did, before, after, note FROM audit WHERE target = ?1 ORDER BY id",
         )?
-        .query_map([target], |row| from_row!(row => AuditEntry { at_ms, who, did, before, after, note }))?
+        .query_map(
+            [target],
+            |row| from_row!(row => AuditEntry { at_ms, who, did, before, after, note }),
+        )?
         .collect()
 }
 
 /// The id of a HELD key conflict of this message.
 pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<MessageId>> {
-    let event =
-        crate::store::inbox::actions::event_group::members(inbox, &record.source, &record.message.dedup_key)?;
-    let conflict = event.into_iter().find(|member| member.id != record.id && member.is_held_conflict());
+    let event = crate::store::inbox::actions::event_group::members(
+        inbox,
+        &record.source,
+        &record.message.dedup_key,
+    )?;
+    let conflict = event
+        .into_iter()
+        .find(|member| member.id != record.id && member.is_held_conflict());
     Ok(conflict.map(|conflict| conflict.message.message_id))
 }
 
 /// The id and status of the message that blocks this one's `ordering_key`.
-pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<(MessageId, Status)>> {
+pub fn first_in_line(
+    inbox: &Connection,
+    record: &Record,
+) -> rusqlite::Result<Option<(MessageId, Status)>> {
     inbox
         .prepare_cached(
             &format!("SELECT message_id, status FROM inbox

@@ -1,4 +1,5 @@
-//! Finds messages by what the page shows of a customer: a name from a list, or the two digits that the mask leaves.
+//! Finds messages by what the page shows of a customer: a name from a list, or the two digits that
+//! the mask leaves.
 
 use rusqlite::{Connection, Result, params};
 use unicode_normalization::UnicodeNormalization;
@@ -20,11 +21,19 @@ pub(crate) struct Candidates {
 
 /// Ignores case, spaces, and the form in which Hangul is encoded.
 fn fold(text: &str) -> String {
-    text.nfkc().filter(|letter| !letter.is_whitespace()).flat_map(char::to_lowercase).collect()
+    text.nfkc()
+        .filter(|letter| !letter.is_whitespace())
+        .flat_map(char::to_lowercase)
+        .collect()
 }
 
-/// The messages of the rows whose name contains `part`, with their copies. `key_prefix` limits the search to one batch.
-pub(crate) fn by_name(inbox: &Connection, part: &str, key_prefix: Option<&str>) -> Result<Candidates> {
+/// The messages of the rows whose name contains `part`, with their copies. `key_prefix` limits the
+/// search to one batch.
+pub(crate) fn by_name(
+    inbox: &Connection,
+    part: &str,
+    key_prefix: Option<&str>,
+) -> Result<Candidates> {
     let mut rows = inbox.prepare_cached(match key_prefix {
         Some(_) => {
             "SELECT dedup_key, name FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~' LIMIT ?2"
@@ -38,7 +47,10 @@ pub(crate) fn by_name(inbox: &Connection, part: &str, key_prefix: Option<&str>) 
     let (mut rows, mut read, mut matched) = (rows.query(params![key_prefix, ROWS_READ_MAX])?, 0, 0);
     while let Some(row) = rows.next()? {
         read += 1;
-        if row.lossy::<Option<String>>(1)?.is_some_and(|name| fold(&name).contains(&part)) {
+        if row
+            .lossy::<Option<String>>(1)?
+            .is_some_and(|name| fold(&name).contains(&part))
+        {
             let ids = messages.query_map([row.lossy::<String>(0)?], |row| row.get(0))?;
             let ids: Vec<i64> = ids.collect::<Result<_>>()?;
             found.is_partial |= ids.is_empty();
@@ -53,8 +65,13 @@ pub(crate) fn by_name(inbox: &Connection, part: &str, key_prefix: Option<&str>) 
     Ok(found)
 }
 
-/// The newest messages whose recipient ends with these two characters. Reads only those that still have a recipient.
-pub(crate) fn by_last_two(inbox: &Connection, digits: &str, key_prefix: Option<&str>) -> Result<Candidates> {
+/// The newest messages whose recipient ends with these two characters. Reads only those that still
+/// have a recipient.
+pub(crate) fn by_last_two(
+    inbox: &Connection,
+    digits: &str,
+    key_prefix: Option<&str>,
+) -> Result<Candidates> {
     let sql = match key_prefix {
         Some(_) => format!(
             "SELECT id FROM inbox WHERE source IN ({SOURCES}) AND dedup_key >= ?2 AND dedup_key < ?2 || '~'
@@ -69,5 +86,8 @@ pub(crate) fn by_last_two(inbox: &Connection, digits: &str, key_prefix: Option<&
         .prepare_cached(&sql)?
         .query_map(params![digits, key_prefix], |row| row.get(0))?
         .collect::<Result<_>>()?;
-    Ok(Candidates { is_partial: ids.len() == MATCHES_MAX, ids })
+    Ok(Candidates {
+        is_partial: ids.len() == MATCHES_MAX,
+        ids,
+    })
 }

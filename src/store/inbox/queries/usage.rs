@@ -1,4 +1,5 @@
-//! Vendor usage in a period. It is computed from columns that survive wiping, so sending keeps no extra counters.
+//! Vendor usage in a period. It is computed from columns that survive wiping, so sending keeps no
+//! extra counters.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -27,20 +28,25 @@ pub(crate) struct Used {
     pub delivery: Option<Delivery>,
 }
 
-/// SQL for the start time of the current `inbox` row's last request that may have reached the vendor. NULL if none is recorded.
+/// SQL for the start time of the current `inbox` row's last request that may have reached the
+/// vendor. NULL if none is recorded.
 pub(in crate::store::inbox) fn requested_ms(inbox: &Connection) -> rusqlite::Result<String> {
-    let attempt =
-        "SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'";
-    Ok(match inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'lookup'")?.exists([])? {
-        true => format!(
-            "(SELECT max(ms) FROM ({attempt} UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))"
-        ),
-        false => format!("({attempt})"),
-    })
+    let attempt = "SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'";
+    Ok(
+        match inbox
+            .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'lookup'")?
+            .exists([])?
+        {
+            true => format!(
+                "(SELECT max(ms) FROM ({attempt} UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))"
+            ),
+            false => format!("({attempt})"),
+        },
+    )
 }
 
-/// Visits the messages whose request was made in `period`. Reads only rows that were created before the period's end and changed after its
-/// start.
+/// Visits the messages whose request was made in `period`. Reads only rows that were created before
+/// the period's end and changed after its start.
 pub(crate) fn visit(
     inbox: &Connection,
     period: Range<i64>,
@@ -56,8 +62,11 @@ pub(crate) fn visit(
             WHERE source IN ({SOURCES}) AND change > ?1 AND id < ?2 AND status IN ('SENT', 'FAILED', 'ERROR')
               AND (?3 IS NULL OR dedup_key GLOB ?3))"
     ))?;
-    let mut rows =
-        statement.query((change_bound(inbox, period.start)?, id_bound(inbox, period.end)?, key_pattern))?;
+    let mut rows = statement.query((
+        change_bound(inbox, period.start)?,
+        id_bound(inbox, period.end)?,
+        key_pattern,
+    ))?;
     while let Some(row) = rows.next()? {
         if period.contains(&row.lossy("at_ms")?) {
             visitor(used(&NamedRow::new(row)?)?);
@@ -68,7 +77,10 @@ pub(crate) fn visit(
 
 fn used(row: &NamedRow<'_>) -> rusqlite::Result<Used> {
     // Release 0.1.0 stored no type.
-    let message_type = match (row.lossy::<Option<String>>("message_type")?, row.lossy::<String>("payload")?) {
+    let message_type = match (
+        row.lossy::<Option<String>>("message_type")?,
+        row.lossy::<String>("payload")?,
+    ) {
         (Some(stored), _) => stored,
         (None, payload) if payload.is_empty() => "UNKNOWN".into(),
         (None, payload) => Native::parse(&payload).message_type().as_str().into(),
@@ -76,21 +88,23 @@ fn used(row: &NamedRow<'_>) -> rusqlite::Result<Used> {
     from_row!(row => Used { at_ms, kind, destination, message_type: message_type, status, delivery })
 }
 
-/// A change number lower than that of every change made at or after `start_ms`, even if the clock was set back later.
+/// A change number lower than that of every change made at or after `start_ms`, even if the clock
+/// was set back later.
 fn change_bound(inbox: &Connection, start_ms: i64) -> rusqlite::Result<i64> {
     let sql = "SELECT coalesce(max(change), 0) FROM day
                 WHERE change < coalesce((SELECT min(change) FROM day WHERE began_ms >= ?1), change + 1)";
     inbox.query_row(sql, [start_ms], |row| row.lossy(0))
 }
 
-/// An id higher than that of every message that existed at `end_ms`. Samples rows backwards from the newest, because one wrong timestamp
-/// could mislead a binary search.
+/// An id higher than that of every message that existed at `end_ms`. Samples rows backwards from
+/// the newest, because one wrong timestamp could mislead a binary search.
 fn id_bound(inbox: &Connection, end_ms: i64) -> rusqlite::Result<i64> {
     let mut sample = inbox.prepare("SELECT id, min(created_at_ms, taken_at_ms) AS at_ms FROM inbox WHERE id <= ?1 ORDER BY id DESC LIMIT 1")?;
     let mut bound = i64::MAX;
     loop {
-        let row =
-            sample.query_row([bound - SAMPLE_STEP], |row| Ok((row.get("id")?, row.lossy::<i64>("at_ms")?)));
+        let row = sample.query_row([bound - SAMPLE_STEP], |row| {
+            Ok((row.get("id")?, row.lossy::<i64>("at_ms")?))
+        });
         match row.optional()? {
             Some((id, at_ms)) if at_ms >= end_ms => bound = id,
             _ => return Ok(bound),
@@ -99,18 +113,25 @@ fn id_bound(inbox: &Connection, end_ms: i64) -> rusqlite::Result<i64> {
 }
 
 /// The time up to which retention has deleted messages, if it has deleted any.
-pub(crate) fn deleted_until_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<Option<i64>> {
+pub(crate) fn deleted_until_ms(
+    inbox: &Connection,
+    wiped_after: Duration,
+) -> rusqlite::Result<Option<i64>> {
     if let Some(ms) = meta(inbox, DELETED_UNTIL)? {
         return Ok(ms.parse().ok());
     }
     // Release 0.1.0 did not store this time, so estimate it if retention has left a cursor.
     let has_run = !Meta::ForgottenUpTo.all(inbox)?.is_empty();
-    has_run.then(|| forgotten_before_ms(inbox, wiped_after)).transpose()
+    has_run
+        .then(|| forgotten_before_ms(inbox, wiped_after))
+        .transpose()
 }
 
 pub(crate) fn sent_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
     inbox
-        .prepare_cached("SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'SENT'")?
+        .prepare_cached(
+            "SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'SENT'",
+        )?
         .query_row([day], |row| row.lossy(0))
 }
 

@@ -1,7 +1,8 @@
-//! Runs the views of `schema.sql` that define a fact, so that plain SQL and the agent cannot disagree.
+//! Runs the views of `schema.sql` that define a fact, so that plain SQL and the agent cannot
+//! disagree.
 //!
-//! A query uses the view's text, not the stored view. It then works on an inbox of any format, and can supply the agent's own clock and
-//! state in the place of `v_agent`.
+//! A query uses the view's text, not the stored view. It then works on an inbox of any format, and
+//! can supply the agent's own clock and state in the place of `v_agent`.
 
 use std::sync::LazyLock;
 
@@ -19,12 +20,14 @@ pub(crate) const COUNT_MAX: u32 = 10_000;
 static TROUBLED_MESSAGE: LazyLock<&str> = LazyLock::new(|| select_of("troubled_message"));
 
 fn select_of(view: &str) -> &'static str {
-    let (_, rest) =
-        db::schema("inbox").split_once(&format!("CREATE VIEW {view} AS")).expect("schema.sql has the view");
+    let (_, rest) = db::schema("inbox")
+        .split_once(&format!("CREATE VIEW {view} AS"))
+        .expect("schema.sql has the view");
     rest.split_once(";\n").map_or(rest, |(select, _)| select)
 }
 
-/// The columns of a message that its reason to wait depends on. It need not be in the inbox, or have this status there.
+/// The columns of a message that its reason to wait depends on. It need not be in the inbox, or
+/// have this status there.
 pub(crate) struct WaitFacts<'a> {
     pub message_id: &'a str,
     pub source: &'a str,
@@ -53,7 +56,15 @@ pub(crate) fn waits_for(
             select_of("wait_reason")
         )
     });
-    let WaitFacts { message_id, source, destination, status, reason, not_before_ms, due_ms } = message;
+    let WaitFacts {
+        message_id,
+        source,
+        destination,
+        status,
+        reason,
+        not_before_ms,
+        due_ms,
+    } = message;
     let values = params![
         now_ms,
         suspension.map(ProblemKind::as_str),
@@ -65,16 +76,19 @@ pub(crate) fn waits_for(
         not_before_ms,
         due_ms
     ];
-    let spelling: Option<String> =
-        inbox.prepare_cached(&SQL)?.query_row(values, |row| row.get("waits_for"))?;
+    let spelling: Option<String> = inbox
+        .prepare_cached(&SQL)?
+        .query_row(values, |row| row.get("waits_for"))?;
     spelling
         .map(|text| {
-            WaitReason::parse(&text).ok_or_else(|| db::other(format!("unknown reason to wait {text}")))
+            WaitReason::parse(&text)
+                .ok_or_else(|| db::other(format!("unknown reason to wait {text}")))
         })
         .transpose()
 }
 
-/// How many messages have this problem, up to [`COUNT_MAX`], and when the first of those got it. `None` if no message has it.
+/// How many messages have this problem, up to [`COUNT_MAX`], and when the first of those got it.
+/// `None` if no message has it.
 pub(crate) fn troubled(
     inbox: &Connection,
     kind: ProblemKind,
@@ -87,12 +101,18 @@ pub(crate) fn troubled(
     );
     formats::prepare(inbox, &sql)?.query_row([], |row| {
         let count: u32 = row.get(0)?;
-        Ok(row.lossy::<Option<i64>>(1)?.map(|since_ms| (count, since_ms)))
+        Ok(row
+            .lossy::<Option<i64>>(1)?
+            .map(|since_ms| (count, since_ms)))
     })
 }
 
 /// How many messages of a destination need attention.
-pub(crate) fn troubled_at(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Result<u32> {
+pub(crate) fn troubled_at(
+    inbox: &Connection,
+    destination: &str,
+    now_ms: i64,
+) -> rusqlite::Result<u32> {
     let sql = format!(
         "SELECT count(*) FROM ({}) CROSS JOIN inbox USING (id) WHERE destination = ?1",
         troubled_messages(inbox, now_ms)?
@@ -116,8 +136,13 @@ pub(crate) fn day_counts(inbox: &Connection, day: &str) -> rusqlite::Result<DayC
         i64::MAX,
         select_of("v_day")
     );
-    let read = |row: &rusqlite::Row<'_>| from_row!(row => DayCounts { sent, delivered, failed, skipped });
-    Ok(inbox.prepare_cached(&sql)?.query_row([day], read).optional()?.unwrap_or_default())
+    let read =
+        |row: &rusqlite::Row<'_>| from_row!(row => DayCounts { sent, delivered, failed, skipped });
+    Ok(inbox
+        .prepare_cached(&sql)?
+        .query_row([day], read)
+        .optional()?
+        .unwrap_or_default())
 }
 
 /// A query for the rows of the view `troubled_message`.
@@ -126,9 +151,18 @@ pub(in crate::store::inbox) fn troubled_messages(
     now_ms: i64,
 ) -> rusqlite::Result<String> {
     // An earlier format has neither the view nor its index.
-    let has_view =
-        inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'ended_message'")?.exists([])?;
-    let stand_in = if has_view { "" } else { ", ended_message AS (SELECT * FROM inbox)" };
-    let day_ms = now_ms / 86_400_000 * 86_400_000; // as the view rounds it, so that a cached statement lasts a day
-    Ok(format!("WITH v_agent (now_ms) AS (VALUES ({day_ms})){stand_in} {}", *TROUBLED_MESSAGE))
+    let has_view = inbox
+        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'ended_message'")?
+        .exists([])?;
+    let stand_in = if has_view {
+        ""
+    } else {
+        ", ended_message AS (SELECT * FROM inbox)"
+    };
+    // as the view rounds it, so that a cached statement lasts a day
+    let day_ms = now_ms / 86_400_000 * 86_400_000;
+    Ok(format!(
+        "WITH v_agent (now_ms) AS (VALUES ({day_ms})){stand_in} {}",
+        *TROUBLED_MESSAGE
+    ))
 }

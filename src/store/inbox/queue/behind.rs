@@ -1,4 +1,5 @@
-//! The bits of `inbox.behind`, which the triggers in `schema.sql` also use. Any set bit blocks a claim.
+//! The bits of `inbox.behind`, which the triggers in `schema.sql` also use. Any set bit blocks a
+//! claim.
 
 use std::fmt;
 
@@ -9,7 +10,8 @@ pub(in crate::store::inbox) enum Behind {
     EarlierMessage = 1,
     /// The shared outbox's confirmation that this agent owns the message.
     Confirmation = 2,
-    /// The relay's next read of the requests to cancel or reschedule. Never combined with another bit.
+    /// The relay's next read of the requests to cancel or reschedule. Never combined with another
+    /// bit.
     Requests = 4,
 }
 

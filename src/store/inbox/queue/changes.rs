@@ -1,5 +1,6 @@
-//! Status changes to write back. Each has a *change number*, and an outbox stores the last one it has applied as its cursor. The relay
-//! reads the changes after the cursor, so none is lost and a restored outbox catches up.
+//! Status changes to write back. Each has a *change number*, and an outbox stores the last one it
+//! has applied as its cursor. The relay reads the changes after the cursor, so none is lost and a
+//! restored outbox catches up.
 
 use rusqlite::{Connection, Row, params};
 
@@ -47,7 +48,9 @@ const SELECT: &str = "SELECT change, dedup_key, message_id, status, reason, upda
 
 /// The number of the last change.
 pub fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
-    inbox.prepare_cached("SELECT change FROM turn")?.query_row([], |row| row.lossy(0))
+    inbox
+        .prepare_cached("SELECT change FROM turn")?
+        .query_row([], |row| row.lossy(0))
 }
 
 /// A source's changes after `change`, oldest first.
@@ -58,30 +61,40 @@ pub fn changes_after(
     limit: u32,
 ) -> rusqlite::Result<Vec<StatusChange>> {
     inbox
-        .prepare_cached(&format!("{SELECT} WHERE source = ?1 AND change > ?2 ORDER BY change LIMIT ?3"))?
+        .prepare_cached(&format!(
+            "{SELECT} WHERE source = ?1 AND change > ?2 ORDER BY change LIMIT ?3"
+        ))?
         .query_map(params![source, change, limit], read)?
         .collect()
 }
 
-/// The latest change of each message in `ids`, if its number is at most `change`. The relay needs this after ingesting a duplicate: the new
-/// outbox row must get the existing message's status, although the outbox's cursor has already passed that change.
+/// The latest change of each message in `ids`, if its number is at most `change`. The relay needs
+/// this after ingesting a duplicate: the new outbox row must get the existing message's status,
+/// although the outbox's cursor has already passed that change.
 pub fn last_changes_of(
     inbox: &Connection,
     change: i64,
     ids: &[&MessageId],
 ) -> rusqlite::Result<Vec<StatusChange>> {
-    let mut statement = inbox.prepare_cached(&format!("{SELECT} WHERE message_id = ?1 AND change <= ?2"))?;
+    let mut statement =
+        inbox.prepare_cached(&format!("{SELECT} WHERE message_id = ?1 AND change <= ?2"))?;
     let mut known = Vec::new();
     for id in ids {
-        known.extend(statement.query_map(params![id, change], read)?.next().transpose()?);
+        known.extend(
+            statement
+                .query_map(params![id, change], read)?
+                .next()
+                .transpose()?,
+        );
     }
     Ok(known)
 }
 
 fn read(row: &Row<'_>) -> rusqlite::Result<StatusChange> {
     let row = NamedRow::new(row)?;
-    let (delivery, reason): (Option<String>, Option<String>) = (row.lossy("delivery")?, row.lossy("reason")?);
-    let reason =
-        reason_in_outbox(row.lossy("status")?, delivery.as_deref(), reason.as_deref()).map(str::to_owned);
+    let (delivery, reason): (Option<String>, Option<String>) =
+        (row.lossy("delivery")?, row.lossy("reason")?);
+    let reason = reason_in_outbox(row.lossy("status")?, delivery.as_deref(), reason.as_deref())
+        .map(str::to_owned);
     from_row!(row => StatusChange { change, dedup_key, message_id, status, reason: reason, at_ms, fingerprint })
 }

@@ -11,7 +11,8 @@ use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::Turn;
 
-/// All values of `inbox.urgency`, for an SQL `IN`. Listing them lets SQLite walk an index in order, without sorting.
+/// All values of `inbox.urgency`, for an SQL `IN`. Listing them lets SQLite walk an index in order,
+/// without sorting.
 pub(in crate::store::inbox) const URGENCIES: &str =
     "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19";
 
@@ -28,15 +29,16 @@ const INSERT_ATTEMPT: &str =
 pub struct NextStatus {
     /// The new status.
     pub status: Status,
-    /// The time of the retry (PENDING) or lookup (ERROR), UTC milliseconds. With `None`, the message keeps its place in the queue.
+    /// The time of the retry (PENDING) or lookup (ERROR), UTC milliseconds. With `None`, the
+    /// message keeps its place in the queue.
     pub due_ms: Option<i64>,
     /// Whether the request counts as an attempt. False if the destination was at fault.
     pub counts: bool,
 }
 
 impl Turn<'_> {
-    /// Claims a message, which may be sent only after the commit. False if it is no longer PENDING. Clears `delivery`, which
-    /// described an earlier request.
+    /// Claims a message, which may be sent only after the commit. False if it is no longer PENDING.
+    /// Clears `delivery`, which described an earlier request.
     pub fn claim(&self, id: i64) -> rusqlite::Result<bool> {
         let claimed = self
             .prepare_cached(
@@ -56,11 +58,13 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Fails if a schema change would prevent recording outcomes. Without this check, each restart would send messages and then fail.
-    /// `checked` remembers the schema that passed last.
+    /// Fails if a schema change would prevent recording outcomes. Without this check, each restart
+    /// would send messages and then fail. `checked` remembers the schema that passed last.
     pub(crate) fn check_can_record(&self, checked: &mut Option<i64>) -> rusqlite::Result<()> {
         INBOX.version(self)?;
-        let schema = self.prepare_cached("PRAGMA schema_version")?.query_row([], |row| row.get(0))?;
+        let schema = self
+            .prepare_cached("PRAGMA schema_version")?
+            .query_row([], |row| row.get(0))?;
         if *checked != Some(schema) {
             [FINISH, INSERT_ATTEMPT, crate::store::inbox::ADD_TO_TALLY]
                 .into_iter()
@@ -92,8 +96,10 @@ impl Turn<'_> {
         };
         // If an earlier request had an unknown outcome, the message can end only as SENT or ERROR.
         if status != Status::Pending && self.remove_retry_doubt(id)? && status != Status::Sent {
-            (status, reason) =
-                (Status::Error, Some(crate::store::inbox::doubt::retries::reason(columns.reason)));
+            (status, reason) = (
+                Status::Error,
+                Some(crate::store::inbox::doubt::retries::reason(columns.reason)),
+            );
         }
         let finishes = status.is_finished() || status.needs_a_person();
         self.prepare_cached(FINISH)?.execute(params![
@@ -123,19 +129,24 @@ impl Turn<'_> {
         Ok(true)
     }
 
-    /// Undoes claims whose commit reported an error but reached the file. No request was made for them.
+    /// Undoes claims whose commit reported an error but reached the file. No request was made for
+    /// them.
     pub fn take_back(&self, ids: &[i64]) -> rusqlite::Result<()> {
         for id in ids {
             self.prepare_cached(
                 "UPDATE inbox SET status = 'PENDING', attempts = attempts - 1, reason = ?2
                   WHERE id = ?1 AND status = 'SENDING'",
             )?
-            .execute(params![id, ReasonCode::ClaimFailed.with("the commit before the request failed")])?;
+            .execute(params![
+                id,
+                ReasonCode::ClaimFailed.with("the commit before the request failed")
+            ])?;
         }
         Ok(())
     }
 
-    /// At startup: resolves the messages left SENDING, which may have been sent. Returns how many became ERROR.
+    /// At startup: resolves the messages left SENDING, which may have been sent. Returns how many
+    /// became ERROR.
     pub fn recover(&self) -> rusqlite::Result<usize> {
         self.keep_claim_times()?;
         self.settle_reported_backlog()?;
@@ -145,9 +156,11 @@ impl Turn<'_> {
             .collect::<rusqlite::Result<Vec<(i64, Option<Delivery>)>>>()?;
         let mut lost = 0;
         for (id, delivery) in left {
-            let died = ReasonCode::AgentDied.with("the agent stopped while the request was in flight");
-            let (status, reason) =
-                self.overruled_by_reports(id, Status::Error, delivery)?.unwrap_or((Status::Error, died));
+            let died =
+                ReasonCode::AgentDied.with("the agent stopped while the request was in flight");
+            let (status, reason) = self
+                .overruled_by_reports(id, Status::Error, delivery)?
+                .unwrap_or((Status::Error, died));
             self.move_on(id, Status::Sending, status, Some(&reason))?;
             lost += usize::from(status == Status::Error);
         }
@@ -157,7 +170,9 @@ impl Turn<'_> {
     /// Expires PENDING messages that are past their deadline.
     pub fn expire(&self, limit: u32) -> rusqlite::Result<usize> {
         let ids = self
-            .prepare_cached("SELECT id FROM inbox WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2")?
+            .prepare_cached(
+                "SELECT id FROM inbox WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2",
+            )?
             .query_map(params![self.now_ms, limit], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
@@ -182,7 +197,8 @@ impl Turn<'_> {
             .query_map([known], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
-            let reason = ReasonCode::NoDestination.with("its destination is no longer in the settings");
+            let reason =
+                ReasonCode::NoDestination.with("its destination is no longer in the settings");
             self.move_on(*id, Status::Pending, Status::Parked, Some(&reason))?;
         }
         Ok(ids.len())
@@ -205,15 +221,24 @@ impl<'a> OutcomeColumns<'a> {
                 vendor_ref: vendor_ref.as_deref(),
                 reason: None,
             },
-            Outcome::Rejected { code, reason } => {
-                Self { outcome: "REJECTED", code: Some(code), vendor_ref: None, reason: Some(reason) }
-            }
-            Outcome::NotSent { code, reason, .. } => {
-                Self { outcome: "NOT_SENT", code: code.as_deref(), vendor_ref: None, reason: Some(reason) }
-            }
-            Outcome::Unknown { code, reason } => {
-                Self { outcome: "UNKNOWN", code: code.as_deref(), vendor_ref: None, reason: Some(reason) }
-            }
+            Outcome::Rejected { code, reason } => Self {
+                outcome: "REJECTED",
+                code: Some(code),
+                vendor_ref: None,
+                reason: Some(reason),
+            },
+            Outcome::NotSent { code, reason, .. } => Self {
+                outcome: "NOT_SENT",
+                code: code.as_deref(),
+                vendor_ref: None,
+                reason: Some(reason),
+            },
+            Outcome::Unknown { code, reason } => Self {
+                outcome: "UNKNOWN",
+                code: code.as_deref(),
+                vendor_ref: None,
+                reason: Some(reason),
+            },
         }
     }
 }

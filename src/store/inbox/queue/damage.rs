@@ -1,4 +1,5 @@
-//! Parks and logs rows with a value that the agent never writes, so that they do not block other messages.
+//! Parks and logs rows with a value that the agent never writes, so that they do not block other
+//! messages.
 
 use rusqlite::types::ValueRef;
 
@@ -17,12 +18,16 @@ pub(super) fn damaged_column(row: &NamedRow<'_>) -> rusqlite::Result<Option<Stri
         let is_valid = match (column, value?) {
             ("priority", value) => matches!(value, ValueRef::Integer(0..=9)),
             ("attempts", value) => matches!(value, ValueRef::Integer(0..=1_000_000_000)),
-            ("message_id", value) => {
-                value.as_str().is_ok_and(|id| !id.is_empty() && !id.contains(char::is_control))
-            }
+            ("message_id", value) => value
+                .as_str()
+                .is_ok_and(|id| !id.is_empty() && !id.contains(char::is_control)),
             ("class", value) => value.as_str().ok().and_then(Class::parse).is_some(),
-            (_, value) if column.ends_with("_ms") => matches!(value, ValueRef::Integer(_) | ValueRef::Null),
-            (_, ValueRef::Text(bytes) | ValueRef::Blob(bytes)) => std::str::from_utf8(bytes).is_ok(),
+            (_, value) if column.ends_with("_ms") => {
+                matches!(value, ValueRef::Integer(_) | ValueRef::Null)
+            }
+            (_, ValueRef::Text(bytes) | ValueRef::Blob(bytes)) => {
+                std::str::from_utf8(bytes).is_ok()
+            }
             _ => true,
         };
         if !is_valid {
@@ -35,14 +40,26 @@ pub(super) fn damaged_column(row: &NamedRow<'_>) -> rusqlite::Result<Option<Stri
 impl Turn<'_> {
     pub(super) fn park_damaged(&self, id: i64, column: &str) -> rusqlite::Result<()> {
         let message_id: String =
-            self.query_row("SELECT message_id FROM inbox WHERE id = ?1", [id], |row| row.lossy(0))?;
+            self.query_row("SELECT message_id FROM inbox WHERE id = ?1", [id], |row| {
+                row.lossy(0)
+            })?;
         let damage = format!("row {id} of inbox.db has an invalid value in the column {column}");
-        log::error!("message {} is damaged and will not be sent: {damage}", message_id.escape_debug());
-        self.move_on(id, Status::Pending, Status::Parked, Some(&ReasonCode::Damaged.with(damage))).map(drop)
+        log::error!(
+            "message {} is damaged and will not be sent: {damage}",
+            message_id.escape_debug()
+        );
+        self.move_on(
+            id,
+            Status::Pending,
+            Status::Parked,
+            Some(&ReasonCode::Damaged.with(damage)),
+        )
+        .map(drop)
     }
 
-    /// Parks rows with a damaged `behind` column: they wait for an earlier message but have no ordering key, or for a shared outbox's
-    /// confirmation although their source is not shared. Reads only the head of the queue, where stuck rows end up.
+    /// Parks rows with a damaged `behind` column: they wait for an earlier message but have no
+    /// ordering key, or for a shared outbox's confirmation although their source is not shared.
+    /// Reads only the head of the queue, where stuck rows end up.
     fn park_wrongly_blocked(&self, destination: &DestinationName) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(&format!(
@@ -54,12 +71,15 @@ impl Turn<'_> {
             ))?
             .query_map([destination], |row| row.get("id"))?
             .collect::<rusqlite::Result<_>>()?;
-        ids.into_iter().try_for_each(|id| self.park_damaged(id, "behind"))
+        ids.into_iter()
+            .try_for_each(|id| self.park_damaged(id, "behind"))
     }
 
-    /// Parks rows that no claim would ever select, because they lie outside the part of the index that claims read.
+    /// Parks rows that no claim would ever select, because they lie outside the part of the index
+    /// that claims read.
     pub(crate) fn park_unreachable(&self, destination: &DestinationName) -> rusqlite::Result<()> {
-        let after_year_9999 = format!("behind = 0 AND urgency IN ({URGENCIES}) AND due_ms > 253402300799999");
+        let after_year_9999 =
+            format!("behind = 0 AND urgency IN ({URGENCIES}) AND due_ms > 253402300799999");
         for (column, condition) in [
             ("due_ms", after_year_9999.as_str()),
             ("behind", "behind < 0"),
@@ -73,7 +93,8 @@ impl Turn<'_> {
                 ))?
                 .query_map([destination], |row| row.get(0))?
                 .collect::<rusqlite::Result<_>>()?;
-            ids.into_iter().try_for_each(|id| self.park_damaged(id, column))?;
+            ids.into_iter()
+                .try_for_each(|id| self.park_damaged(id, column))?;
         }
         self.park_wrongly_blocked(destination)
     }

@@ -1,6 +1,7 @@
-//! Finds due messages, ordered by *urgency* (derived from priority and class, lowest first) and then by time. Within an urgency, close
-//! deadlines go first. These queries run in every turn, so they seek from one urgency to the next: a list of all urgencies would make SQLite
-//! build a temporary table.
+//! Finds due messages, ordered by *urgency* (derived from priority and class, lowest first) and
+//! then by time. Within an urgency, close deadlines go first. These queries run in every turn, so
+//! they seek from one urgency to the next: a list of all urgencies would make SQLite build a
+//! temporary table.
 
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
@@ -19,7 +20,8 @@ pub(in crate::store::inbox) const VALID_URGENCIES: RangeInclusive<i64> = 0..=19;
 const PRIORITY_0: RangeInclusive<i64> = 0..=1;
 /// A message goes ahead of its equals if its deadline is at most this far away.
 pub(crate) const CLOSE_DEADLINE_MS: i64 = 300_000;
-/// Bounds the index entries that a search for close deadlines passes over because their messages are not due.
+/// Bounds the index entries that a search for close deadlines passes over because their messages
+/// are not due.
 pub(crate) const DEADLINES_EXAMINED_MAX: i64 = 1_000;
 
 /// A message that is due.
@@ -65,10 +67,16 @@ pub(crate) fn queue_heads(
         "SELECT urgency, due_ms FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency BETWEEN ?2 AND ?3
           ORDER BY urgency, due_ms LIMIT 1",
     )?;
-    let read = |row: &Row<'_>| Ok(QueueHead { urgency: row.lossy("urgency")?, due_ms: row.lossy("due_ms")? });
+    let read = |row: &Row<'_>| {
+        Ok(QueueHead {
+            urgency: row.lossy("urgency")?,
+            due_ms: row.lossy("due_ms")?,
+        })
+    };
     let (mut heads, mut from) = (Vec::new(), *VALID_URGENCIES.start());
-    while let Some(head) =
-        next.query_row(params![destination, from, VALID_URGENCIES.end()], read).optional()?
+    while let Some(head) = next
+        .query_row(params![destination, from, VALID_URGENCIES.end()], read)
+        .optional()?
     {
         from = head.urgency.max(from) + 1;
         heads.push(head);
@@ -77,8 +85,14 @@ pub(crate) fn queue_heads(
 }
 
 /// When the next message of a destination is due, UTC milliseconds.
-pub fn next_due_ms(inbox: &Connection, destination: &DestinationName) -> rusqlite::Result<Option<i64>> {
-    Ok(queue_heads(inbox, destination)?.iter().map(|head| head.due_ms).min())
+pub fn next_due_ms(
+    inbox: &Connection,
+    destination: &DestinationName,
+) -> rusqlite::Result<Option<i64>> {
+    Ok(queue_heads(inbox, destination)?
+        .iter()
+        .map(|head| head.due_ms)
+        .min())
 }
 
 impl Turn<'_> {
@@ -87,7 +101,8 @@ impl Turn<'_> {
         self.due_where(destination, limit, i64::MIN, "", &[])
     }
 
-    /// Like [`Turn::due`], but passes over the messages that were due before `since_ms`, unless they have priority 0 or a close deadline.
+    /// Like [`Turn::due`], but passes over the messages that were due before `since_ms`, unless
+    /// they have priority 0 or a close deadline.
     pub(crate) fn due_since(
         &self,
         destination: &DestinationName,
@@ -105,11 +120,17 @@ impl Turn<'_> {
         limit: u32,
     ) -> rusqlite::Result<Vec<Waiting>> {
         let mut rows = Vec::new();
-        self.read_due(&BY_DEADLINE, params![destination, urgency, self.now_ms], limit, &mut rows)?;
+        self.read_due(
+            &BY_DEADLINE,
+            params![destination, urgency, self.now_ms],
+            limit,
+            &mut rows,
+        )?;
         self.without_damaged(rows)
     }
 
-    /// The next due message whose kind is not in `kinds`. If there is none, tries each of `kinds` in order until one has a due message.
+    /// The next due message whose kind is not in `kinds`. If there is none, tries each of `kinds`
+    /// in order until one has a due message.
     pub fn due_of_another_kind(
         &self,
         destination: &DestinationName,
@@ -150,9 +171,20 @@ impl Turn<'_> {
         values: &[&dyn ToSql],
     ) -> rusqlite::Result<Vec<Waiting>> {
         let mut rows = Vec::new();
-        for head in queue_heads(self, destination)?.iter().filter(|head| head.due_ms <= self.now_ms) {
-            let since_ms = if PRIORITY_0.contains(&head.urgency) { i64::MIN } else { since_ms };
-            let values = [params![destination, head.urgency, self.now_ms, since_ms], values].concat();
+        for head in queue_heads(self, destination)?
+            .iter()
+            .filter(|head| head.due_ms <= self.now_ms)
+        {
+            let since_ms = if PRIORITY_0.contains(&head.urgency) {
+                i64::MIN
+            } else {
+                since_ms
+            };
+            let values = [
+                params![destination, head.urgency, self.now_ms, since_ms],
+                values,
+            ]
+            .concat();
             if condition.is_empty() {
                 self.read_due(&BY_DEADLINE, &values, limit, &mut rows)?;
             }

@@ -4,11 +4,14 @@ use crate::store::db::Lossy;
 use crate::store::inbox::{Inbox, Meta, Turn, meta, set_meta};
 
 pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
-    inbox.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| row.get(0))
+    inbox.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| {
+        row.get(0)
+    })
 }
 
 impl Inbox {
-    /// The stored clock epoch, which is a period in which the wall clock has not jumped. `None` if it is missing or cannot be read.
+    /// The stored clock epoch, which is a period in which the wall clock has not jumped. `None` if
+    /// it is missing or cannot be read.
     pub(crate) fn clock_epoch(&self) -> Option<String> {
         meta(&self.connection, Meta::ClockEpoch).ok().flatten()
     }

@@ -10,13 +10,21 @@ use crate::store::inbox::{Record, Turn, records};
 
 impl Record {
     pub(crate) fn holds(&self) -> Holds<'_> {
-        Holds::parse(self.reason.as_deref().filter(|_| matches!(self.status, Status::Held | Status::Parked)))
+        Holds::parse(
+            self.reason
+                .as_deref()
+                .filter(|_| matches!(self.status, Status::Held | Status::Parked)),
+        )
     }
 
-    /// For a message in ERROR that was reassigned from another agent: the holds that it had there. They apply
-    /// again if the message is settled as not sent.
+    /// For a message in ERROR that was reassigned from another agent: the holds that it had there.
+    /// They apply again if the message is settled as not sent.
     pub(crate) fn dormant_holds(&self) -> Holds<'_> {
-        let reasons = Holds::parse(self.reason.as_deref().filter(|_| self.status == Status::Error));
+        let reasons = Holds::parse(
+            self.reason
+                .as_deref()
+                .filter(|_| self.status == Status::Error),
+        );
         let is_reassigned = reasons.has(ReasonCode::Reassigned);
         reasons.only(|code| is_reassigned && code.is_hold())
     }
@@ -34,7 +42,11 @@ impl Holds<'_> {
 
 /// How many messages are HELD.
 pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
-    inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
+    inbox.query_row(
+        "SELECT count(*) FROM inbox WHERE status = 'HELD'",
+        [],
+        |row| row.get(0),
+    )
 }
 
 pub(crate) fn has_restore_holds(inbox: &Connection) -> rusqlite::Result<bool> {
@@ -43,8 +55,8 @@ pub(crate) fn has_restore_holds(inbox: &Connection) -> rusqlite::Result<bool> {
         .exists([ReasonCode::Adopted.as_str()])
 }
 
-/// Reads the next page of HELD messages with ids above `after`, and advances `after`. Returns those whose holds
-/// include `code`, or `None` when no page is left.
+/// Reads the next page of HELD messages with ids above `after`, and advances `after`. Returns those
+/// whose holds include `code`, or `None` when no page is left.
 pub(crate) fn held_for(
     inbox: &Connection,
     code: ReasonCode,
@@ -52,10 +64,14 @@ pub(crate) fn held_for(
 ) -> rusqlite::Result<Option<Vec<Record>>> {
     const PAGE: u32 = 256;
     let ids: Vec<i64> = inbox
-        .prepare_cached("SELECT id FROM inbox WHERE status = 'HELD' AND id > ?1 ORDER BY id LIMIT ?2")?
+        .prepare_cached(
+            "SELECT id FROM inbox WHERE status = 'HELD' AND id > ?1 ORDER BY id LIMIT ?2",
+        )?
         .query_map(params![*after, PAGE], |row| row.get(0))?
         .collect::<rusqlite::Result<_>>()?;
-    let Some(last) = ids.last() else { return Ok(None) };
+    let Some(last) = ids.last() else {
+        return Ok(None);
+    };
     *after = *last;
     let mut found = records(inbox, &ids)?;
     found.retain(|record| record.holds().has(code));
@@ -69,7 +85,9 @@ impl Turn<'_> {
         for id in ids {
             let before = records(self, &[*id])?.pop();
             self.add_holds(*id, &holds)?;
-            before.iter().try_for_each(|record| self.revise_if_holds_changed(record))?;
+            before
+                .iter()
+                .try_for_each(|record| self.revise_if_holds_changed(record))?;
             if holds.iter().any(|reason| reason.code.implies_doubt()) {
                 self.add_doubt(*id, Cause::Unrecorded)?;
             }
@@ -77,9 +95,18 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Raises the revision if a waiting message has other holds than in `before`. Those that follow from a restore are no real change.
-    pub(in crate::store::inbox) fn revise_if_holds_changed(&self, before: &Record) -> rusqlite::Result<()> {
-        let real = |record: &Record| record.holds().only(|code| !code.implies_doubt()).to_string();
+    /// Raises the revision if a waiting message has other holds than in `before`. Those that follow
+    /// from a restore are no real change.
+    pub(in crate::store::inbox) fn revise_if_holds_changed(
+        &self,
+        before: &Record,
+    ) -> rusqlite::Result<()> {
+        let real = |record: &Record| {
+            record
+                .holds()
+                .only(|code| !code.implies_doubt())
+                .to_string()
+        };
         match records(self, &[before.id])?.pop() {
             Some(now) if now.status.is_waiting() && real(&now) != real(before) => {
                 if before.holds().has(ReasonCode::Hold) && !now.holds().has(ReasonCode::Hold) {
@@ -93,7 +120,10 @@ impl Turn<'_> {
 
     /// Like [`Turn::hold`] for one message, but neither records doubt nor raises the revision.
     pub(crate) fn add_holds(&self, id: i64, more: &Holds<'_>) -> rusqlite::Result<()> {
-        let Some(record) = records(self, &[id])?.pop().filter(|record| record.status.is_waiting()) else {
+        let Some(record) = records(self, &[id])?
+            .pop()
+            .filter(|record| record.status.is_waiting())
+        else {
             return Ok(());
         };
         let holds = record.holds().with(more);

@@ -35,7 +35,8 @@ pub enum InitialStatus {
     Skip(String),
     /// HELD for an operator's review.
     Hold(String),
-    /// The outbox row already has a result, for example one that `adopt` found or that another agent wrote.
+    /// The outbox row already has a result, for example one that `adopt` found or that another
+    /// agent wrote.
     Ended(Status, Option<String>),
 }
 
@@ -75,14 +76,20 @@ impl Turn<'_> {
         self.take_over_rendered(source, arrival, None)
     }
 
-    /// Like [`Turn::take_over`]. Without `rendered`, the message is rendered when it is released or claimed.
+    /// Like [`Turn::take_over`]. Without `rendered`, the message is rendered when it is released or
+    /// claimed.
     pub(crate) fn take_over_rendered(
         &self,
         source: &str,
         arrival: &Arrival,
         rendered: Option<&Rendered>,
     ) -> rusqlite::Result<MessageId> {
-        self.take_over_as(source, arrival, rendered, Relation::of_arrival(&arrival.message).as_ref())
+        self.take_over_as(
+            source,
+            arrival,
+            rendered,
+            Relation::of_arrival(&arrival.message).as_ref(),
+        )
     }
 
     pub(in crate::store::inbox) fn take_over_as(
@@ -99,19 +106,26 @@ impl Turn<'_> {
         }
         let Some(known) = known_key(self, source, &message.dedup_key)? else {
             // The key is new, but the message id is taken.
-            let message = Message { message_id: new_message_id(), ..message.clone() };
+            let message = Message {
+                message_id: new_message_id(),
+                ..message.clone()
+            };
             self.insert(source, &message, initial, rendered, relation)?;
             return Ok(message.message_id);
         };
         let content = fingerprint::of(message);
-        // After an update of its list, the two copies of a message differ until the relay has written the change back.
+        // After an update of its list, the two copies of a message differ until the relay has
+        // written the change back.
         let is_same_list_row =
             batches::is_same_row(&message.dedup_key, &known.message_id, &message.message_id);
         if is_same_list_row || !fingerprint::tells_apart(&content, &known.fingerprint) {
             return self.absorb(known, initial);
         }
         let dedup_key = conflict_key(&message.dedup_key, &content);
-        let conflict = Relation { role: Role::Conflict, parent: message.dedup_key.clone() };
+        let conflict = Relation {
+            role: Role::Conflict,
+            parent: message.dedup_key.clone(),
+        };
         if let Some(aside) = known_key(self, source, &dedup_key)? {
             return self.absorb(aside, initial);
         }
@@ -120,15 +134,21 @@ impl Turn<'_> {
             known.message_id
         ));
         let reason = match initial {
-            InitialStatus::Hold(holds) => {
-                Holds::parse(Some(holds)).with(&Holds::parse(Some(&reason))).to_string()
-            }
+            InitialStatus::Hold(holds) => Holds::parse(Some(holds))
+                .with(&Holds::parse(Some(&reason)))
+                .to_string(),
             _ => damage::carry_over(&reason, initial.reason()),
         };
-        let mut other =
-            Message { message_id: conflict_id(&known.message_id, &content), dedup_key, ..message.clone() };
-        let initial =
-            if let InitialStatus::Ended(..) = initial { initial } else { &InitialStatus::Hold(reason) };
+        let mut other = Message {
+            message_id: conflict_id(&known.message_id, &content),
+            dedup_key,
+            ..message.clone()
+        };
+        let initial = if let InitialStatus::Ended(..) = initial {
+            initial
+        } else {
+            &InitialStatus::Hold(reason)
+        };
         if !self.insert(source, &other, initial, rendered, Some(&conflict))? {
             other.message_id = new_message_id();
             self.insert(source, &other, initial, rendered, Some(&conflict))?;
@@ -141,7 +161,11 @@ impl Turn<'_> {
     }
 
     /// Handles a duplicate. The relay writes the known message's status back to the new row.
-    pub(super) fn absorb(&self, known: Known, initial: &InitialStatus) -> rusqlite::Result<MessageId> {
+    pub(super) fn absorb(
+        &self,
+        known: Known,
+        initial: &InitialStatus,
+    ) -> rusqlite::Result<MessageId> {
         if let InitialStatus::Ended(status, reason) = initial {
             self.apply_outbox_result(known.id, *status, reason.as_deref())?;
         }
@@ -221,7 +245,8 @@ impl Turn<'_> {
             self.hold_again(&message.dedup_key)?;
         }
         if is_list_row && status.is_waiting() && self.hold_if_period_is_missing(id)? {
-            // The lost upload may have had another secret or appointment, or have been made by a release with random ids.
+            // The lost upload may have had another secret or appointment, or have been made by a
+            // release with random ids.
             self.lose_trace(id)?;
             self.apply_reports(id)?;
         }
@@ -262,5 +287,9 @@ fn first_due_ms(message: &Message, now_ms: i64) -> i64 {
 
 /// Generates an id in the outbox's format: time, then random bits.
 pub fn new_message_id() -> MessageId {
-    MessageId::new(format!("ow-{:011x}{}", wall_ms(), fingerprint::random::<8>()))
+    MessageId::new(format!(
+        "ow-{:011x}{}",
+        wall_ms(),
+        fingerprint::random::<8>()
+    ))
 }

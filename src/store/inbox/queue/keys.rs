@@ -33,7 +33,8 @@ impl Turn<'_> {
         remove_meta(self, Meta::LostKeys.of(source)).map(drop)
     }
 
-    /// Restores a non-UTF-8 key that release 0.1.0 replaced with the message id. The message's status is then written back.
+    /// Restores a non-UTF-8 key that release 0.1.0 replaced with the message id. The message's
+    /// status is then written back.
     pub(crate) fn restore_key(
         &self,
         source: &str,

@@ -1,5 +1,6 @@
-//! The rendered form of a message, which is what the vendor gets. `payload` and `class` stay as the application wrote them, because
-//! fingerprints and shared outboxes compare them, and a release renders them again.
+//! The rendered form of a message, which is what the vendor gets. `payload` and `class` stay as the
+//! application wrote them, because fingerprints and shared outboxes compare them, and a release
+//! renders them again.
 
 use std::borrow::Cow;
 
@@ -19,15 +20,30 @@ pub(super) const RENDERED: &str =
 /// Like [`RENDERED`], for commands that may read a file which has not been migrated.
 pub(in crate::store::inbox) fn columns(inbox: &Connection) -> rusqlite::Result<&'static str> {
     let sql = "SELECT 1 FROM pragma_table_info('inbox') WHERE name = 'message_type'";
-    Ok(if inbox.prepare_cached(sql)?.exists([])? { RENDERED } else { "NULL AS message_type" })
+    Ok(if inbox.prepare_cached(sql)?.exists([])? {
+        RENDERED
+    } else {
+        "NULL AS message_type"
+    })
 }
 
 /// `None` if the row has not been rendered, or if its rendering is unreadable and must be repeated.
 pub(in crate::store::inbox) fn read(row: &NamedRow<'_>) -> rusqlite::Result<Option<Rendered>> {
-    let text = |column| row.get_ref(column).map(|value| value.as_str().unwrap_or_default());
-    let Some(message_type) = MessageType::parse(text("message_type")?) else { return Ok(None) };
-    let Some(class) = Class::parse(text("rendered_class")?) else { return Ok(None) };
-    Ok(Some(Rendered { payload: row.lossy("rendered_payload")?, class, message_type }))
+    let text = |column| {
+        row.get_ref(column)
+            .map(|value| value.as_str().unwrap_or_default())
+    };
+    let Some(message_type) = MessageType::parse(text("message_type")?) else {
+        return Ok(None);
+    };
+    let Some(class) = Class::parse(text("rendered_class")?) else {
+        return Ok(None);
+    };
+    Ok(Some(Rendered {
+        payload: row.lossy("rendered_payload")?,
+        class,
+        message_type,
+    }))
 }
 
 pub(in crate::store::inbox) fn apply(rendered: Option<&Rendered>, input: Message) -> Message {
@@ -38,28 +54,32 @@ pub(in crate::store::inbox) fn apply(rendered: Option<&Rendered>, input: Message
 }
 
 impl Record {
-    /// The region in which the recipient was read, if `current` would read it differently. A number that was invalid has none, so that
-    /// correcting `[agent] region` repairs it.
+    /// The region in which the recipient was read, if `current` would read it differently. A number
+    /// that was invalid has none, so that correcting `[agent] region` repairs it.
     pub(in crate::store::inbox) fn former_region(&self, current: Region) -> Option<Region> {
         let read_in = |region| for_sending(&self.message.recipient, region);
         let is_rendered = self.message_type() != Some(MessageType::Invalid)
             && render::was_neutral(&self.message, self.message_type());
         if is_rendered {
             let region = content::region(&self.outgoing().payload).unwrap_or(Region::KOREA);
-            return Some(region)
-                .filter(|_| read_in(region).is_some_and(|number| Some(number) != read_in(current)));
+            return Some(region).filter(|_| {
+                read_in(region).is_some_and(|number| Some(number) != read_in(current))
+            });
         }
-        self.region_of_phone(current).filter(|_| content::is_neutral(&self.message.payload))
+        self.region_of_phone(current)
+            .filter(|_| content::is_neutral(&self.message.payload))
     }
 
     fn region_of_phone(&self, current: Region) -> Option<Region> {
-        // `phone` is only the most likely reading, so it may prevent a send to another number, but not make an invalid one valid.
+        // `phone` is only the most likely reading, so it may prevent a send to another number, but
+        // not make an invalid one valid.
         let phone = self.phone.as_ref()?;
         for_sending(&self.message.recipient, current).filter(|number| number != phone)?;
         region_that_reads(&self.message.recipient, phone)
     }
 
-    /// The settings with which to render this message again, so that it keeps its number after a change of `[agent] region`.
+    /// The settings with which to render this message again, so that it keeps its number after a
+    /// change of `[agent] region`.
     pub(crate) fn settings_to_render<'a>(&self, settings: &'a Settings) -> Cow<'a, Settings> {
         let mut settings = Cow::Borrowed(settings);
         if let Some(region) = self.former_region(settings.agent.region) {
@@ -78,10 +98,13 @@ impl Turn<'_> {
     ) -> rusqlite::Result<Cow<'a, Settings>> {
         Ok(records(self, &[id])?
             .pop()
-            .map_or(Cow::Borrowed(settings), |record| record.settings_to_render(settings)))
+            .map_or(Cow::Borrowed(settings), |record| {
+                record.settings_to_render(settings)
+            }))
     }
 
-    /// The recipient's number as it was read at ingest, if the current region would read another one.
+    /// The recipient's number as it was read at ingest, if the current region would read another
+    /// one.
     pub(crate) fn former_number(&self, id: i64) -> rusqlite::Result<Option<String>> {
         let record = records(self, &[id])?.pop();
         Ok(record
@@ -96,16 +119,17 @@ impl Turn<'_> {
     }
 
     pub(crate) fn outgoing(&self, id: i64) -> rusqlite::Result<Message> {
-        self.prepare_cached(&format!("SELECT {MESSAGE}, {RENDERED} FROM inbox WHERE id = ?1"))?.query_row(
-            [id],
-            |row| {
-                let row = NamedRow::new(row)?;
-                Ok(apply(read(&row)?.as_ref(), message(&row)?))
-            },
-        )
+        self.prepare_cached(&format!(
+            "SELECT {MESSAGE}, {RENDERED} FROM inbox WHERE id = ?1"
+        ))?
+        .query_row([id], |row| {
+            let row = NamedRow::new(row)?;
+            Ok(apply(read(&row)?.as_ref(), message(&row)?))
+        })
     }
 
-    /// Replaces the rendering of a message that is waiting. The record of a finished message never changes.
+    /// Replaces the rendering of a message that is waiting. The record of a finished message never
+    /// changes.
     pub(crate) fn store_rendered(&self, id: i64, rendered: &Rendered) -> rusqlite::Result<()> {
         self.prepare_cached(
             "UPDATE inbox SET rendered_payload = ?2, rendered_class = nullif(?3, class), message_type = ?4,

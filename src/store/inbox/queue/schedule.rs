@@ -1,5 +1,5 @@
-//! Send times. `not_before_ms` is authoritative, so every reschedule changes that column. `due_ms` adds the agent's own delays,
-//! such as a backoff, and can always be derived again.
+//! Send times. `not_before_ms` is authoritative, so every reschedule changes that column. `due_ms`
+//! adds the agent's own delays, such as a backoff, and can always be derived again.
 
 use rusqlite::{Result, params};
 
@@ -8,16 +8,19 @@ use crate::model::reason::ReasonCode;
 use crate::model::revision::Edit;
 use crate::store::inbox::{By, Did, Move, Turn};
 
-/// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's clock, and means "at once".
+/// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's
+/// clock, and means "at once".
 const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
 
-/// SQL that clears the agent's delays, which gives a message its place in the queue back. `now` is the parameter with the current time.
+/// SQL that clears the agent's delays, which gives a message its place in the queue back. `now` is
+/// the parameter with the current time.
 fn reset_due(now: &str) -> String {
     format!("due_ms = iif({IS_SCHEDULED}, not_before_ms, min(created_at_ms, {now}))")
 }
 
 impl Turn<'_> {
-    /// Clears the agent's delays after a clock change or a restart. A delay that is still needed is set again when the message is due.
+    /// Clears the agent's delays after a clock change or a restart. A delay that is still needed is
+    /// set again when the message is due.
     pub fn forget_waits(&self) -> Result<usize> {
         self.execute(
             &format!(
@@ -34,8 +37,15 @@ impl Turn<'_> {
             "UPDATE inbox SET {}, reason = NULL WHERE status = 'PENDING' AND (reason GLOB ?2 || ':*' OR reason GLOB ?3 || ':*')",
             reset_due("?1")
         );
-        self.execute(&sql, params![self.now_ms, ReasonCode::Window.as_str(), ReasonCode::QuietHours.as_str()])
-            .map(drop)
+        self.execute(
+            &sql,
+            params![
+                self.now_ms,
+                ReasonCode::Window.as_str(),
+                ReasonCode::QuietHours.as_str()
+            ],
+        )
+        .map(drop)
     }
 
     /// Clears the delays with this reason code in one source.
@@ -44,35 +54,52 @@ impl Turn<'_> {
             "UPDATE inbox SET {}, reason = NULL WHERE status = 'PENDING' AND +source = ?1 AND reason GLOB ?2 || ':*'",
             reset_due("?3")
         );
-        self.execute(&sql, params![source, code.as_str(), self.now_ms]).map(drop)
+        self.execute(&sql, params![source, code.as_str(), self.now_ms])
+            .map(drop)
     }
 
-    /// Restores a released message's queue position. With `at_once`, a future send time becomes now.
+    /// Restores a released message's queue position. With `at_once`, a future send time becomes
+    /// now.
     pub(in crate::store::inbox) fn schedule_release(&self, release: &Move, by: &By) -> Result<()> {
-        let is_early = format!("SELECT 1 FROM inbox WHERE id = ?1 AND {IS_SCHEDULED} AND not_before_ms > ?2");
-        if release.at_once && self.prepare_cached(&is_early)?.exists([release.id, self.now_ms])? {
+        let is_early =
+            format!("SELECT 1 FROM inbox WHERE id = ?1 AND {IS_SCHEDULED} AND not_before_ms > ?2");
+        if release.at_once
+            && self
+                .prepare_cached(&is_early)?
+                .exists([release.id, self.now_ms])?
+        {
             self.reschedule_to_now(release, by)?;
         }
-        self.prepare_cached(&format!("UPDATE inbox SET {} WHERE id = ?1", reset_due("?2")))?
-            .execute([release.id, self.now_ms])
-            .map(drop)
+        self.prepare_cached(&format!(
+            "UPDATE inbox SET {} WHERE id = ?1",
+            reset_due("?2")
+        ))?
+        .execute([release.id, self.now_ms])
+        .map(drop)
     }
 
     /// Makes now the send time, from which the message's age counts.
     pub(crate) fn reschedule_to_now(&self, release: &Move, by: &By) -> Result<()> {
         self.set_send_time(release.id, self.now_ms)?;
         // The change number makes the relay write the new time back.
-        self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?.execute([
-            release.id,
-            self.next_change(),
-            self.now_ms,
-        ])?;
-        self.audit(&By::new(&by.who, Did::Reschedule, None), release.message_id.as_str(), None, None)
+        self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?
+            .execute([release.id, self.next_change(), self.now_ms])?;
+        self.audit(
+            &By::new(&by.who, Did::Reschedule, None),
+            release.message_id.as_str(),
+            None,
+            None,
+        )
     }
 
-    /// Sets the send time that a reschedule requests. A past time means "send at once", but advertising expires on the day after its send
-    /// time. So for advertising, a past time is raised to the current time, or to the time of ingest if the clock is untrusted.
-    pub(in crate::store::inbox) fn set_requested_time(&self, id: i64, requested_ms: i64) -> Result<()> {
+    /// Sets the send time that a reschedule requests. A past time means "send at once", but
+    /// advertising expires on the day after its send time. So for advertising, a past time is
+    /// raised to the current time, or to the time of ingest if the clock is untrusted.
+    pub(in crate::store::inbox) fn set_requested_time(
+        &self,
+        id: i64,
+        requested_ms: i64,
+    ) -> Result<()> {
         let not_before_ms = self
             .prepare_cached(
                 "SELECT iif(ifnull(rendered_class, class) = 'ADVERTISING', max(?2, iif(?4, ?3, min(?3, taken_at_ms))), ?2) FROM inbox WHERE id = ?1",
@@ -87,7 +114,8 @@ impl Turn<'_> {
         self.store_send_time(id, not_before_ms)
     }
 
-    /// Also moves a future `created_at_ms` back to now, because the message could otherwise look unscheduled.
+    /// Also moves a future `created_at_ms` back to now, because the message could otherwise look
+    /// unscheduled.
     fn store_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {
         self.prepare_cached(
             "UPDATE inbox SET not_before_ms = ?2, due_ms = max(?2, ?3), created_at_ms = min(created_at_ms, ?3) WHERE id = ?1",

@@ -32,7 +32,9 @@ pub(crate) enum Signal {
 
 impl Turn<'_> {
     pub(in crate::store::inbox) fn signal(&self, destination: &DestinationName, signal: Signal) {
-        self.signals.borrow_mut().push((destination.clone(), signal));
+        self.signals
+            .borrow_mut()
+            .push((destination.clone(), signal));
     }
 
     pub(crate) fn take_signals(&self) -> Vec<(DestinationName, Signal)> {

@@ -1,4 +1,5 @@
-//! Walks through all PENDING messages, a page at a time, for rules that no index can serve because they depend on the settings.
+//! Walks through all PENDING messages, a page at a time, for rules that no index can serve because
+//! they depend on the settings.
 
 use rusqlite::params;
 use rusqlite::types::Value;
@@ -27,9 +28,15 @@ const SELECT: &str =
     FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING'";
 
 impl Turn<'_> {
-    /// Returns up to `limit` messages after `position`, and advances it. After the last message it returns to the start.
-    pub(crate) fn sweep(&self, position: &mut SweepPosition, limit: usize) -> rusqlite::Result<Vec<Swept>> {
-        // Two queries, because a single range would walk all messages with the same due time on each call.
+    /// Returns up to `limit` messages after `position`, and advances it. After the last message it
+    /// returns to the start.
+    pub(crate) fn sweep(
+        &self,
+        position: &mut SweepPosition,
+        limit: usize,
+    ) -> rusqlite::Result<Vec<Swept>> {
+        // Two queries, because a single range would walk all messages with the same due time on
+        // each call.
         let parts = [
             "(destination, behind, urgency, due_ms) = (?1, ?2, ?3, ?4) AND id > ?5 ORDER BY id",
             "(destination, behind, urgency, due_ms) > (?1, ?2, ?3, ?4) AND ?5 NOT NULL ORDER BY destination, behind, urgency, due_ms, id",
@@ -40,8 +47,13 @@ impl Turn<'_> {
             let [destination, behind, urgency, due_ms, id] = &position.0;
             let mut rows = select.query(params![destination, behind, urgency, due_ms, id])?;
             while let Some(row) = rows.next()? {
-                position.0 =
-                    [row.lossy::<String>(0)?.into(), row.get(1)?, row.get(2)?, row.get(3)?, row.get(4)?];
+                position.0 = [
+                    row.lossy::<String>(0)?.into(),
+                    row.get(1)?,
+                    row.get(2)?,
+                    row.get(3)?,
+                    row.get(4)?,
+                ];
                 found.push(Swept {
                     id: row.get("id")?,
                     kind: row.lossy("kind")?,

@@ -14,11 +14,13 @@ use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::{Cause, trace};
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::{
-    Arrival, By, Fact, InitialStatus, Record, Turn, agent_id, is_retained, known_key, named, records,
+    Arrival, By, Fact, InitialStatus, Record, Turn, agent_id, is_retained, known_key, named,
+    records,
 };
 
 /// The reason of the hold that `adopt` puts on a message in doubt.
-pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
+pub const MAY_BE_SENT: &str =
+    "ADOPTED: another agent, or this one before a restore, may have sent it";
 /// The reason of the hold that `adopt` puts on a message that is known not to have been sent.
 pub(crate) const NOT_SENT: &str =
     "ADOPTED: it was waiting when the databases were restored, and has not been sent";
@@ -50,7 +52,8 @@ pub(crate) enum RowState {
 pub(crate) struct Knowledge {
     /// The inbox has the latest state of each message that it contains, except those in doubt.
     pub(crate) is_current: bool,
-    /// A row created after this time was never sent if it is neither marked as ingested nor in the inbox.
+    /// A row created after this time was never sent if it is neither marked as ingested nor in the
+    /// inbox.
     pub(crate) complete_after_ms: Option<i64>,
 }
 
@@ -71,7 +74,10 @@ pub fn unfinished(
 }
 
 pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(Fact::Adopted.values(inbox, &agent_id(inbox)?)?.last().and_then(|ms| ms.parse().ok()))
+    Ok(Fact::Adopted
+        .values(inbox, &agent_id(inbox)?)?
+        .last()
+        .and_then(|ms| ms.parse().ok()))
 }
 
 /// Whether both are one row of a list, which an update has changed.
@@ -82,7 +88,8 @@ fn has_other_content(ours: &Message, theirs: &Message) -> bool {
 }
 
 impl Turn<'_> {
-    /// Imports an outbox row's key, result, changes, holds and erasure. Returns the id that the row must get, so that the relay finds it.
+    /// Imports an outbox row's key, result, changes, holds and erasure. Returns the id that the row
+    /// must get, so that the relay finds it.
     pub(crate) fn adopt_row(
         &self,
         source: &str,
@@ -91,8 +98,11 @@ impl Turn<'_> {
         by: &By,
     ) -> rusqlite::Result<Option<MessageId>> {
         let (key, row_id) = (&row.message.dedup_key, &row.message.message_id);
-        let known =
-            records(self, &Vec::from_iter(known_key(self, source, key)?.map(|known| known.id)))?.pop();
+        let known = records(
+            self,
+            &Vec::from_iter(known_key(self, source, key)?.map(|known| known.id)),
+        )?
+        .pop();
         let initial = match &row.state {
             RowState::Ended(status, reason) => {
                 if let Some(removed) = known.as_ref().filter(|record| record.may_return()) {
@@ -103,8 +113,9 @@ impl Turn<'_> {
                     self.undo_removal(removed)?;
                 }
                 // The result belongs to the row's text.
-                if let Some(record) =
-                    known.as_ref().filter(|record| record.status.is_waiting() || record.may_return())
+                if let Some(record) = known
+                    .as_ref()
+                    .filter(|record| record.status.is_waiting() || record.may_return())
                     && fingerprint::of_wiped(&row.message.recipient, &row.message.payload).is_none()
                     && has_other_content(&record.message, &row.message)
                 {
@@ -115,28 +126,53 @@ impl Turn<'_> {
             RowState::Removed | RowState::Open { .. } => InitialStatus::Wait,
         };
         let last_known = self.last_row()?;
-        let arrival = Arrival { message: row.message.clone(), initial };
-        let first = if row.keeps_first { self.keep_first(source, &arrival)? } else { None };
+        let arrival = Arrival {
+            message: row.message.clone(),
+            initial,
+        };
+        let first = if row.keeps_first {
+            self.keep_first(source, &arrival)?
+        } else {
+            None
+        };
         let message_id = first.map_or_else(|| self.take_over(source, &arrival), Ok)?;
         let Some(record) = records(self, &named(self, message_id.as_str(), None)?)?.pop() else {
             return Ok(None);
         };
         let (id, is_new) = (record.id, record.id > last_known);
-        let is_ingested = !matches!(row.state, RowState::Open { is_ingested: false, .. });
+        let is_ingested = !matches!(
+            row.state,
+            RowState::Open {
+                is_ingested: false,
+                ..
+            }
+        );
         let has_news = is_ingested && self.adopt_changes(&record, row, is_new)?;
         let is_current = knowledge.is_current && !is_new && !has_news && record.doubt.is_none();
         match &row.state {
             RowState::Open { .. } | RowState::Removed if is_current => {}
             RowState::Open { holds, .. } => {
                 let may_be_sent = is_ingested
-                    || knowledge.complete_after_ms.is_none_or(|ms| row.message.created_at_ms <= ms)
-                    || Holds::parse(Some(holds)).iter().any(|hold| hold.code.implies_doubt())
+                    || knowledge
+                        .complete_after_ms
+                        .is_none_or(|ms| row.message.created_at_ms <= ms)
+                    || Holds::parse(Some(holds))
+                        .iter()
+                        .any(|hold| hold.code.implies_doubt())
                     || key.starts_with(batches::PREFIX) && MissingPeriod::read(self)?.is_some();
                 // The inbox's own reasons are at least as detailed.
-                self.add_holds(id, &Holds::parse(Some(holds)).only(|code| !record.holds().has(code)))?;
+                self.add_holds(
+                    id,
+                    &Holds::parse(Some(holds)).only(|code| !record.holds().has(code)),
+                )?;
                 self.hold_for_restore(id, may_be_sent)?;
-                // The row may repeat an insert that the restore lost, and that was sent under another id.
-                if is_new && !is_ingested && !row.is_from_backup && trace::may_differ_from_lost_id(row_id) {
+                // The row may repeat an insert that the restore lost, and that was sent under
+                // another id.
+                if is_new
+                    && !is_ingested
+                    && !row.is_from_backup
+                    && trace::may_differ_from_lost_id(row_id)
+                {
                     self.lose_trace(id)?;
                 }
             }
@@ -165,11 +201,17 @@ impl Turn<'_> {
         Ok(Some(message_id))
     }
 
-    /// Takes the time, the content or the removal of a row that is newer than its message. Returns whether the row had anything new.
-    fn adopt_changes(&self, record: &Record, row: &AdoptedRow, is_new: bool) -> rusqlite::Result<bool> {
+    /// Takes the time, the content or the removal of a row that is newer than its message. Returns
+    /// whether the row had anything new.
+    fn adopt_changes(
+        &self,
+        record: &Record,
+        row: &AdoptedRow,
+        is_new: bool,
+    ) -> rusqlite::Result<bool> {
         // A row in ERROR can have the revision of a copy that was settled and removed.
-        let is_removal =
-            matches!(row.state, RowState::Removed) || row.revision.as_ref().is_some_and(Revision::is_removal);
+        let is_removal = matches!(row.state, RowState::Removed)
+            || row.revision.as_ref().is_some_and(Revision::is_removal);
         let is_removed = match row.state {
             _ if is_removal && matches!(record.status, Status::Sending | Status::Error) => {
                 let is_known = row
@@ -179,7 +221,8 @@ impl Turn<'_> {
                 return if is_known {
                     Ok(false)
                 } else {
-                    self.keep_removal(&record.message.message_id).map(|()| false)
+                    self.keep_removal(&record.message.message_id)
+                        .map(|()| false)
                 };
             }
             RowState::Ended(..) => return Ok(false),
@@ -187,8 +230,12 @@ impl Turn<'_> {
             RowState::Removed => true,
             RowState::Open { .. } => false,
         };
-        let (id, ours, theirs, revision) =
-            (record.id, &record.message, &row.message, self.revision(record.id)?);
+        let (id, ours, theirs, revision) = (
+            record.id,
+            &record.message,
+            &row.message,
+            self.revision(record.id)?,
+        );
         let has_time = row.revision.is_some() || theirs.not_before_ms > theirs.created_at_ms;
         let has_other_time = has_time && theirs.not_before_ms != ours.not_before_ms;
         let has_other_content = has_other_content(ours, theirs);
@@ -206,7 +253,8 @@ impl Turn<'_> {
         if order.is_some_and(Ordering::is_le) {
             return Ok(false);
         }
-        // In a fork, a row that has survived is the likelier to be newer. The message is held either way.
+        // In a fork, a row that has survived is the likelier to be newer. The message is held
+        // either way.
         if order.is_some() || !is_removed && (record.may_return() || !row.is_from_backup) {
             self.undo_removal(record)?;
             if has_other_content {
@@ -221,14 +269,22 @@ impl Turn<'_> {
         if order.is_none() {
             let unknown = || Revision::default().after(Edit::Earlier);
             return self
-                .settle_fork(id, &revision.merged(&row.revision.clone().unwrap_or_else(unknown)))
+                .settle_fork(
+                    id,
+                    &revision.merged(&row.revision.clone().unwrap_or_else(unknown)),
+                )
                 .map(|()| true);
         }
         if is_removed {
-            records(self, &[id])?.iter().try_for_each(|record| self.mark_removed(record).map(drop))?;
+            records(self, &[id])?
+                .iter()
+                .try_for_each(|record| self.mark_removed(record).map(drop))?;
             self.remove_restore_doubt(Some(id))?;
         }
-        row.revision.iter().try_for_each(|revision| self.set_revision(id, revision)).map(|()| true)
+        row.revision
+            .iter()
+            .try_for_each(|revision| self.set_revision(id, revision))
+            .map(|()| true)
     }
 
     fn take_content(&self, id: i64, row: &Message) -> rusqlite::Result<()> {
@@ -236,7 +292,8 @@ impl Turn<'_> {
         self.set_content(id, row.class.as_str(), &row.payload, row.expires_at_ms)
     }
 
-    /// Runs `ingest` for a row that a mirror has put in doubt, and records what `adopt` would have recorded for it.
+    /// Runs `ingest` for a row that a mirror has put in doubt, and records what `adopt` would have
+    /// recorded for it.
     pub(crate) fn adopt_late(
         &self,
         ingest: impl FnOnce() -> rusqlite::Result<MessageId>,
@@ -255,12 +312,15 @@ impl Turn<'_> {
         Ok(message_id)
     }
 
-    /// A wiped outbox row may mean that the restore lost an `erase`. So for such a row, erases the event's messages to that recipient.
+    /// A wiped outbox row may mean that the restore lost an `erase`. So for such a row, erases the
+    /// event's messages to that recipient.
     fn adopt_erasure(&self, id: i64, row: &Message, by: &By) -> rusqlite::Result<()> {
         if fingerprint::of_wiped(&row.recipient, &row.payload).is_none() {
             return Ok(());
         }
-        let Some(record) = records(self, &[id])?.pop().filter(|record| !record.wiped) else { return Ok(()) };
+        let Some(record) = records(self, &[id])?.pop().filter(|record| !record.wiped) else {
+            return Ok(());
+        };
         for member in event_group::members(self, &record.source, &record.message.dedup_key)? {
             if member.message.recipient == record.message.recipient {
                 self.erase(member.id, by)?;
@@ -269,9 +329,14 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Adds the restore's hold to a waiting message. With `adds_doubt`, also puts the message in doubt.
+    /// Adds the restore's hold to a waiting message. With `adds_doubt`, also puts the message in
+    /// doubt.
     pub(crate) fn hold_for_restore(&self, id: i64, adds_doubt: bool) -> rusqlite::Result<()> {
-        let reason = if adds_doubt || self.doubt(id)?.is_some() { MAY_BE_SENT } else { NOT_SENT };
+        let reason = if adds_doubt || self.doubt(id)?.is_some() {
+            MAY_BE_SENT
+        } else {
+            NOT_SENT
+        };
         self.add_holds(id, &Holds::parse(Some(reason)))?;
         if adds_doubt {
             self.add_doubt(id, Cause::Restore)?;
@@ -289,7 +354,8 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Applies the result that an outbox row shows, if the transition is allowed. A message in flight is left to its request's outcome.
+    /// Applies the result that an outbox row shows, if the transition is allowed. A message in
+    /// flight is left to its request's outcome.
     pub(in crate::store::inbox) fn apply_outbox_result(
         &self,
         id: i64,

@@ -1,7 +1,7 @@
 //! Detects a copied or restored inbox, which lacks the record of later sends.
 //!
-//! The *witness*, a file beside the state directory, has the agent's id and last turn. If the inbox does not match it, nothing is
-//! ingested or sent until `adopt`.
+//! The *witness*, a file beside the state directory, has the agent's id and last turn. If the inbox
+//! does not match it, nothing is ingested or sent until `adopt`.
 
 use std::fs::File;
 use std::io;
@@ -19,7 +19,8 @@ use crate::store::inbox::{Fact, Inbox, Meta, Turn, doubt, meta, remove_meta, set
 
 const MISSING: &str = "the state directory is a copy, or its witness directory was deleted";
 
-/// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of the state directory omits it.
+/// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of
+/// the state directory omits it.
 #[derive(Debug)]
 pub struct Witness {
     file: File,
@@ -33,7 +34,8 @@ pub fn path(state_dir: &Path) -> PathBuf {
 
 /// The directory of the witness file.
 pub fn witness_dir(state_dir: &Path) -> PathBuf {
-    // Strip any trailing slash first, or the witness directory would end up inside the state directory.
+    // Strip any trailing slash first, or the witness directory would end up inside the state
+    // directory.
     db::beside(&state_dir.components().collect::<PathBuf>(), "-witness")
 }
 
@@ -42,13 +44,25 @@ impl Witness {
     pub fn open(state_dir: &Path) -> io::Result<Self> {
         let dir = witness_dir(state_dir);
         let open = || {
-            std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&dir)?;
+            std::fs::DirBuilder::new()
+                .recursive(true)
+                .mode(0o700)
+                .create(&dir)?;
             let mut options = File::options();
-            options.read(true).write(true).create(true).truncate(false).mode(0o600).open(dir.join("witness"))
+            options
+                .read(true)
+                .write(true)
+                .create(true)
+                .truncate(false)
+                .mode(0o600)
+                .open(dir.join("witness"))
         };
         let named = |error: io::Error| {
             let remedy = if storage::is_in_container() {
-                format!("On the host, give that folder to the user {}", rustix::process::geteuid().as_raw())
+                format!(
+                    "On the host, give that folder to the user {}",
+                    rustix::process::geteuid().as_raw()
+                )
             } else {
                 "Run `onceward init` as root to fix this".to_owned()
             };
@@ -58,13 +72,19 @@ impl Witness {
             );
             io::Error::new(error.kind(), what)
         };
-        Ok(Self { file: open().map_err(named)?, folder: dir })
+        Ok(Self {
+            file: open().map_err(named)?,
+            folder: dir,
+        })
     }
 
     /// Opens the file read-only, for commands that must not create it.
     pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
         let folder = witness_dir(state_dir);
-        Ok(Self { file: File::open(folder.join("witness"))?, folder })
+        Ok(Self {
+            file: File::open(folder.join("witness"))?,
+            folder,
+        })
     }
 
     /// Whether an inbox with this agent and turn is the one that was written last on this machine.
@@ -72,9 +92,11 @@ impl Witness {
         matches!(self.mismatch(agent, turn), Ok(None))
     }
 
-    /// Like [`Witness::confirms`] while the agent commits. It reads the inbox's turn after the witness, which never runs ahead.
+    /// Like [`Witness::confirms`] while the agent commits. It reads the inbox's turn after the
+    /// witness, which never runs ahead.
     pub(crate) fn confirms_running(&self, agent: &str, turn: impl FnOnce() -> i64) -> bool {
-        self.text().is_ok_and(|text| Self::compare(&text, agent, turn()).is_none())
+        self.text()
+            .is_ok_and(|text| Self::compare(&text, agent, turn()).is_none())
     }
 
     /// Whether this agent has committed a later turn on this machine.
@@ -120,7 +142,9 @@ impl Witness {
         match seen {
             None => Some(MISSING),
             Some(_) if of_agent != Some(agent) => Some("inbox.db belongs to another agent"),
-            Some(_) if of_machine != Some(&machine()) => Some("this machine is a copy of another machine"),
+            Some(_) if of_machine != Some(&machine()) => {
+                Some("this machine is a copy of another machine")
+            }
             Some(seen) if seen > turn => Some(
                 "inbox.db is older than this agent's last commit: it was restored, or the disk lost data",
             ),
@@ -129,14 +153,21 @@ impl Witness {
     }
 }
 
-/// The contents of `/etc/machine-id`. A cloned machine has a different id only if the clone was prepared properly.
+/// The contents of `/etc/machine-id`. A cloned machine has a different id only if the clone was
+/// prepared properly.
 pub(crate) fn machine() -> String {
-    std::fs::read_to_string("/etc/machine-id").unwrap_or_default().trim().to_owned()
+    std::fs::read_to_string("/etc/machine-id")
+        .unwrap_or_default()
+        .trim()
+        .to_owned()
 }
 
 /// Generates a readable, unique agent id.
 pub fn new_agent_id(state_dir: &Path) -> String {
-    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let host = rustix::system::uname()
+        .nodename()
+        .to_string_lossy()
+        .into_owned();
     format!("{host}:{}:{}", state_dir.display(), random::<8>()).replace('\n', " ")
 }
 
@@ -150,10 +181,14 @@ pub fn set_agent_id(inbox: &Connection, id: &str) -> rusqlite::Result<()> {
     set_meta(inbox, Meta::Agent, id)
 }
 
-/// A string that identifies this boot and this inbox file. Because of the state directory's lock, no two running agents share it.
+/// A string that identifies this boot and this inbox file. Because of the state directory's lock,
+/// no two running agents share it.
 fn running_place(inbox: &Connection) -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    let (device, inode) = inbox.path().and_then(|path| db::place(Path::new(path))).unwrap_or_default();
+    let (device, inode) = inbox
+        .path()
+        .and_then(|path| db::place(Path::new(path)))
+        .unwrap_or_default();
     format!("{}-{device:x}-{inode:x}", boot.trim())
 }
 
@@ -162,7 +197,8 @@ pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
     meta(inbox, Meta::NeedsAdopt)
 }
 
-/// Whether a message existed at the last `adopt` that followed a loss of history. If so, a failover or resend of it may be unrecorded.
+/// Whether a message existed at the last `adopt` that followed a loss of history. If so, a failover
+/// or resend of it may be unrecorded.
 pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     Ok(adopted_up_to(inbox)? >= Some(id))
 }
@@ -172,19 +208,22 @@ pub(crate) fn adopted_up_to(inbox: &Connection) -> rusqlite::Result<Option<i64>>
     Ok(meta(inbox, Meta::AdoptedUpTo)?.and_then(|last| last.parse().ok()))
 }
 
-/// Puts open messages in doubt, and suspends ingest and sending until `adopt`. Returns false, changing nothing, if already suspended.
+/// Puts open messages in doubt, and suspends ingest and sending until `adopt`. Returns false,
+/// changing nothing, if already suspended.
 pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     missing::note_copy(inbox, None)?;
     if needs_adopt(inbox)?.is_some() {
         return Ok(false);
     }
-    // Record the doubt first: the caller may have no transaction, and a crash must not leave the suspension without the doubt.
+    // Record the doubt first: the caller may have no transaction, and a crash must not leave the
+    // suspension without the doubt.
     doubt::doubt_all(inbox)?;
     crate::store::inbox::inspection::mark_stopped(inbox)?;
     set_meta(inbox, Meta::NeedsAdopt, why).map(|()| true)
 }
 
-/// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`, and in `outbox_meta`.
+/// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`,
+/// and in `outbox_meta`.
 pub(crate) const RESTORE_TOKEN: &str = Meta::RestoreToken.as_str();
 
 pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<String>> {
@@ -196,7 +235,8 @@ pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> 
     set_meta(inbox, Meta::RestoreToken, &token).map(|()| token)
 }
 
-/// What the witness confirmed about the previous inbox, which a restore replaced and merged into this one. It is stored until `adopt`.
+/// What the witness confirmed about the previous inbox, which a restore replaced and merged into
+/// this one. It is stored until `adopt`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Witnessed {
     pub(crate) agent: String,
@@ -205,7 +245,8 @@ pub(crate) struct Witnessed {
     pub(crate) complete_after_ms: i64,
     /// The backup was an earlier state of the replaced inbox, so no history is missing.
     pub(crate) continues_backup: bool,
-    /// The replaced inbox has followed the backup's agent, directly or through other restores. Only its own missing period is missing.
+    /// The replaced inbox has followed the backup's agent, directly or through other restores. Only
+    /// its own missing period is missing.
     #[serde(default)]
     pub(crate) covers_backup: bool,
 }
@@ -219,7 +260,8 @@ impl Witnessed {
         set_meta(inbox, Meta::Witnessed, &serde_json::json!(self).to_string())
     }
 
-    /// Drops the confirmation and puts open messages in doubt. Needed when the restored inbox has itself been copied.
+    /// Drops the confirmation and puts open messages in doubt. Needed when the restored inbox has
+    /// itself been copied.
     pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
         if meta(inbox, Meta::Witnessed)?.is_some() {
             doubt::doubt_all(inbox)?;
@@ -234,10 +276,14 @@ impl Inbox {
     pub fn compare_with(&mut self, witness: Witness) -> Result<(), DbError> {
         let compare = || {
             let doubt = witness.mismatch(&agent_id(&self.connection)?, self.last.turn);
-            if let Some(doubt) = doubt.map_err(|error| db::other(format!("witness file: {error}")))? {
+            if let Some(doubt) =
+                doubt.map_err(|error| db::other(format!("witness file: {error}")))?
+            {
                 mark_as_copy(&self.connection, &witness.explain(doubt))?;
             }
-            if Witnessed::read(&self.connection)?.is_some_and(|one| !witness.confirms(&one.agent, one.turn)) {
+            if Witnessed::read(&self.connection)?
+                .is_some_and(|one| !witness.confirms(&one.agent, one.turn))
+            {
                 Witnessed::revoke(&self.connection)?;
             }
             needs_adopt(&self.connection)
@@ -252,26 +298,32 @@ impl Inbox {
 }
 
 impl Turn<'_> {
-    /// Stores a new id for this run of the agent, and returns the ids of recent runs. A shared outbox remembers the last run id that it
-    /// saw. It can therefore detect a copy of the agent, whose list lacks that id.
+    /// Stores a new id for this run of the agent, and returns the ids of recent runs. A shared
+    /// outbox remembers the last run id that it saw. It can therefore detect a copy of the agent,
+    /// whose list lacks that id.
     pub fn begin_run(&self) -> rusqlite::Result<Vec<String>> {
         const KEPT: usize = 100; // a database failover can revert to an older id
         let before = meta(self, Meta::Runs)?;
-        let mut runs: Vec<String> =
-            before.iter().flat_map(|runs| runs.split(' ')).map(str::to_owned).collect();
+        let mut runs: Vec<String> = before
+            .iter()
+            .flat_map(|runs| runs.split(' '))
+            .map(str::to_owned)
+            .collect();
         runs.push(format!("{}/{}", running_place(self), random::<8>()));
         runs.drain(..runs.len().saturating_sub(KEPT));
         set_meta(self, Meta::Runs, &runs.join(" "))?;
         Ok(runs)
     }
 
-    /// The first step of `adopt`. The original agent may still be running, and a new id forces each outbox to be taken over from it.
+    /// The first step of `adopt`. The original agent may still be running, and a new id forces each
+    /// outbox to be taken over from it.
     pub(crate) fn become_new_agent(&self, id: &str) -> rusqlite::Result<()> {
         self.establish(Fact::FormerAgent, &agent_id(self)?, "")?;
         set_agent_id(self, id)
     }
 
-    /// Resumes sending after `adopt`. The witness is rewritten first, so a failed commit leaves the inbox suspended.
+    /// Resumes sending after `adopt`. The witness is rewritten first, so a failed commit leaves the
+    /// inbox suspended.
     pub fn clear_copy_mark(&self) -> rusqlite::Result<()> {
         if !Witnessed::read(self)?.is_some_and(|witnessed| witnessed.continues_backup) {
             self.note_lost_history()?;
@@ -314,10 +366,16 @@ mod tests {
         assert!(!fits("a", 0), "there was none");
         witness.begin("a", 5).expect("written");
         witness.saw(7);
-        for (agent, turn, expected) in [("a", 6, false), ("a", 7, true), ("a", 8, true), ("b", 7, false)] {
+        for (agent, turn, expected) in [
+            ("a", 6, false),
+            ("a", 7, true),
+            ("a", 8, true),
+            ("b", 7, false),
+        ] {
             assert_eq!(fits(agent, turn), expected, "{agent} {turn}");
         }
-        let text = std::fs::read_to_string(folder.path().join("state-witness/witness")).expect("there");
+        let text =
+            std::fs::read_to_string(folder.path().join("state-witness/witness")).expect("there");
         let elsewhere = text.replace(&format!("{}\n", machine()), "another machine\n");
         std::fs::write(folder.path().join("state-witness/witness"), elsewhere).expect("written");
         assert!(!fits("a", 7), "this is a clone");

@@ -1,6 +1,8 @@
-//! Rebuilds the `resend` copies that a restore has lost and that a vendor has reported. A copy proves that its parent had failed.
+//! Rebuilds the `resend` copies that a restore has lost and that a vendor has reported. A copy
+//! proves that its parent had failed.
 //!
-//! A copy's id is a hash of its parent's, so finding the parent means trying every message in doubt. Each turn tries one page of them.
+//! A copy's id is a hash of its parent's, so finding the parent means trying every message in
+//! doubt. Each turn tries one page of them.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +11,9 @@ use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::actions::relation::copy_id;
 use crate::store::inbox::actions::resend::possibly_repeated;
-use crate::store::inbox::{By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta, set_meta};
+use crate::store::inbox::{
+    By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta, set_meta,
+};
 
 const PAGE: usize = 64;
 
@@ -21,24 +25,34 @@ struct Search {
 }
 
 impl Turn<'_> {
-    /// Starts the search, or makes a running one repeat. Call this when a report names a copy that the inbox does not have.
+    /// Starts the search, or makes a running one repeat. Call this when a report names a copy that
+    /// the inbox does not have.
     pub(in crate::store::inbox) fn start_copy_search(&self) -> rusqlite::Result<()> {
         match self.copy_search()? {
-            Some(search) => self.store_copy_search(&Search { repeats: true, ..search }),
+            Some(search) => self.store_copy_search(&Search {
+                repeats: true,
+                ..search
+            }),
             None => self.search_page(Search::default()),
         }
     }
 
     pub(crate) fn continue_copy_search(&self) -> rusqlite::Result<()> {
-        self.copy_search()?.map_or(Ok(()), |search| self.search_page(search))
+        self.copy_search()?
+            .map_or(Ok(()), |search| self.search_page(search))
     }
 
     fn copy_search(&self) -> rusqlite::Result<Option<Search>> {
-        Ok(meta(self, Meta::CopySearch)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+        Ok(meta(self, Meta::CopySearch)?
+            .map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 
     fn store_copy_search(&self, search: &Search) -> rusqlite::Result<()> {
-        set_meta(self, Meta::CopySearch, &serde_json::json!(search).to_string())
+        set_meta(
+            self,
+            Meta::CopySearch,
+            &serde_json::json!(search).to_string(),
+        )
     }
 
     fn search_page(&self, mut search: Search) -> rusqlite::Result<()> {
@@ -56,19 +70,24 @@ impl Turn<'_> {
     }
 
     pub(in crate::store::inbox) fn recover_copies_of(&self, id: i64) -> rusqlite::Result<()> {
-        let Some(mut parent) = records(self, &[id])?.pop() else { return Ok(()) };
+        let Some(mut parent) = records(self, &[id])?.pop() else {
+            return Ok(());
+        };
         for _ in 0..Lineage::of(self, &parent)?.reported_copies(self)? {
             let copy = copy_id(&parent.message.message_id);
             if self.has_incomplete_history(parent.id)? {
-                let reason = ReasonCode::Report
-                    .with(format_args!("it had failed, because the vendor has its copy {copy}"));
+                let reason = ReasonCode::Report.with(format_args!(
+                    "it had failed, because the vendor has its copy {copy}"
+                ));
                 self.move_on(parent.id, parent.status, Status::Failed, Some(&reason))?;
             }
             if !is_retained(self, copy.as_str())? {
                 let by = By::new("report", Did::Resend, None);
                 self.insert_copy(&parent, None, possibly_repeated(), &by)?;
             }
-            let Some(next) = records(self, &named(self, copy.as_str(), None)?)?.pop() else { break };
+            let Some(next) = records(self, &named(self, copy.as_str(), None)?)?.pop() else {
+                break;
+            };
             parent = next;
         }
         Ok(())

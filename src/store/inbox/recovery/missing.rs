@@ -1,4 +1,5 @@
-//! The period whose history a restore has lost. Until an operator has accounted for it, any row of a list may have been sent in it.
+//! The period whose history a restore has lost. Until an operator has accounted for it, any row of
+//! a list may have been sent in it.
 
 use jiff::tz::TimeZone;
 use rusqlite::{Connection, Result};
@@ -8,7 +9,9 @@ use crate::base::clock;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{Fact, Meta, Turn, Witnessed, agent_id, meta, needs_adopt, remove_meta, set_meta};
+use crate::store::inbox::{
+    Fact, Meta, Turn, Witnessed, agent_id, meta, needs_adopt, remove_meta, set_meta,
+};
 
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct MissingPeriod {
@@ -19,7 +22,8 @@ pub(crate) struct MissingPeriod {
 
 impl MissingPeriod {
     pub(crate) fn read(inbox: &Connection) -> Result<Option<Self>> {
-        Ok(meta(inbox, Meta::MissingPeriod)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+        Ok(meta(inbox, Meta::MissingPeriod)?
+            .map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 
     /// What is missing once a restored or copied inbox is adopted.
@@ -29,7 +33,13 @@ impl MissingPeriod {
             return Ok(earlier);
         }
         let from_ms = meta(inbox, Meta::CopiedAt)?.and_then(|ms| ms.parse().ok());
-        Ok(Self::union(earlier, Some(Self { from_ms, until_ms: now_ms })))
+        Ok(Self::union(
+            earlier,
+            Some(Self {
+                from_ms,
+                until_ms: now_ms,
+            }),
+        ))
     }
 
     pub(crate) fn union(one: Option<Self>, other: Option<Self>) -> Option<Self> {
@@ -41,7 +51,11 @@ impl MissingPeriod {
 
     /// Such as `from 2026-12-26 03:30 until 2026-12-27 09:12`.
     pub(crate) fn in_words(&self, zone: &TimeZone) -> String {
-        let time = |ms| clock::local(ms, zone).strftime("%Y-%m-%d %H:%M").to_string();
+        let time = |ms| {
+            clock::local(ms, zone)
+                .strftime("%Y-%m-%d %H:%M")
+                .to_string()
+        };
         match self.from_ms {
             Some(from_ms) => format!("from {} until {}", time(from_ms), time(self.until_ms)),
             None => format!("before {}", time(self.until_ms)),
@@ -50,10 +64,14 @@ impl MissingPeriod {
 }
 
 pub(crate) fn last_accounted_ms(inbox: &Connection) -> Result<Option<i64>> {
-    Ok(Fact::Accounted.values(inbox, &agent_id(inbox)?)?.last().and_then(|ms| ms.parse().ok()))
+    Ok(Fact::Accounted
+        .values(inbox, &agent_id(inbox)?)?
+        .last()
+        .and_then(|ms| ms.parse().ok()))
 }
 
-/// Stores up to when a copy has the history, unless an earlier copying has. Without `at_ms`, that is its last sign of life.
+/// Stores up to when a copy has the history, unless an earlier copying has. Without `at_ms`, that
+/// is its last sign of life.
 pub(crate) fn note_copy(inbox: &Connection, at_ms: Option<i64>) -> Result<()> {
     inbox
         .execute(
@@ -68,18 +86,26 @@ pub(crate) fn note_copy(inbox: &Connection, at_ms: Option<i64>) -> Result<()> {
 impl Turn<'_> {
     pub(crate) fn set_missing_period(&self, period: Option<MissingPeriod>) -> Result<()> {
         match period {
-            Some(period) => set_meta(self, Meta::MissingPeriod, &serde_json::json!(period).to_string()),
+            Some(period) => set_meta(
+                self,
+                Meta::MissingPeriod,
+                &serde_json::json!(period).to_string(),
+            ),
             None => remove_meta(self, Meta::MissingPeriod).map(drop),
         }
     }
 
     /// For a loss whose beginning is unknown. A period that is missing already stays as it is.
     pub(crate) fn note_missing_history(&self) -> Result<()> {
-        let until_now = MissingPeriod { from_ms: None, until_ms: self.now_ms };
+        let until_now = MissingPeriod {
+            from_ms: None,
+            until_ms: self.now_ms,
+        };
         self.set_missing_period(MissingPeriod::read(self)?.or(Some(until_now)))
     }
 
-    /// Holds a new, moved or returning row of a list in doubt, if a period is missing. Returns whether one is.
+    /// Holds a new, moved or returning row of a list in doubt, if a period is missing. Returns
+    /// whether one is.
     pub(in crate::store::inbox) fn hold_if_period_is_missing(&self, id: i64) -> Result<bool> {
         if MissingPeriod::read(self)?.is_none() || needs_adopt(self)?.is_some() {
             return Ok(false);

@@ -10,10 +10,15 @@ pub(crate) fn last_turn(inbox: &Connection) -> Result<i64> {
 
 /// Whether it has never had a message.
 pub(crate) fn is_fresh(inbox: &Connection) -> Result<bool> {
-    inbox.query_row("SELECT change = 0 AND NOT EXISTS (SELECT 1 FROM inbox) FROM turn", [], |row| row.get(0))
+    inbox.query_row(
+        "SELECT change = 0 AND NOT EXISTS (SELECT 1 FROM inbox) FROM turn",
+        [],
+        |row| row.get(0),
+    )
 }
 
-/// A text that changes with every message, result, request, erasure and action of an operator, but not while the agent idles or waits.
+/// A text that changes with every message, result, request, erasure and action of an operator, but
+/// not while the agent idles or waits.
 pub(crate) fn summary(inbox: &Connection) -> Result<String> {
     let counters: String = inbox.query_row(
         "SELECT json_array(change, (SELECT min(id) FROM inbox), (SELECT max(id) FROM inbox), (SELECT max(id) FROM audit),
@@ -22,5 +27,8 @@ pub(crate) fn summary(inbox: &Connection) -> Result<String> {
         [Meta::Agent, Meta::Schema],
         |row| row.get(0),
     )?;
-    Ok(format!("{counters} {}", Erasure::read(inbox)?.needs_rebuild()))
+    Ok(format!(
+        "{counters} {}",
+        Erasure::read(inbox)?.needs_rebuild()
+    ))
 }

@@ -27,14 +27,18 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// A possible send has won against a removal, which must still keep the message from being queued again.
+    /// A possible send has won against a removal, which must still keep the message from being
+    /// queued again.
     pub(super) fn keep_removal(&self, id: &MessageId) -> Result<()> {
         self.establish(Fact::Cancelled, id.as_str(), "an update of its list")
     }
 
-    /// Holds a message that is waiting or removed, unless every history has removed it. `merged` is the revision of them all.
+    /// Holds a message that is waiting or removed, unless every history has removed it. `merged` is
+    /// the revision of them all.
     pub(super) fn settle_fork(&self, id: i64, merged: &Revision) -> Result<()> {
-        let Some(record) = records(self, &[id])?.pop() else { return Ok(()) };
+        let Some(record) = records(self, &[id])?.pop() else {
+            return Ok(());
+        };
         if merged.is_removal() {
             self.mark_removed(&record)?;
         } else {

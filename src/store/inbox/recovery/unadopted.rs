@@ -1,4 +1,5 @@
-//! The outboxes that `adopt` has not read yet. Each may have a result or a cancellation for a message that is waiting here.
+//! The outboxes that `adopt` has not read yet. Each may have a result or a cancellation for a
+//! message that is waiting here.
 
 use rusqlite::{Connection, Result};
 
@@ -9,14 +10,22 @@ pub(crate) fn contains(inbox: &Connection, source: &str) -> Result<bool> {
 }
 
 pub(crate) fn all(inbox: &Connection) -> Result<Vec<String>> {
-    Ok(Meta::Unadopted.all(inbox)?.into_iter().map(|(source, _)| source).collect())
+    Ok(Meta::Unadopted
+        .all(inbox)?
+        .into_iter()
+        .map(|(source, _)| source)
+        .collect())
 }
 
 impl Turn<'_> {
     /// Replaces the list.
     pub(crate) fn mark_unadopted(&self, sources: &[String]) -> Result<()> {
-        all(self)?.iter().try_for_each(|source| self.mark_adopted(source))?;
-        sources.iter().try_for_each(|source| self.add_unadopted(source))
+        all(self)?
+            .iter()
+            .try_for_each(|source| self.mark_adopted(source))?;
+        sources
+            .iter()
+            .try_for_each(|source| self.add_unadopted(source))
     }
 
     pub(crate) fn add_unadopted(&self, source: &str) -> Result<()> {

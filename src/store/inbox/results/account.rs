@@ -1,4 +1,5 @@
-//! The stored state of a destination's vendor account: trouble, balance, and the cursors for polling reports and opt-outs.
+//! The stored state of a destination's vendor account: trouble, balance, and the cursors for
+//! polling reports and opt-outs.
 
 use std::fmt;
 
@@ -49,8 +50,15 @@ impl AccountBalance {
         at_ms: i64,
         destination: &DestinationSettings,
     ) -> Self {
-        let threshold = destination.low_balance.unwrap_or(if unit == "KRW" { 10_000 } else { 10 });
-        Self { low: threshold > 0 && amount < threshold.into(), amount, unit, at_ms }
+        let threshold = destination
+            .low_balance
+            .unwrap_or(if unit == "KRW" { 10_000 } else { 10 });
+        Self {
+            low: threshold > 0 && amount < threshold.into(),
+            amount,
+            unit,
+            at_ms,
+        }
     }
 }
 
@@ -69,7 +77,10 @@ pub(crate) struct AccountFacts {
 }
 
 impl AccountFacts {
-    pub(crate) fn read(inbox: &Connection, destination: &DestinationSettings) -> rusqlite::Result<Self> {
+    pub(crate) fn read(
+        inbox: &Connection,
+        destination: &DestinationSettings,
+    ) -> rusqlite::Result<Self> {
         // The table may be missing, because read-only commands do not migrate the inbox.
         if !inbox.table_exists(None, "vendor_account")? {
             return Ok(Self::default());
@@ -79,10 +90,19 @@ impl AccountFacts {
             .prepare_cached("SELECT * FROM vendor_account WHERE destination = ?1 AND account = ?2")?
             .query_row([&destination.name, &hash(destination)], |row| {
                 let mut facts = Self::default();
-                if let Some(amount) = row.get::<_, Option<f64>>("balance")?.filter(|_| can.balance) {
-                    let balance = Balance { amount, unit: row.get("balance_unit")? };
-                    facts.balance =
-                        Some(AccountBalance::new(balance, row.get("balance_at_ms")?, destination));
+                if let Some(amount) = row
+                    .get::<_, Option<f64>>("balance")?
+                    .filter(|_| can.balance)
+                {
+                    let balance = Balance {
+                        amount,
+                        unit: row.get("balance_unit")?,
+                    };
+                    facts.balance = Some(AccountBalance::new(
+                        balance,
+                        row.get("balance_at_ms")?,
+                        destination,
+                    ));
                 }
                 if can.balance {
                     facts.balance_error = row.get("balance_error")?;
@@ -102,11 +122,21 @@ pub(in crate::store::inbox) fn hash(destination: &DestinationSettings) -> String
 }
 
 impl Turn<'_> {
-    /// At startup: loads the state of a destination's account, and discards that of a previous account.
-    pub(crate) fn open_account(&self, destination: &DestinationSettings) -> rusqlite::Result<AccountState> {
+    /// At startup: loads the state of a destination's account, and discards that of a previous
+    /// account.
+    pub(crate) fn open_account(
+        &self,
+        destination: &DestinationSettings,
+    ) -> rusqlite::Result<AccountState> {
         let key = [&destination.name, &hash(destination)];
-        self.execute("DELETE FROM vendor_account WHERE destination = ?1 AND account <> ?2", key)?;
-        self.execute("INSERT OR IGNORE INTO vendor_account (destination, account) VALUES (?1, ?2)", key)?;
+        self.execute(
+            "DELETE FROM vendor_account WHERE destination = ?1 AND account <> ?2",
+            key,
+        )?;
+        self.execute(
+            "INSERT OR IGNORE INTO vendor_account (destination, account) VALUES (?1, ?2)",
+            key,
+        )?;
         self.query_row(
             "SELECT * FROM vendor_account WHERE destination = ?1",
             [&destination.name],
@@ -174,7 +204,9 @@ impl Turn<'_> {
         destination: &DestinationName,
         balance: Option<&Balance>,
     ) -> rusqlite::Result<()> {
-        let (amount, unit) = balance.map(|balance| (balance.amount, &balance.unit)).unzip();
+        let (amount, unit) = balance
+            .map(|balance| (balance.amount, &balance.unit))
+            .unzip();
         let mut was_lower =
             self.prepare("SELECT 1 FROM vendor_account WHERE destination = ?1 AND balance < ?2")?;
         if was_lower.exists(params![destination, amount])? {
@@ -187,15 +219,17 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Sets one column of `vendor_account`. Writes nothing if the value is unchanged, which avoids a commit.
+    /// Sets one column of `vendor_account`. Writes nothing if the value is unchanged, which avoids
+    /// a commit.
     fn set_account_column(
         &self,
         destination: &DestinationName,
         column: &str,
         value: Option<&str>,
     ) -> rusqlite::Result<()> {
-        let sql =
-            format!("UPDATE vendor_account SET {column} = ?2 WHERE destination = ?1 AND {column} IS NOT ?2");
+        let sql = format!(
+            "UPDATE vendor_account SET {column} = ?2 WHERE destination = ?1 AND {column} IS NOT ?2"
+        );
         self.execute(&sql, params![destination, value]).map(drop)
     }
 }

@@ -1,4 +1,5 @@
-//! Records the HTML documents that a destination has returned in response to messages. They may come from a captive portal.
+//! Records the HTML documents that a destination has returned in response to messages. They may
+//! come from a captive portal.
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 use serde::{Deserialize, Serialize};
@@ -8,7 +9,8 @@ use crate::config::DestinationSettings;
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
 
-/// A series stays a problem for this long after its end, so that an alert can still report it once the portal is gone.
+/// A series stays a problem for this long after its end, so that an alert can still report it once
+/// the portal is gone.
 const SHOWN_FOR_MS: i64 = 86_400_000;
 
 /// A series of HTML responses.
@@ -39,38 +41,58 @@ impl HtmlResponses {
             .prepare_cached(
                 "SELECT html_responses FROM vendor_account WHERE destination = ?1 AND account = ?2",
             )?
-            .query_row([&destination.name, &account::hash(destination)], |row| row.lossy(0))
+            .query_row([&destination.name, &account::hash(destination)], |row| {
+                row.lossy(0)
+            })
             .optional()?;
-        let series = json.flatten().and_then(|json| serde_json::from_str::<Self>(&json).ok());
-        Ok(series
-            .filter(|series| series.ended_ms.is_none_or(|ended_ms| (now_ms - ended_ms).abs() < SHOWN_FOR_MS)))
+        let series = json
+            .flatten()
+            .and_then(|json| serde_json::from_str::<Self>(&json).ok());
+        Ok(series.filter(|series| {
+            series
+                .ended_ms
+                .is_none_or(|ended_ms| (now_ms - ended_ms).abs() < SHOWN_FOR_MS)
+        }))
     }
 }
 
 impl Turn<'_> {
-    /// Counts an HTML response. Returns true if the destination has never accepted a message in another way, so that HTML may be normal.
+    /// Counts an HTML response. Returns true if the destination has never accepted a message in
+    /// another way, so that HTML may be normal.
     pub(crate) fn add_html_response(&self, destination: &DestinationSettings) -> Result<bool> {
         let may_be_normal = !self
-            .prepare_cached("SELECT 1 FROM vendor_account WHERE destination = ?1 AND answers_plainly")?
+            .prepare_cached(
+                "SELECT 1 FROM vendor_account WHERE destination = ?1 AND answers_plainly",
+            )?
             .exists([&destination.name])?;
-        let series = HtmlResponses::read(self, destination, self.now_ms)?
-            .unwrap_or(HtmlResponses { since_ms: self.now_ms, ..HtmlResponses::default() });
+        let series =
+            HtmlResponses::read(self, destination, self.now_ms)?.unwrap_or(HtmlResponses {
+                since_ms: self.now_ms,
+                ..HtmlResponses::default()
+            });
         let series = HtmlResponses {
             ended_ms: None,
             count: series.count + 1,
             sent: series.sent + u32::from(may_be_normal),
             ..series
         };
-        self.prepare_cached("UPDATE vendor_account SET html_responses = ?2 WHERE destination = ?1")?
-            .execute(params![destination.name, serde_json::json!(series).to_string()])?;
+        self.prepare_cached(
+            "UPDATE vendor_account SET html_responses = ?2 WHERE destination = ?1",
+        )?
+        .execute(params![
+            destination.name,
+            serde_json::json!(series).to_string()
+        ])?;
         Ok(may_be_normal)
     }
 
     /// Records that a message was accepted with a response that is no HTML document.
     pub(crate) fn note_plain_response(&self, destination: &DestinationSettings) -> Result<()> {
         let series = HtmlResponses::read(self, destination, self.now_ms)?;
-        let series =
-            series.map(|series| HtmlResponses { ended_ms: series.ended_ms.or(Some(self.now_ms)), ..series });
+        let series = series.map(|series| HtmlResponses {
+            ended_ms: series.ended_ms.or(Some(self.now_ms)),
+            ..series
+        });
         self.prepare_cached(
             "UPDATE vendor_account SET answers_plainly = 1, html_responses = ?2 WHERE destination = ?1",
         )?

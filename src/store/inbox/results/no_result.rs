@@ -1,4 +1,5 @@
-//! Accepted messages whose result has not come. They get a reason a day after they were sent, so that one that is reported in time costs nothing.
+//! Accepted messages whose result has not come. They get a reason a day after they were sent, so
+//! that one that is reported in time costs nothing.
 
 use rusqlite::{Connection, params};
 
@@ -28,7 +29,10 @@ pub(crate) fn overdue(
     limit: u32,
 ) -> rusqlite::Result<Option<Overdue>> {
     // A command may read a file that has not been migrated.
-    if !inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'inbox_no_result'")?.exists([])? {
+    if !inbox
+        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'inbox_no_result'")?
+        .exists([])?
+    {
         return Ok(None);
     }
     let sql = format!(
@@ -37,15 +41,25 @@ pub(crate) fn overdue(
             WHERE problem = 'NO_RESULT' AND destination = ?1 LIMIT ?2)",
         views::troubled_messages(inbox, now_ms)?
     );
-    formats::prepare(inbox, &sql)?.query_row(params![destination, limit], |row| match row.get(0)? {
-        0 => Ok(None),
-        count => Ok(Some(Overdue { count, sent_ms: row.lossy(1)?, message_id: row.lossy(2)? })),
+    formats::prepare(inbox, &sql)?.query_row(params![destination, limit], |row| {
+        match row.get(0)? {
+            0 => Ok(None),
+            count => Ok(Some(Overdue {
+                count,
+                sent_ms: row.lossy(1)?,
+                message_id: row.lossy(2)?,
+            })),
+        }
     })
 }
 
 impl Turn<'_> {
-    /// Examines the next messages that were sent a day ago. `has_reports` says whether a destination should have reported them.
-    pub(crate) fn mark_overdue_results(&self, has_reports: impl Fn(&str) -> bool) -> rusqlite::Result<()> {
+    /// Examines the next messages that were sent a day ago. `has_reports` says whether a
+    /// destination should have reported them.
+    pub(crate) fn mark_overdue_results(
+        &self,
+        has_reports: impl Fn(&str) -> bool,
+    ) -> rusqlite::Result<()> {
         let (earliest_ms, latest_ms) = (self.now_ms - SHOWN_MS, self.now_ms - OVERDUE_MS);
         let stored: Option<(i64, i64)> =
             meta(self, CURSOR)?.and_then(|json| serde_json::from_str(&json).ok());
@@ -60,11 +74,14 @@ impl Turn<'_> {
             )?
             .query_map(params![time_ms, id, latest_ms, ROWS], |row| Ok((row.get(0)?, row.get(1)?, row.lossy(2)?)))?
             .collect::<rusqlite::Result<_>>()?;
-        let Some((time_ms, last_id, _)) = rows.last() else { return Ok(()) };
+        let Some((time_ms, last_id, _)) = rows.last() else {
+            return Ok(());
+        };
         let reason = ReasonCode::NoResult
             .with("the vendor accepted it, but had not reported its delivery a day later");
-        for (_, id, _) in
-            rows.iter().filter(|(.., destination)| destination.as_deref().is_some_and(&has_reports))
+        for (_, id, _) in rows
+            .iter()
+            .filter(|(.., destination)| destination.as_deref().is_some_and(&has_reports))
         {
             // One that an operator has settled has no report to wait for.
             self.prepare_cached(

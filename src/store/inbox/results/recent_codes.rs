@@ -13,7 +13,8 @@ pub(crate) struct SeenCode {
     pub(crate) count: u32,
 }
 
-/// The codes of unknown outcomes and of reports, the most frequent first. An HTTP status, or anything that may be a number or a text, is no code.
+/// The codes of unknown outcomes and of reports, the most frequent first. An HTTP status, or
+/// anything that may be a number or a text, is no code.
 pub(crate) fn count(inbox: &Connection, destination: &str) -> rusqlite::Result<Vec<SeenCode>> {
     inbox
         .prepare(

@@ -25,7 +25,10 @@ pub(crate) struct Unsettled {
 
 /// Messages in ERROR or in doubt, and those requeued from either state but not yet sent.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
-    let (requested, doubt) = (requested_ms(inbox)?, crate::store::inbox::doubt::cause_sql(inbox)?);
+    let (requested, doubt) = (
+        requested_ms(inbox)?,
+        crate::store::inbox::doubt::cause_sql(inbox)?,
+    );
     formats::prepare(inbox, &format!(
             "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
                     coalesce({requested}, updated_at_ms) AS latest_ms
@@ -47,23 +50,28 @@ pub(crate) fn owners(inbox: &Connection, id: &str) -> rusqlite::Result<u32> {
 }
 
 impl Turn<'_> {
-    /// Records that the vendor's send history lists a message, so that it is never sent again. Changes its status to `to` if the message is
-    /// still unsettled. Returns the resulting status.
+    /// Records that the vendor's send history lists a message, so that it is never sent again.
+    /// Changes its status to `to` if the message is still unsettled. Returns the resulting status.
     pub(crate) fn settle_listed(
         &self,
         message: &Unsettled,
         to: Status,
         by: &By,
     ) -> rusqlite::Result<Option<Status>> {
-        let (id, listed) = (message.id, ReasonCode::Settle.with("it is in the vendor's list"));
+        let (id, listed) = (
+            message.id,
+            ReasonCode::Settle.with("it is in the vendor's list"),
+        );
         self.prepare_cached(
             "INSERT INTO report (at_ms, destination, item, message_id, text)
              SELECT ?2, destination, 'list/' || message_id, message_id, ?3 FROM inbox WHERE id = ?1 ON CONFLICT DO NOTHING",
         )?
         .execute(params![id, self.now_ms, listed])?;
         let status = || {
-            self.query_row("SELECT status FROM inbox WHERE id = ?1", [id], |row| row.lossy::<Status>(0))
-                .optional()
+            self.query_row("SELECT status FROM inbox WHERE id = ?1", [id], |row| {
+                row.lossy::<Status>(0)
+            })
+            .optional()
         };
         let is_in_doubt = self.has_incomplete_history(id)?;
         let is_open = |from: &Status| match from {
@@ -80,7 +88,15 @@ impl Turn<'_> {
         };
         let message_id = message.message_id.clone();
         self.change(
-            &Move { id, message_id, from, to, reason: Some(reason), at_once: false, destination: None },
+            &Move {
+                id,
+                message_id,
+                from,
+                to,
+                reason: Some(reason),
+                at_once: false,
+                destination: None,
+            },
             by,
         )?;
         status()

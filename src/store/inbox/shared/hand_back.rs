@@ -1,7 +1,9 @@
-//! The first half of a hand-back: a stopping agent durably gives up the messages that it has not started.
+//! The first half of a hand-back: a stopping agent durably gives up the messages that it has not
+//! started.
 //!
-//! Each becomes a *tombstone*: a CANCELLED row under another key and id, so that the message counts as new if it is ingested again. A
-//! tombstone has a change number. The next reconciliation applies it together with the outbox's cursor, and therefore exactly once.
+//! Each becomes a *tombstone*: a CANCELLED row under another key and id, so that the message counts
+//! as new if it is ingested again. A tombstone has a change number. The next reconciliation applies
+//! it together with the outbox's cursor, and therefore exactly once.
 //! `tests/model/hand_back.rs` checks the protocol.
 
 use rusqlite::{Connection, params};
@@ -19,7 +21,8 @@ use crate::store::inbox::{Record, Turn, could_be_sent, formats, needs_adopt, rec
 pub(in crate::store::inbox) const IS_NO_TOMBSTONE: &str = "inbox.role IS NOT 'TOMBSTONE'";
 /// The prefix of a tombstone's key. The row id, a colon and the original key follow.
 const KEY_PREFIX: &str = "#handed-back:";
-/// The prefix of a tombstone's reason. The reason of a HELD or PARKED message follows. The prefix is stored, so it must not change.
+/// The prefix of a tombstone's reason. The reason of a HELD or PARKED message follows. The prefix
+/// is stored, so it must not change.
 const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
 
 /// SQL that turns a message into a tombstone, unless its outbox row cannot represent its state.
@@ -39,15 +42,21 @@ fn give_up_sql() -> String {
 }
 
 impl Turn<'_> {
-    /// Gives up a source's waiting messages, and returns their number. This produces no events or tallies.
-    pub(crate) fn give_up_unstarted(&self, source: &str, with_holds: bool) -> rusqlite::Result<usize> {
+    /// Gives up a source's waiting messages, and returns their number. This produces no events or
+    /// tallies.
+    pub(crate) fn give_up_unstarted(
+        &self,
+        source: &str,
+        with_holds: bool,
+    ) -> rusqlite::Result<usize> {
         if needs_adopt(self)?.is_some() || drift::is_suspended(self, source)? {
             return Ok(0);
         }
         let mut give_up = self.prepare(&give_up_sql())?;
         let ids = could_be_sent(self, source)?.into_iter();
         ids.map(|id| {
-            // A cancellation that arrived during a request must be applied now, because the outbox row does not show it to the next agent.
+            // A cancellation that arrived during a request must be applied now, because the outbox
+            // row does not show it to the next agent.
             if self.apply_late_cancel(id)? || !self.outbox_can_carry_history(id)? {
                 return Ok(0);
             }
@@ -63,37 +72,56 @@ impl Turn<'_> {
         .sum()
     }
 
-    /// Whether the outbox row can tell the next agent enough about earlier requests. A row can say that a held message may have been sent.
-    /// It cannot say that an outcome was once unknown, a fact that must prevent failover and resend.
+    /// Whether the outbox row can tell the next agent enough about earlier requests. A row can say
+    /// that a held message may have been sent. It cannot say that an outcome was once unknown, a
+    /// fact that must prevent failover and resend.
     fn outbox_can_carry_history(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(match objection(self, id, Grounds::NeverRequested)? {
             None => true,
-            Some(Objection::IncompleteHistory) => {
-                records(self, &[id])?.iter().any(|record| record.holds().has(ReasonCode::MayBeSent))
-            }
+            Some(Objection::IncompleteHistory) => records(self, &[id])?
+                .iter()
+                .any(|record| record.holds().has(ReasonCode::MayBeSent)),
             Some(_) => false,
         })
     }
 }
 
-/// Counts the hand-backs that the outbox has not applied. `cursor` is the last change that it has applied.
-pub(crate) fn count_incomplete(inbox: &Connection, source: &str, cursor: i64) -> rusqlite::Result<u32> {
+/// Counts the hand-backs that the outbox has not applied. `cursor` is the last change that it has
+/// applied.
+pub(crate) fn count_incomplete(
+    inbox: &Connection,
+    source: &str,
+    cursor: i64,
+) -> rusqlite::Result<u32> {
     let sql = format!(
         "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT ({IS_NO_TOMBSTONE}) AND recipient <> ''"
     );
     formats::prepare(inbox, &sql)?.query_row(params![source, cursor], |row| row.get(0))
 }
 
-/// Reconstructs the message that a tombstone replaced, as PENDING or as HELD with its reason. Returns `None` for any other record. A wiped
-/// tombstone gives `None` too, because its new change number would repeat the hand-back.
+/// Reconstructs the message that a tombstone replaced, as PENDING or as HELD with its reason.
+/// Returns `None` for any other record. A wiped tombstone gives `None` too, because its new change
+/// number would repeat the hand-back.
 pub(crate) fn original(tombstone: &Record) -> Option<Record> {
-    let key = &tombstone.relation.as_ref().filter(|relation| relation.role == Role::Tombstone)?.parent;
+    let key = &tombstone
+        .relation
+        .as_ref()
+        .filter(|relation| relation.role == Role::Tombstone)?
+        .parent;
     let (id, _) = tombstone.message.message_id.as_str().rsplit_once('#')?;
-    let hold = tombstone.reason.as_deref()?.strip_prefix(REASON_PREFIX).filter(|_| !tombstone.wiped)?;
+    let hold = tombstone
+        .reason
+        .as_deref()?
+        .strip_prefix(REASON_PREFIX)
+        .filter(|_| !tombstone.wiped)?;
     let mut record = tombstone.clone();
     (record.message.dedup_key, record.message.message_id) = (key.to_owned(), MessageId::new(id));
     record.relation = Relation::of_arrival(&record.message);
-    record.status = if hold.is_empty() { Status::Pending } else { Status::Held };
+    record.status = if hold.is_empty() {
+        Status::Pending
+    } else {
+        Status::Held
+    };
     record.reason = (!hold.is_empty()).then(|| hold.to_owned());
     Some(record)
 }

@@ -1,4 +1,5 @@
-//! Messages from shared outboxes. A bit in `inbox.behind` blocks each one until its outbox confirms that this agent owns it.
+//! Messages from shared outboxes. A bit in `inbox.behind` blocks each one until its outbox confirms
+//! that this agent owns it.
 
 use rusqlite::{Connection, params};
 
@@ -15,9 +16,14 @@ use crate::store::inbox::{Arrival, InitialStatus, Turn};
 /// The prefix of the reason of a message that is HELD because another agent may have sent it.
 pub const MAY_BE_SENT: &str = "MAY_BE_SENT:";
 
-/// The destinations for which the relay should not claim more outbox rows yet: those that are paused, or whose due messages fill at least
-/// half of their prefetch size in `sizes`. Waiting until fewer than half remain lets the relay claim many rows at a time.
-pub fn busy(inbox: &Connection, sizes: &[(String, u32)], now_ms: i64) -> rusqlite::Result<Vec<String>> {
+/// The destinations for which the relay should not claim more outbox rows yet: those that are
+/// paused, or whose due messages fill at least half of their prefetch size in `sizes`. Waiting
+/// until fewer than half remain lets the relay claim many rows at a time.
+pub fn busy(
+    inbox: &Connection,
+    sizes: &[(String, u32)],
+    now_ms: i64,
+) -> rusqlite::Result<Vec<String>> {
     let mut count = inbox.prepare_cached(&format!(
         "SELECT (SELECT count(*) FROM (
                    SELECT 1 FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND due_ms <= ?2
@@ -29,9 +35,13 @@ pub fn busy(inbox: &Connection, sizes: &[(String, u32)], now_ms: i64) -> rusqlit
     ))?;
     let mut busy = Vec::new();
     for (name, size) in sizes {
-        let (waiting, is_paused, is_closed): (u32, bool, bool) = count
-            .query_row(params![name, now_ms, size], |row| {
-                Ok((row.get("waiting")?, row.get("is_paused")?, row.get("is_closed")?))
+        let (waiting, is_paused, is_closed): (u32, bool, bool) =
+            count.query_row(params![name, now_ms, size], |row| {
+                Ok((
+                    row.get("waiting")?,
+                    row.get("is_paused")?,
+                    row.get("is_closed")?,
+                ))
             })?;
         // A destination that is not OPEN needs only one message, as a probe.
         if is_paused || waiting >= if is_closed { 1 } else { size.div_ceil(2) } {
@@ -44,7 +54,9 @@ pub fn busy(inbox: &Connection, sizes: &[(String, u32)], now_ms: i64) -> rusqlit
 /// Whether a message of this source is in flight.
 pub fn is_sending_from(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
     inbox
-        .prepare_cached("SELECT EXISTS (SELECT 1 FROM inbox WHERE status = 'SENDING' AND source = ?1)")?
+        .prepare_cached(
+            "SELECT EXISTS (SELECT 1 FROM inbox WHERE status = 'SENDING' AND source = ?1)",
+        )?
         .query_row([source], |row| row.get(0))
 }
 
@@ -86,7 +98,8 @@ impl Turn<'_> {
     ) -> rusqlite::Result<MessageId> {
         let id = self.take_over_rendered(source, arrival, rendered)?;
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
-        // Restores `limit_state` after a hand-back, so that a release still overrides the limit and nothing is counted twice.
+        // Restores `limit_state` after a hand-back, so that a release still overrides the limit and
+        // nothing is counted twice.
         self.prepare_cached(
             &format!("UPDATE inbox SET behind = iif(?2, {Confirmation}, behind | {Confirmation}),
                     limit_state = coalesce(limit_state,
@@ -101,10 +114,12 @@ impl Turn<'_> {
     pub fn confirm(&self, ids: &[MessageId]) -> rusqlite::Result<()> {
         let mut confirm = self
             .prepare_cached(&format!("UPDATE inbox SET behind = behind & {EarlierMessage} WHERE message_id = ?1 AND behind >= {Confirmation}"))?;
-        ids.iter().try_for_each(|id| confirm.execute([id]).map(drop))
+        ids.iter()
+            .try_for_each(|id| confirm.execute([id]).map(drop))
     }
 
-    /// Cancels messages that another agent now owns. Their keys and ids get a suffix, so that they can be ingested again.
+    /// Cancels messages that another agent now owns. Their keys and ids get a suffix, so that they
+    /// can be ingested again.
     pub fn give_away(&self, ids: &[i64]) -> rusqlite::Result<()> {
         let reason = ReasonCode::GivenAway.with("another agent owns it now");
         for id in ids {
@@ -130,8 +145,9 @@ impl Turn<'_> {
         .execute(params![source, self.now_ms])
     }
 
-    /// At startup: registers the configured shared outboxes by name and URL. An outbox that is no longer configured stays registered while
-    /// it has messages that could be sent. Returns the names of all shared outboxes, including those just unregistered.
+    /// At startup: registers the configured shared outboxes by name and URL. An outbox that is no
+    /// longer configured stays registered while it has messages that could be sent. Returns the
+    /// names of all shared outboxes, including those just unregistered.
     pub fn list_shared(&self, settings: &[(&str, &str)]) -> rusqlite::Result<Vec<String>> {
         for (name, url) in settings {
             self.add_source(name, url)?;
@@ -140,7 +156,10 @@ impl Turn<'_> {
             .prepare(&format!("SELECT name FROM source WHERE {IS_SHARED}"))?
             .query_map([], |row| row.get(0))?
             .collect::<rusqlite::Result<Vec<String>>>()?;
-        for name in listed.iter().filter(|name| settings.iter().all(|(known, _)| known != name)) {
+        for name in listed
+            .iter()
+            .filter(|name| settings.iter().all(|(known, _)| known != name))
+        {
             if could_be_sent(self, name)?.is_empty() {
                 self.remove_source(name)?;
             } else {
@@ -171,17 +190,36 @@ mod tests {
         let mut inbox = Inbox::open(&path).expect("opens");
         let turn = inbox.begin(1_000, "2026-12-17").expect("begins");
         for (id, source, reason, goes_on) in [
-            ("ow-1", "shop", "OUTBOX: the outbox of shop does not answer", true),
+            (
+                "ow-1",
+                "shop",
+                "OUTBOX: the outbox of shop does not answer",
+                true,
+            ),
             ("ow-2", "shop", "REFUSED: the vendor has refused it", false),
-            ("ow-3", "other", "OUTBOX: the outbox of other does not answer", false),
+            (
+                "ow-3",
+                "other",
+                "OUTBOX: the outbox of other does not answer",
+                false,
+            ),
         ] {
-            let arrival = Arrival { message: Message::for_tests(id), initial: InitialStatus::Wait };
+            let arrival = Arrival {
+                message: Message::for_tests(id),
+                initial: InitialStatus::Wait,
+            };
             turn.take_over(source, &arrival).expect("taken");
-            let row = turn.query_row("SELECT id FROM inbox WHERE message_id = ?1", [id], |row| row.get(0));
-            turn.postpone(row.expect("its row"), 9_000, reason).expect("written");
+            let row = turn.query_row("SELECT id FROM inbox WHERE message_id = ?1", [id], |row| {
+                row.get(0)
+            });
+            turn.postpone(row.expect("its row"), 9_000, reason)
+                .expect("written");
             turn.outbox_answers("shop").expect("written");
-            let due =
-                turn.query_row("SELECT due_ms FROM inbox WHERE message_id = ?1", [id], |row| row.get(0));
+            let due = turn.query_row(
+                "SELECT due_ms FROM inbox WHERE message_id = ?1",
+                [id],
+                |row| row.get(0),
+            );
             assert_eq!(due, Ok(if goes_on { 1_000 } else { 9_000 }), "{id}");
         }
     }

@@ -1,5 +1,5 @@
-//! `pause --all-servers` and `resume --all-servers`. An agent applies each such *order* once, as an ordinary pause or resume, and stores
-//! the last order for each destination.
+//! `pause --all-servers` and `resume --all-servers`. An agent applies each such *order* once, as an
+//! ordinary pause or resume, and stores the last order for each destination.
 
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,8 @@ use crate::store::inbox::{By, Did, Meta, Turn, meta, set_meta};
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct PauseOrder {
     pub(crate) destination: String,
-    /// When the order was given, in milliseconds by the shared database's clock. A later order has a higher value.
+    /// When the order was given, in milliseconds by the shared database's clock. A later order has
+    /// a higher value.
     pub(crate) revision: i64,
     pub(crate) is_paused: bool,
     pub(crate) who: String,
@@ -20,7 +21,9 @@ pub(crate) struct PauseOrder {
 
 impl PauseOrder {
     pub(crate) fn is_newer_than(&self, known: &[Self]) -> bool {
-        known.iter().all(|other| other.destination != self.destination || other.revision < self.revision)
+        known
+            .iter()
+            .all(|other| other.destination != self.destination || other.revision < self.revision)
     }
 }
 
@@ -39,7 +42,8 @@ pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<
 }
 
 impl Turn<'_> {
-    /// Applies the orders that are new to this agent, whose clock is `clock_offset_ms` ahead of the database's.
+    /// Applies the orders that are new to this agent, whose clock is `clock_offset_ms` ahead of the
+    /// database's.
     pub(crate) fn apply_pause_orders(
         &self,
         source: &str,
@@ -51,8 +55,9 @@ impl Turn<'_> {
             if !order.is_newer_than(&known) {
                 continue;
             }
-            let (name, by) =
-                (names.current(&order.destination), |did| By::new(&order.who, did, order.note.clone()));
+            let (name, by) = (names.current(&order.destination), |did| {
+                By::new(&order.who, did, order.note.clone())
+            });
             let paused_since = match self.paused()?.iter().any(|paused| paused == name) {
                 true => Some(self.last_pause_ms(name, clock_offset_ms)?),
                 false => None,
@@ -60,9 +65,13 @@ impl Turn<'_> {
             let later_pause = paused_since.filter(|since| *since > order.revision);
             if order.is_paused {
                 self.pause(name, &by(Did::Pause))?;
-                let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
+                let backdate =
+                    "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
                 self.execute(backdate, params![name, order.revision])?;
-                self.note_pause(name, LastPause::Shared(later_pause.unwrap_or(order.revision)))?;
+                self.note_pause(
+                    name,
+                    LastPause::Shared(later_pause.unwrap_or(order.revision)),
+                )?;
             } else if later_pause.is_none() {
                 self.resume(name, &by(Did::Resume))?;
             } else {
@@ -73,7 +82,11 @@ impl Turn<'_> {
             known.retain(|one| one.destination != order.destination);
             known.push(order.clone());
         }
-        set_meta(self, Meta::SharedPauses.of(source), &serde_json::json!(known).to_string())
+        set_meta(
+            self,
+            Meta::SharedPauses.of(source),
+            &serde_json::json!(known).to_string(),
+        )
     }
 
     pub(in crate::store::inbox) fn note_pause(
@@ -81,13 +94,18 @@ impl Turn<'_> {
         destination: &str,
         pause: LastPause,
     ) -> rusqlite::Result<()> {
-        set_meta(self, Meta::LastPause.of(destination), &serde_json::json!(pause).to_string())
+        set_meta(
+            self,
+            Meta::LastPause.of(destination),
+            &serde_json::json!(pause).to_string(),
+        )
     }
 
-    /// When the destination was last paused, by the shared database's clock. A resume order from before then must not end the pause.
+    /// When the destination was last paused, by the shared database's clock. A resume order from
+    /// before then must not end the pause.
     fn last_pause_ms(&self, destination: &str, clock_offset_ms: i64) -> rusqlite::Result<i64> {
-        let noted =
-            meta(self, Meta::LastPause.of(destination))?.and_then(|json| serde_json::from_str(&json).ok());
+        let noted = meta(self, Meta::LastPause.of(destination))?
+            .and_then(|json| serde_json::from_str(&json).ok());
         let local_ms: i64 = match noted {
             Some(LastPause::Shared(at_ms)) => return Ok(at_ms),
             Some(LastPause::Local(at_ms)) => at_ms,
@@ -113,22 +131,42 @@ mod tests {
         let path = folder.path().join("inbox.db");
         drop(db::create(&path, db::schema("inbox")).expect("created"));
         let mut inbox = Inbox::open(&path).expect("opens");
-        let turn = inbox.begin(9_000, "2026-12-17").expect("begins"); // this server's clock is ahead
-        for (source, revision, is_paused, stays_paused) in
-            [("shop", 2_000, true, true), ("clinic", 1_000, false, true), ("shop", 3_000, false, false)]
-        {
-            let order =
-                PauseOrder { destination: "ALL".into(), revision, is_paused, who: "root".into(), note: None };
-            turn.apply_pause_orders(source, &[order], 6_000).expect("applied");
-            assert_eq!(!turn.paused().expect("read").is_empty(), stays_paused, "after {revision}");
+        // this server's clock is ahead
+        let turn = inbox.begin(9_000, "2026-12-17").expect("begins");
+        for (source, revision, is_paused, stays_paused) in [
+            ("shop", 2_000, true, true),
+            ("clinic", 1_000, false, true),
+            ("shop", 3_000, false, false),
+        ] {
+            let order = PauseOrder {
+                destination: "ALL".into(),
+                revision,
+                is_paused,
+                who: "root".into(),
+                note: None,
+            };
+            turn.apply_pause_orders(source, &[order], 6_000)
+                .expect("applied");
+            assert_eq!(
+                !turn.paused().expect("read").is_empty(),
+                stays_paused,
+                "after {revision}"
+            );
         }
 
         // A local pause, at 3,000 by the database's clock, precedes two missed orders.
-        turn.pause("sms", &By::new("root", Did::Pause, None)).expect("paused");
+        turn.pause("sms", &By::new("root", Did::Pause, None))
+            .expect("paused");
         for (source, revision, is_paused) in [("shop", 1_000, true), ("clinic", 2_000, false)] {
-            let order =
-                PauseOrder { destination: "sms".into(), revision, is_paused, who: "root".into(), note: None };
-            turn.apply_pause_orders(source, &[order], 6_000).expect("applied");
+            let order = PauseOrder {
+                destination: "sms".into(),
+                revision,
+                is_paused,
+                who: "root".into(),
+                note: None,
+            };
+            turn.apply_pause_orders(source, &[order], 6_000)
+                .expect("applied");
         }
         assert_eq!(turn.paused().expect("read"), ["sms"]);
     }

@@ -1,5 +1,6 @@
-//! Exchanges delivery reports between agents that use one vendor account. An agent publishes each report to the shared outbox, unless the
-//! vendor accepted that message from this agent. It imports the reports that may concern its own messages.
+//! Exchanges delivery reports between agents that use one vendor account. An agent publishes each
+//! report to the shared outbox, unless the vendor accepted that message from this agent. It imports
+//! the reports that may concern its own messages.
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,8 @@ const SELECT: &str = "
            EXISTS (SELECT 1 FROM inbox JOIN attempt ON message = inbox.id WHERE message_id = report.message_id AND outcome = 'ACCEPTED') AS is_own
       FROM report CROSS JOIN vendor_account USING (destination)";
 
-/// The columns of `report`, with the hash of the vendor account in place of the destination. This is a stored format.
+/// The columns of `report`, with the hash of the vendor account in place of the destination. This
+/// is a stored format.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct SharedReport {
     pub(crate) account: String,
@@ -41,7 +43,9 @@ impl SharedReport {
 
     /// The message id, or else the vendor's id, or else empty.
     pub(crate) fn subject(&self) -> &str {
-        self.message_id().or(self.vendor_ref.as_deref()).unwrap_or_default()
+        self.message_id()
+            .or(self.vendor_ref.as_deref())
+            .unwrap_or_default()
     }
 
     pub(crate) fn opt_out(&self) -> Option<OptOut> {
@@ -80,22 +84,34 @@ pub(crate) fn cursor(inbox: &Connection, source: &str) -> rusqlite::Result<Repor
         .unwrap_or_default())
 }
 
-/// Those of `reports` that another agent may need, in the form in which a shared outbox stores them.
+/// Those of `reports` that another agent may need, in the form in which a shared outbox stores
+/// them.
 pub(crate) fn foreign(
     inbox: &Connection,
     destination: &DestinationName,
     reports: &[VendorReport],
 ) -> rusqlite::Result<Vec<SharedReport>> {
-    let mut select = inbox.prepare_cached(&format!("{SELECT} WHERE destination = ?1 AND item = ?2"))?;
+    let mut select =
+        inbox.prepare_cached(&format!("{SELECT} WHERE destination = ?1 AND item = ?2"))?;
     reports
         .iter()
-        .filter_map(|report| select.query_row(params![destination, report.item], read_foreign).transpose())
+        .filter_map(|report| {
+            select
+                .query_row(params![destination, report.item], read_foreign)
+                .transpose()
+        })
         .collect()
 }
 
 /// Like [`foreign`], for a page of all recent reports, newest first.
-pub(crate) fn foreign_before(inbox: &Connection, before: i64, now_ms: i64) -> rusqlite::Result<ReportPage> {
-    let mut select = inbox.prepare_cached(&format!("{SELECT} WHERE id < ?1 ORDER BY id DESC LIMIT 1000"))?;
+pub(crate) fn foreign_before(
+    inbox: &Connection,
+    before: i64,
+    now_ms: i64,
+) -> rusqlite::Result<ReportPage> {
+    let mut select = inbox.prepare_cached(&format!(
+        "{SELECT} WHERE id < ?1 ORDER BY id DESC LIMIT 1000"
+    ))?;
     let (mut rows, mut page) = (select.query([before])?, ReportPage::default());
     while let Some(row) = rows.next()? {
         if row.lossy::<i64>("at_ms")? > now_ms - RETENTION_MS {
@@ -106,7 +122,8 @@ pub(crate) fn foreign_before(inbox: &Connection, before: i64, now_ms: i64) -> ru
     Ok(page)
 }
 
-/// The vendor ids of this source's messages to `destination` whose change number is above `after` and at most `until`.
+/// The vendor ids of this source's messages to `destination` whose change number is above `after`
+/// and at most `until`.
 pub(crate) fn vendor_ids(
     inbox: &Connection,
     source: &str,
@@ -137,21 +154,30 @@ impl Turn<'_> {
         source: &str,
         cursor: &ReportCursor,
     ) -> rusqlite::Result<()> {
-        set_meta(self, Meta::SharedReports.of(source), &serde_json::json!(cursor).to_string())
+        set_meta(
+            self,
+            Meta::SharedReports.of(source),
+            &serde_json::json!(cursor).to_string(),
+        )
     }
 
     /// Makes this source's relay publish all recent reports again.
     pub(crate) fn republish_reports(&self, source: &str) -> rusqlite::Result<()> {
         self.store_report_log_cursor(
             source,
-            &ReportCursor { republish_before: Some(i64::MAX), ..cursor(self, source)? },
+            &ReportCursor {
+                republish_before: Some(i64::MAX),
+                ..cursor(self, source)?
+            },
         )
     }
 
     /// Applies reports that other agents have received. Idempotent.
     pub(crate) fn take_shared_reports(&self, reports: &[SharedReport]) -> rusqlite::Result<()> {
         for report in reports {
-            let Some(destination) = self.destination_of(report)? else { continue };
+            let Some(destination) = self.destination_of(report)? else {
+                continue;
+            };
             let message_id = match report.message_id.as_str() {
                 "" => self.message_with_ref(&destination, report.subject())?,
                 id => Some(MessageId::new(id)),
@@ -169,13 +195,18 @@ impl Turn<'_> {
                 report.account_trouble,
                 report.opt_out
             ])?;
-            self.apply_to_message(&destination, message_id.as_ref(), report.vendor_ref.as_deref())?;
+            self.apply_to_message(
+                &destination,
+                message_id.as_ref(),
+                report.vendor_ref.as_deref(),
+            )?;
         }
         Ok(())
     }
 
-    /// The destination to store a shared report under. `None` if the report is about another account or another agent's message. A report
-    /// with only the vendor's id is kept if the account matches, because this agent may learn that id later.
+    /// The destination to store a shared report under. `None` if the report is about another
+    /// account or another agent's message. A report with only the vendor's id is kept if the
+    /// account matches, because this agent may learn that id later.
     fn destination_of(&self, report: &SharedReport) -> rusqlite::Result<Option<DestinationName>> {
         self.prepare_cached(
             "SELECT own.destination FROM vendor_account AS own LEFT JOIN inbox ON message_id = ?2

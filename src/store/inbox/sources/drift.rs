@@ -1,4 +1,5 @@
-//! Suspends a source whose schema has drifted. The suspension is stored, so that it outlasts a restart and a manual repair.
+//! Suspends a source whose schema has drifted. The suspension is stored, so that it outlasts a
+//! restart and a manual repair.
 
 use rusqlite::{Connection, OptionalExtension, Result};
 use serde::Deserialize;
@@ -31,22 +32,28 @@ pub(crate) struct Options {
     pub(crate) destination: String,
 }
 
-/// A message's earlier send times and destinations, which the agent replaced by rescheduling, rerouting or failover.
+/// A message's earlier send times and destinations, which the agent replaced by rescheduling,
+/// rerouting or failover.
 pub(crate) fn former_options(inbox: &Connection, id: i64) -> Result<Vec<Options>> {
     let stored: Option<Option<String>> = inbox
         .prepare_cached("SELECT former_options FROM inbox WHERE id = ?1")?
         .query_row([id], |row| row.lossy(0))
         .optional()?;
-    Ok(stored.flatten().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    Ok(stored
+        .flatten()
+        .and_then(|json| serde_json::from_str(&json).ok())
+        .unwrap_or_default())
 }
 
-/// The name that a source's outbox table had at `source add`. A repair needs it if all of the source's tables were dropped.
+/// The name that a source's outbox table had at `source add`. A repair needs it if all of the
+/// source's tables were dropped.
 pub(crate) fn table_of(inbox: &Connection, source: &str) -> Result<Option<String>> {
     meta(inbox, Meta::Table.of(source))
 }
 
 impl Inbox {
-    /// Suspends each source for whose path `has_drifted` returns true. Call this before the dispatcher starts.
+    /// Suspends each source for whose path `has_drifted` returns true. Call this before the
+    /// dispatcher starts.
     pub(crate) fn suspend_drifted(&self, has_drifted: impl Fn(&str) -> bool) -> Result<()> {
         for source in crate::store::inbox::sources(&self.connection)? {
             if has_drifted(&source.path) {
@@ -74,8 +81,9 @@ impl Turn<'_> {
     pub(crate) fn postpone_if_suspended(&self, id: i64, source: &str) -> Result<bool> {
         let is_suspended = is_suspended(self, source)?;
         if is_suspended {
-            let reason = ReasonCode::SourceDrift
-                .with(format_args!("the schema of its outbox has drifted. Run `onceward migrate {source}`"));
+            let reason = ReasonCode::SourceDrift.with(format_args!(
+                "the schema of its outbox has drifted. Run `onceward migrate {source}`"
+            ));
             self.postpone(id, self.now_ms + RECHECK_MS, &reason)?;
         }
         Ok(is_suspended)
@@ -85,11 +93,14 @@ impl Turn<'_> {
     pub(crate) fn hold_for_drift(&self, id: i64, what_happened: &str) -> Result<()> {
         self.hold(
             &[id],
-            &ReasonCode::RowChanged.with(format_args!("{what_happened} while the outbox schema had drifted")),
+            &ReasonCode::RowChanged.with(format_args!(
+                "{what_happened} while the outbox schema had drifted"
+            )),
         )
     }
 
-    /// Holds a suspended source's queued messages at `source remove`, because no relay will compare them with their rows.
+    /// Holds a suspended source's queued messages at `source remove`, because no relay will compare
+    /// them with their rows.
     pub(crate) fn hold_if_suspended(&self, source: &str) -> Result<bool> {
         let is_suspended = is_suspended(self, source)?;
         if is_suspended {

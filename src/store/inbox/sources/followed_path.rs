@@ -1,7 +1,8 @@
 //! Finds the file of a followed source.
 //!
-//! Its path is stored with its links, so that a deployment can move them. A deployment can also delete them: a path that was given
-//! inside `app/current` leads through that release's folder. The file is then found where the path led last.
+//! Its path is stored with its links, so that a deployment can move them. A deployment can also
+//! delete them: a path that was given inside `app/current` leads through that release's folder. The
+//! file is then found where the path led last.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -22,7 +23,8 @@ pub(crate) struct FollowedPath {
 }
 
 impl FollowedPath {
-    /// `None` unless the source is followed. Handles old formats, because read-only commands do not migrate.
+    /// `None` unless the source is followed. Handles old formats, because read-only commands do not
+    /// migrate.
     pub(crate) fn read(inbox: &Connection, source: &str) -> Result<Option<Self>> {
         if INBOX.version(inbox)? < 17 {
             return Ok(None);
@@ -31,13 +33,18 @@ impl FollowedPath {
             .prepare_cached("SELECT follows FROM source WHERE name = ?1")?
             .query_row([source], |row| row.lossy(0))
             .optional()?;
-        let Some(named) = named.flatten() else { return Ok(None) };
+        let Some(named) = named.flatten() else {
+            return Ok(None);
+        };
 
         let stored = meta(inbox, Meta::LinkTarget.of(source))?;
         let stored = stored.and_then(|json| serde_json::from_str::<Self>(&json).ok());
         Ok(Some(match stored {
             Some(stored) if stored.named == named => stored,
-            _ => Self { target: named.clone(), named },
+            _ => Self {
+                target: named.clone(),
+                named,
+            },
         }))
     }
 
@@ -47,7 +54,11 @@ impl FollowedPath {
     }
 
     pub(crate) fn current(&self) -> &str {
-        if self.has_lost_its_link() { &self.target } else { &self.named }
+        if self.has_lost_its_link() {
+            &self.target
+        } else {
+            &self.named
+        }
     }
 }
 
@@ -56,10 +67,13 @@ pub(crate) fn followed_file(inbox: &Connection, source: &str) -> Result<Option<S
     Ok(FollowedPath::read(inbox, source)?.map(|path| path.current().to_owned()))
 }
 
-/// Whether the path is gone with all its links. A link that remains leads to a missing file, and the former one is no substitute.
+/// Whether the path is gone with all its links. A link that remains leads to a missing file, and
+/// the former one is no substitute.
 fn was_deleted(path: &Path) -> bool {
-    let is_missing =
-        |part: &Path| part.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    let is_missing = |part: &Path| {
+        part.symlink_metadata()
+            .is_err_and(|error| error.kind() == ErrorKind::NotFound)
+    };
     if !is_missing(path) {
         return false;
     }
@@ -70,6 +84,10 @@ fn was_deleted(path: &Path) -> bool {
 
 impl Turn<'_> {
     pub(crate) fn remember_link_target(&self, source: &str, path: &FollowedPath) -> Result<()> {
-        set_meta(self, Meta::LinkTarget.of(source), &serde_json::json!(path).to_string())
+        set_meta(
+            self,
+            Meta::LinkTarget.of(source),
+            &serde_json::json!(path).to_string(),
+        )
     }
 }

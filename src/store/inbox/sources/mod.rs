@@ -18,9 +18,14 @@ pub(crate) enum SourceKind {
 }
 
 impl SourceKind {
-    /// Tells a URL from a file path in `source.path`. File paths are canonical, so they never contain `://`.
+    /// Tells a URL from a file path in `source.path`. File paths are canonical, so they never
+    /// contain `://`.
     pub(crate) fn of(stored_path: &str) -> Self {
-        if stored_path.contains("://") { Self::Shared } else { Self::File }
+        if stored_path.contains("://") {
+            Self::Shared
+        } else {
+            Self::File
+        }
     }
 }
 
@@ -34,9 +39,15 @@ pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
 pub(crate) fn former_names(inbox: &Connection, file: &str) -> rusqlite::Result<Vec<String>> {
     let added: Vec<(String, String)> =
         formats::prepare(inbox, "SELECT subject, value FROM fact WHERE kind = ?1")?
-            .query_map([Fact::SourceFile.as_str()], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+            .query_map([Fact::SourceFile.as_str()], |row| {
+                Ok((row.lossy(0)?, row.lossy(1)?))
+            })?
             .collect::<rusqlite::Result<_>>()?;
-    Ok(added.into_iter().filter(|(_, path)| leads_to(path, file)).map(|(name, _)| name).collect())
+    Ok(added
+        .into_iter()
+        .filter(|(_, path)| leads_to(path, file))
+        .map(|(name, _)| name)
+        .collect())
 }
 
 pub(crate) fn leads_to(path: &str, real_path: &str) -> bool {
@@ -45,14 +56,22 @@ pub(crate) fn leads_to(path: &str, real_path: &str) -> bool {
 
 /// The time since which the inbox has every message that was sent from this source.
 pub(crate) fn known_since_ms(inbox: &Connection, source: &str) -> rusqlite::Result<i64> {
-    let added_ms: i64 =
-        inbox.query_row("SELECT added_at_ms FROM source WHERE name = ?1", [source], |row| row.get(0))?;
+    let added_ms: i64 = inbox.query_row(
+        "SELECT added_at_ms FROM source WHERE name = ?1",
+        [source],
+        |row| row.get(0),
+    )?;
     Ok(added_ms.max(last_adoption_ms(inbox)?.unwrap_or(added_ms)))
 }
 
 impl Turn<'_> {
     /// Registers a followed source, or makes a registered outbox one.
-    pub(crate) fn follow_source(&self, name: &str, mirror: &str, file: &str) -> rusqlite::Result<()> {
+    pub(crate) fn follow_source(
+        &self,
+        name: &str,
+        mirror: &str,
+        file: &str,
+    ) -> rusqlite::Result<()> {
         self.add_source(name, mirror)?;
         self.establish(Fact::SourceFile, name, file)?;
         self.execute(
@@ -80,7 +99,12 @@ impl Turn<'_> {
     }
 
     /// Stores a source's state.
-    pub fn show_source(&self, name: &str, state: &str, reason: Option<&str>) -> rusqlite::Result<()> {
+    pub fn show_source(
+        &self,
+        name: &str,
+        state: &str,
+        reason: Option<&str>,
+    ) -> rusqlite::Result<()> {
         self.prepare_cached(
             "UPDATE source SET state = ?2, reason = ?3, since_ms = ?4 WHERE name = ?1 AND (state, reason) IS NOT (?2, ?3)",
         )?

@@ -1,7 +1,8 @@
 //! How the table's columns have changed since it was first read.
 //!
-//! A renamed column looks like a lost one beside a new one, and so does an unrelated migration. Only a row can tell the two apart: it is
-//! held if a new column has a value that fits a lost one. `source add` accepts the table as it is, which ends the comparison.
+//! A renamed column looks like a lost one beside a new one, and so does an unrelated migration.
+//! Only a row can tell the two apart: it is held if a new column has a value that fits a lost one.
+//! `source add` accepts the table as it is, which ends the comparison.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +16,13 @@ use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
 
 /// They decide whether, when and where a message is sent.
-const DECISIVE: [&str; 5] = ["action", "not_before_ms", "expires_at_ms", "class", "destination"];
+const DECISIVE: [&str; 5] = [
+    "action",
+    "not_before_ms",
+    "expires_at_ms",
+    "class",
+    "destination",
+];
 
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -25,7 +32,8 @@ pub(super) struct ColumnHistory {
     /// The columns at the first read, or at the last `source add`.
     first: Vec<String>,
     current: Vec<String>,
-    /// Those of our columns that the table has had, and has lost. Release 0.5.0 also listed those that a row had filled.
+    /// Those of our columns that the table has had, and has lost. Release 0.5.0 also listed those
+    /// that a row had filled.
     needed: BTreeSet<String>,
     /// Whether a row was held since the table lost a column.
     pub(super) has_held_rows: bool,
@@ -44,8 +52,13 @@ impl ColumnHistory {
 
         self.added_after.retain(|name, _| columns.contains(name));
         for name in columns.iter().filter(|name| is_ours(name)) {
-            // Release 0.4.0 kept no history. In its rows, only an edit gives a plain column a value.
-            let after = if is_first && !filled.contains(name) { i64::MIN } else { last_id };
+            // Release 0.4.0 kept no history. In its rows, only an edit gives a plain column a
+            // value.
+            let after = if is_first && !filled.contains(name) {
+                i64::MIN
+            } else {
+                last_id
+            };
             self.added_after.entry(name.clone()).or_insert(after);
         }
     }
@@ -75,11 +88,17 @@ impl ColumnHistory {
         if self.lost(columns).next().is_none() {
             return Vec::new();
         }
-        columns.iter().filter(|name| !is_ours(name) && !self.first.contains(name)).cloned().collect()
+        columns
+            .iter()
+            .filter(|name| !is_ours(name) && !self.first.contains(name))
+            .cloned()
+            .collect()
     }
 
     pub(super) fn may_have_read_without(&self, column: &str, id: i64) -> bool {
-        self.added_after.get(column).is_none_or(|last_id| id <= *last_id)
+        self.added_after
+            .get(column)
+            .is_none_or(|last_id| id <= *last_id)
     }
 
     /// Whether this row may be a request whose `action` has another name now.
@@ -87,10 +106,14 @@ impl ColumnHistory {
         self.needed.contains("action") && row.successors.iter().any(|(_, value)| is_action(value))
     }
 
-    /// The reason to hold a new message, if a column that we ignore seems to say whether, when or where it goes.
+    /// The reason to hold a new message, if a column that we ignore seems to say whether, when or
+    /// where it goes.
     pub(super) fn hold(&self, row: &LogRow, destinations: &[&str]) -> Option<String> {
         for (successor, value) in &row.successors {
-            if let Some(lost) = self.lost(&self.current).find(|lost| fits(lost, value, destinations)) {
+            if let Some(lost) = self
+                .lost(&self.current)
+                .find(|lost| fits(lost, value, destinations))
+            {
                 return Some(ReasonCode::RowChanged.with(format_args!(
                     "the column {lost} of {TABLE} may have been renamed to {successor:?}, whose value is ignored. A release sends the message without it"
                 )));
@@ -113,7 +136,10 @@ impl ColumnHistory {
         } else {
             "Messages are sent, unless a new column has a value that fits a lost one"
         };
-        Some(format!("{TABLE} has lost {lost}, and has gained {}. {effect}", gained.escape_debug()))
+        Some(format!(
+            "{TABLE} has lost {lost}, and has gained {}. {effect}",
+            gained.escape_debug()
+        ))
     }
 }
 
@@ -121,14 +147,18 @@ impl ColumnHistory {
 fn fits(column: &str, value: &Value, destinations: &[&str]) -> bool {
     match column {
         "action" => is_action(value),
-        "class" => text(value).trim().eq_ignore_ascii_case(Class::Advertising.as_str()),
+        "class" => text(value)
+            .trim()
+            .eq_ignore_ascii_case(Class::Advertising.as_str()),
         "destination" => destinations.contains(&text(value).trim()),
         _ => is_time(value),
     }
 }
 
 fn is_action(value: &Value) -> bool {
-    ["cancel", "reschedule"].iter().any(|action| text(value).trim().eq_ignore_ascii_case(action))
+    ["cancel", "reschedule"]
+        .iter()
+        .any(|action| text(value).trim().eq_ignore_ascii_case(action))
 }
 
 fn is_ours(name: &str) -> bool {

@@ -1,7 +1,8 @@
 //! Copies the new rows of a log into its mirror.
 //!
-//! An id alone is no cursor, because a restore, a migration or a new table uses ids again. So the mirror records every row that it has
-//! read. If the rows just before the cursor are not the recorded ones, the log is read again from its start, and recorded rows are skipped.
+//! An id alone is no cursor, because a restore, a migration or a new table uses ids again. So the
+//! mirror records every row that it has read. If the rows just before the cursor are not the
+//! recorded ones, the log is read again from its start, and recorded rows are skipped.
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};
@@ -58,28 +59,42 @@ pub(crate) struct CopyRules<'a> {
 
 impl<'a> CopyRules<'a> {
     /// For a row whose key is known.
-    pub(super) const NONE: Self = Self { too_old_before_ms: i64::MIN, destinations: Vec::new() };
+    pub(super) const NONE: Self = Self {
+        too_old_before_ms: i64::MIN,
+        destinations: Vec::new(),
+    };
 
     pub(crate) fn read(inbox: &Connection, settings: &'a Settings) -> Result<Self> {
         let retention = &settings.retention;
-        // The first does not follow a wrong clock, and the second protects a new agent's recent rows.
+        // The first does not follow a wrong clock, and the second protects a new agent's recent
+        // rows.
         let by_age_ms = inbox::forgotten_before_ms(inbox, retention.bodies)?
             .min(clock::wall_ms() - clock::ms(retention.keys));
         let deleted_ms = deleted_until_ms(inbox, retention.bodies)?.unwrap_or(i64::MIN);
 
         Ok(Self {
             too_old_before_ms: by_age_ms.max(deleted_ms),
-            destinations: settings.destinations.iter().map(|one| one.name.as_str()).collect(),
+            destinations: settings
+                .destinations
+                .iter()
+                .map(|one| one.name.as_str())
+                .collect(),
         })
     }
 }
 
 impl Mirror {
     /// Copies the next page of the log, and moves the cursor in the same commit.
-    pub(crate) fn copy_page(&self, log: &mut dyn Log, rules: &CopyRules<'_>) -> Result<Copied, DbError> {
+    pub(crate) fn copy_page(
+        &self,
+        log: &mut dyn Log,
+        rules: &CopyRules<'_>,
+    ) -> Result<Copied, DbError> {
         let failed = |error| self.failed(error);
         let before = Cursor::read(self.connection()).map_err(failed)?;
-        let page = log.page_with(before.last_id, PAGE_ROWS, &|columns| before.columns.successors(columns))?;
+        let page = log.page_with(before.last_id, PAGE_ROWS, &|columns| {
+            before.columns.successors(columns)
+        })?;
         let tx = self.begin().map_err(failed)?;
         if Cursor::read(&tx).map_err(failed)? != before {
             return Ok(Copied::default());
@@ -140,15 +155,21 @@ impl<'a> Copier<'a> {
         }
         for row in &page.rows {
             self.cursor.pass_gap_to(row.id - 1, self.now_ms);
-            if self.existing_until().is_some_and(|last_id| row.id > last_id) {
+            if self
+                .existing_until()
+                .is_some_and(|last_id| row.id > last_id)
+            {
                 self.cursor.pass_existing();
             }
             self.row(row)?;
             self.cursor.last_id = row.id;
-            self.cursor.last_created_ms = row.plausible_created_ms().unwrap_or(self.cursor.last_created_ms);
+            self.cursor.last_created_ms = row
+                .plausible_created_ms()
+                .unwrap_or(self.cursor.last_created_ms);
         }
         if page.is_last {
-            // This moves the cursor back after a restore, because the next rows get ids that were read before.
+            // This moves the cursor back after a restore, because the next rows get ids that were
+            // read before.
             self.cursor.pass_gap_to(page.last_assigned_id, self.now_ms);
             self.cursor.review = None;
         }
@@ -158,15 +179,27 @@ impl<'a> Copier<'a> {
     }
 
     fn was_read_under_any_id(&self, row: &LogRow) -> Result<bool> {
-        any_identity(self.mirror, row, |Identity { key, created_at_ms, digest }| {
-            self.mirror
+        any_identity(
+            self.mirror,
+            row,
+            |Identity {
+                 key,
+                 created_at_ms,
+                 digest,
+             }| {
+                self.mirror
                 .prepare_cached("SELECT 1 FROM log_row WHERE (dedup_key, created_at_ms, digest) = (?1, ?2, ?3) AND created_at_ms <> 0")?
                 .exists(params![key, created_at_ms, digest])
-        })
+            },
+        )
     }
 
     fn existing_until(&self) -> Option<i64> {
-        self.cursor.review.as_ref()?.existing.map(|(_, last_id)| last_id)
+        self.cursor
+            .review
+            .as_ref()?
+            .existing
+            .map(|(_, last_id)| last_id)
     }
 
     pub(super) fn row(&mut self, row: &LogRow) -> Result<()> {
@@ -179,12 +212,17 @@ impl<'a> Copier<'a> {
             return Ok(());
         }
         // The mirror has a key that is not UTF-8 as the application wrote it.
-        let key = if row.lacks_key() { &Value::Text(identity.key.clone()) } else { &row.dedup_key };
+        let key = if row.lacks_key() {
+            &Value::Text(identity.key.clone())
+        } else {
+            &row.dedup_key
+        };
         let known: Option<String> = self
             .mirror
             .prepare_cached("SELECT kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
             .query_row([key], |known| {
-                let [kind, recipient, payload] = [0, 1, 2].map(|column| known.lossy::<String>(column));
+                let [kind, recipient, payload] =
+                    [0, 1, 2].map(|column| known.lossy::<String>(column));
                 Ok(fingerprint::of_parts(&kind?, &recipient?, &payload?))
             })
             .optional()?;
@@ -194,13 +232,16 @@ impl<'a> Copier<'a> {
                 self.cursor.columns.has_held_rows = true;
                 ignored::dispute(self.mirror, &row.dedup_key)?
             }
-            (Purpose::Request, None) => ignored::dispute_other_spelling(self.mirror, &row.dedup_key)?,
+            (Purpose::Request, None) => {
+                ignored::dispute_other_spelling(self.mirror, &row.dedup_key)?
+            }
             _ => {}
         }
 
         let mut skipped = None;
         match (row.purpose(), known) {
-            // Any other request is copied, because the inbox may have its key from the source's former outbox.
+            // Any other request is copied, because the inbox may have its key from the source's
+            // former outbox.
             (Purpose::Request, None) if matches!(self.treatment(row)?, Treatment::TooOld) => {}
             (Purpose::Request, _) => {
                 self.note_difference(row)?;
@@ -233,13 +274,20 @@ impl<'a> Copier<'a> {
     fn note_difference(&self, row: &LogRow) -> Result<()> {
         match self.treatment(row)? {
             Treatment::Skip | Treatment::TooOld => Ok(()),
-            Treatment::Send | Treatment::Hold(_) => ignored::note_difference(self.mirror, self.source, row),
+            Treatment::Send | Treatment::Hold(_) => {
+                ignored::note_difference(self.mirror, self.source, row)
+            }
         }
     }
 
-    /// Whether the row was read before, under this id or, before a break, under another one. Each record stands for one row of a reading.
+    /// Whether the row was read before, under this id or, before a break, under another one. Each
+    /// record stands for one row of a reading.
     fn recognise(&self, row: &LogRow, identity: &Identity) -> Result<bool> {
-        let Identity { key, created_at_ms, digest } = identity;
+        let Identity {
+            key,
+            created_at_ms,
+            digest,
+        } = identity;
         let is_known = is_recorded(self.mirror, row, identity)?;
         if self.cursor.review.is_none() || !is_known && *created_at_ms == 0 {
             return Ok(is_known);
@@ -255,7 +303,12 @@ impl<'a> Copier<'a> {
     }
 
     /// Returns the message's fingerprint if it is skipped.
-    fn new_key(&mut self, row: &LogRow, key: &Value, identity: &Identity) -> Result<Option<String>> {
+    fn new_key(
+        &mut self,
+        row: &LogRow,
+        key: &Value,
+        identity: &Identity,
+    ) -> Result<Option<String>> {
         let treatment = match (self.treatment(row)?, self.skipped(identity)?) {
             (Treatment::Send, None) if self.is_renamed(row, identity)? => {
                 Treatment::Hold(ReasonCode::MayBeSent.with("its row had another dedup_key before"))
@@ -263,7 +316,8 @@ impl<'a> Copier<'a> {
             (treatment @ (Treatment::Skip | Treatment::TooOld), _) | (treatment, None) => treatment,
             (_, Some(skipped)) if skipped == row.fingerprint() => Treatment::Skip,
             (_, Some(_)) => Treatment::Hold(
-                ReasonCode::OtherContent.with("a skipped row had its dedup_key, with other content"),
+                ReasonCode::OtherContent
+                    .with("a skipped row had its dedup_key, with other content"),
             ),
         };
         let hold = match treatment {
@@ -279,13 +333,25 @@ impl<'a> Copier<'a> {
                 return Ok(Some(row.fingerprint()));
             }
         };
-        *if hold.is_some() { &mut self.copied.held } else { &mut self.copied.queued } += 1;
+        *if hold.is_some() {
+            &mut self.copied.held
+        } else {
+            &mut self.copied.queued
+        } += 1;
         // The rest of the log is a history that was never read, so each missing id in it counts.
-        if let Some(gaps_after) = self.cursor.review.as_mut().and_then(|review| review.gaps_after.as_mut()) {
+        if let Some(gaps_after) = self
+            .cursor
+            .review
+            .as_mut()
+            .and_then(|review| review.gaps_after.as_mut())
+        {
             *gaps_after = row.id.min(*gaps_after);
         }
-        let reason = Holds::parse(hold.as_deref()).with(&Holds::parse(row.damage().as_deref())).to_string();
-        self.insert_message(row, key, Some((&self.message_id(row, identity), reason))).map(|()| None)
+        let reason = Holds::parse(hold.as_deref())
+            .with(&Holds::parse(row.damage().as_deref()))
+            .to_string();
+        self.insert_message(row, key, Some((&self.message_id(row, identity), reason)))
+            .map(|()| None)
     }
 
     fn hold_for_lost_column(&mut self, row: &LogRow) -> Option<String> {
@@ -295,15 +361,22 @@ impl<'a> Copier<'a> {
     }
 
     fn treatment(&self, row: &LogRow) -> Result<Treatment> {
-        let Cursor { review, missing_period, .. } = &self.cursor;
-        let is_missing = row.plausible_created_ms().is_some_and(|ms| missing_period.contains(&ms));
+        let Cursor {
+            review,
+            missing_period,
+            ..
+        } = &self.cursor;
+        let is_missing = row
+            .plausible_created_ms()
+            .is_some_and(|ms| missing_period.contains(&ms));
         Ok(
-            match review
-                .as_ref()
-                .map_or(Treatment::Send, |review| review.treatment(row, self.rules.too_old_before_ms))
-            {
+            match review.as_ref().map_or(Treatment::Send, |review| {
+                review.treatment(row, self.rules.too_old_before_ms)
+            }) {
                 // A period that has not ended was recorded by a clock that was ahead.
-                Treatment::Send if is_missing && missing_period.end <= application_time_ms(self.mirror)? => {
+                Treatment::Send
+                    if is_missing && missing_period.end <= application_time_ms(self.mirror)? =>
+                {
                     Treatment::Hold(Review::restored())
                 }
                 treatment => treatment,
@@ -336,7 +409,8 @@ impl<'a> Copier<'a> {
             && self.mirror.prepare_cached(sql)?.exists(values)?)
     }
 
-    /// Derived from the row, so that a lookup finds the message after the agent has lost its record.
+    /// Derived from the row, so that a lookup finds the message after the agent has lost its
+    /// record.
     fn message_id(&self, row: &LogRow, identity: &Identity) -> Value {
         let created_ms = row.plausible_created_ms().unwrap_or(self.now_ms);
         let suffix = hash(&[self.source.as_bytes(), &identity.digest.to_le_bytes()]);
@@ -355,7 +429,11 @@ impl<'a> Copier<'a> {
     ) -> Result<()> {
         let (unreadable, now) = (UNREADABLE, Value::Integer(self.now_ms));
         let or = |value: &'_ Value, default: &Value| {
-            if *value == Value::Null { default.clone() } else { value.clone() }
+            if *value == Value::Null {
+                default.clone()
+            } else {
+                value.clone()
+            }
         };
         let [kind, recipient, payload] =
             [&row.kind, &row.recipient, &row.payload].map(|value| or(value, &unreadable));
@@ -392,14 +470,20 @@ impl<'a> Copier<'a> {
                 )
             }
             None => {
-                format!("INSERT INTO outbox_conflict ({MESSAGE}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")
+                format!(
+                    "INSERT INTO outbox_conflict ({MESSAGE}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+                )
             }
         };
         self.has_written = true;
-        self.mirror.prepare_cached(&sql)?.execute(&values[..]).map(drop)
+        self.mirror
+            .prepare_cached(&sql)?
+            .execute(&values[..])
+            .map(drop)
     }
 
-    /// Does the work of the trigger `outbox_request_id`. With an id from the row, the inbox recognises a request that is copied again.
+    /// Does the work of the trigger `outbox_request_id`. With an id from the row, the inbox
+    /// recognises a request that is copied again.
     fn insert_request(&mut self, row: &LogRow, identity: &Identity) -> Result<()> {
         let request_id = requests::id_of_log_row(row.id, identity.created_at_ms, identity.digest);
         // A reason without a result marks the request as one that a lost history may have applied.
@@ -427,7 +511,11 @@ pub(super) fn knows_all(mirror: &Connection, rows: &[LogRow]) -> Result<bool> {
 }
 
 /// Tries the row's identity, and then those under which it may have been recorded.
-fn any_identity(mirror: &Connection, row: &LogRow, test: impl Fn(&Identity) -> Result<bool>) -> Result<bool> {
+fn any_identity(
+    mirror: &Connection,
+    row: &LogRow,
+    test: impl Fn(&Identity) -> Result<bool>,
+) -> Result<bool> {
     if test(&row.identity())? {
         return Ok(true);
     }

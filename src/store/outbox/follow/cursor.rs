@@ -1,4 +1,5 @@
-//! How far a log has been read, and how its next rows are to be treated. It is stored in the mirror, in the commit that copies the rows.
+//! How far a log has been read, and how its next rows are to be treated. It is stored in the
+//! mirror, in the commit that copies the rows.
 
 use std::ops::Range;
 
@@ -13,7 +14,8 @@ use crate::model::reason::ReasonCode;
 use crate::store::db;
 use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
 
-/// An unknown row that is this much older than the last one read belongs to another history, or to somebody else's file.
+/// An unknown row that is this much older than the last one read belongs to another history, or to
+/// somebody else's file.
 const OUT_OF_ORDER_MS: i64 = 3_600_000;
 const MISSED_SHOWN_MS: i64 = 7 * 86_400_000;
 
@@ -24,15 +26,16 @@ pub(super) struct Cursor {
     /// Counts the breaks in the log's history.
     pub(super) reading: i64,
     pub(super) review: Option<Review>,
-    /// The creation times of rows that may have been sent without our record, even if they appear after the review, as when the
-    /// application is restored again from a newer copy.
+    /// The creation times of rows that may have been sent without our record, even if they appear
+    /// after the review, as when the application is restored again from a newer copy.
     pub(super) missing_period: Range<i64>,
     pub(super) missed: Missed,
     #[serde(default)]
     pub(super) columns: ColumnHistory,
 }
 
-/// In force while an unknown row need not be a new one. It ends when the log has been read to its end.
+/// In force while an unknown row need not be a new one. It ends when the log has been read to its
+/// end.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Review {
     /// The operator's choice for the rows up to this id.
@@ -41,7 +44,8 @@ pub(crate) struct Review {
     pub(super) hold: Option<String>,
     /// Unknown messages that were created before this time are held.
     doubt_before_ms: i64,
-    /// A missing id above this one is a row that was deleted unread. `None` if that cannot be known.
+    /// A missing id above this one is a row that was deleted unread. `None` if that cannot be
+    /// known.
     pub(super) gaps_after: Option<i64>,
 }
 
@@ -92,19 +96,27 @@ impl Cursor {
         let json: String = mirror
             .prepare_cached("SELECT value FROM outbox_meta WHERE key = 'log'")?
             .query_row([], |row| row.get(0))?;
-        serde_json::from_str(&json).map_err(|error| db::other(format!("its cursor is unreadable: {error}")))
+        serde_json::from_str(&json)
+            .map_err(|error| db::other(format!("its cursor is unreadable: {error}")))
     }
 
     pub(super) fn store(&self, mirror: &Connection) -> rusqlite::Result<()> {
-        let mut store =
-            mirror.prepare_cached("INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('log', ?1)")?;
-        store.execute([serde_json::json!(self).to_string()]).map(drop)
+        let mut store = mirror
+            .prepare_cached("INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('log', ?1)")?;
+        store
+            .execute([serde_json::json!(self).to_string()])
+            .map(drop)
     }
 
     /// The review in force, or a new one.
     pub(super) fn review(&mut self) -> &mut Review {
-        let (doubt_before_ms, gaps_after) = (self.last_created_ms - OUT_OF_ORDER_MS, Some(self.last_id));
-        self.review.get_or_insert(Review { doubt_before_ms, gaps_after, ..Review::default() })
+        let (doubt_before_ms, gaps_after) =
+            (self.last_created_ms - OUT_OF_ORDER_MS, Some(self.last_id));
+        self.review.get_or_insert(Review {
+            doubt_before_ms,
+            gaps_after,
+            ..Review::default()
+        })
     }
 
     /// A hold outlasts the operator's choice for existing rows.
@@ -113,7 +125,10 @@ impl Cursor {
             .review
             .take()
             .filter(|review| review.hold.is_some())
-            .map(|review| Review { existing: None, ..review });
+            .map(|review| Review {
+                existing: None,
+                ..review
+            });
     }
 
     /// The rows that follow may be known under other ids.
@@ -124,11 +139,20 @@ impl Cursor {
 
     /// Moves to `id`. The ids in between belong to rows that were deleted.
     pub(super) fn pass_gap_to(&mut self, id: i64, now_ms: i64) {
-        let gaps_after = self.review.as_ref().map_or(Some(self.last_id), |review| review.gaps_after);
-        if let Some(after) = gaps_after.map(|after| after.max(self.last_id)).filter(|after| *after < id) {
+        let gaps_after = self
+            .review
+            .as_ref()
+            .map_or(Some(self.last_id), |review| review.gaps_after);
+        if let Some(after) = gaps_after
+            .map(|after| after.max(self.last_id))
+            .filter(|after| *after < id)
+        {
             let missed = self.missed.renew(now_ms);
-            missed.deleted = missed.deleted.saturating_add(id.abs_diff(after).try_into().unwrap_or(u32::MAX));
-            missed.deleted_ids = Some((missed.deleted_ids.map_or(after + 1, |(first, _)| first), id));
+            missed.deleted = missed
+                .deleted
+                .saturating_add(id.abs_diff(after).try_into().unwrap_or(u32::MAX));
+            missed.deleted_ids =
+                Some((missed.deleted_ids.map_or(after + 1, |(first, _)| first), id));
         }
         self.last_id = id;
     }
@@ -136,17 +160,27 @@ impl Cursor {
 
 /// The time by the clock that the application's rows get theirs from, whether or not it is right.
 pub(super) fn application_time_ms(mirror: &Connection) -> rusqlite::Result<i64> {
-    mirror.prepare_cached("SELECT unixepoch() * 1000")?.query_row([], |row| row.get(0))
+    mirror
+        .prepare_cached("SELECT unixepoch() * 1000")?
+        .query_row([], |row| row.get(0))
 }
 
 impl Review {
     pub(crate) fn of_existing(choice: Existing, last_id: i64) -> Self {
-        Self { existing: Some((choice, last_id)), ..Self::default() }
+        Self {
+            existing: Some((choice, last_id)),
+            ..Self::default()
+        }
     }
 
-    /// For a mirror that was lost. The inbox knows what was sent, but not which rows were skipped or in doubt before `known_since_ms`.
+    /// For a mirror that was lost. The inbox knows what was sent, but not which rows were skipped
+    /// or in doubt before `known_since_ms`.
     pub(crate) fn of_lost_mirror(known_since_ms: i64) -> Self {
-        Self { doubt_before_ms: known_since_ms, gaps_after: Some(0), ..Self::default() }
+        Self {
+            doubt_before_ms: known_since_ms,
+            gaps_after: Some(0),
+            ..Self::default()
+        }
     }
 
     /// Why messages are held after a restore of the agent's state.
@@ -160,15 +194,20 @@ impl Review {
         let created_ms = row.plausible_created_ms();
         let is_too_old = created_ms.is_some_and(|ms| ms < too_old_before_ms);
         // Without a time, only the operator's word makes a row a new one.
-        let is_out_of_order = created_ms.map_or(self.existing.is_none(), |ms| ms < self.doubt_before_ms);
+        let is_out_of_order =
+            created_ms.map_or(self.existing.is_none(), |ms| ms < self.doubt_before_ms);
         match (self.existing.map(|(choice, _)| choice), &self.hold) {
             (Some(Existing::Skip), _) => Treatment::Skip,
-            _ if is_too_old && integer(&row.not_before_ms).is_none_or(|ms| ms < too_old_before_ms) => {
+            _ if is_too_old
+                && integer(&row.not_before_ms).is_none_or(|ms| ms < too_old_before_ms) =>
+            {
                 Treatment::TooOld
             }
             _ if is_too_old => doubt("its row is older than the retained keys"),
             (_, Some(reason)) => Treatment::Hold(reason.clone()),
-            (Some(Existing::Hold), _) => doubt("its row was in the table before the source was added"),
+            (Some(Existing::Hold), _) => {
+                doubt("its row was in the table before the source was added")
+            }
             _ if is_out_of_order => {
                 doubt("its row is not a recent one, and was found when the table was read again")
             }
@@ -195,15 +234,30 @@ impl Missed {
     }
 
     pub(super) fn reason(&self, now_ms: i64) -> Option<String> {
-        let rows =
-            |count| format::count(count, &format!("row of {TABLE} was"), &format!("rows of {TABLE} were"));
+        let rows = |count| {
+            format::count(
+                count,
+                &format!("row of {TABLE} was"),
+                &format!("rows of {TABLE} were"),
+            )
+        };
         let deleted = self.deleted_ids.map(|(first, last)| {
-            let ids =
-                if first == last { format!("id {first}") } else { format!("ids from {first} to {last}") };
-            format!("{} deleted before the mirror had a copy ({ids})", rows(self.deleted))
+            let ids = if first == last {
+                format!("id {first}")
+            } else {
+                format!("ids from {first} to {last}")
+            };
+            format!(
+                "{} deleted before the mirror had a copy ({ids})",
+                rows(self.deleted)
+            )
         });
-        let too_old = (self.too_old > 0)
-            .then(|| format!("{} older than the retained keys, and not sent", rows(self.too_old)));
+        let too_old = (self.too_old > 0).then(|| {
+            format!(
+                "{} older than the retained keys, and not sent",
+                rows(self.too_old)
+            )
+        });
         let parts = Vec::from_iter(deleted.into_iter().chain(too_old));
         (self.is_recent(now_ms) && !parts.is_empty())
             .then(|| ReasonCode::RowsMissed.with(parts.join(", and ")))

@@ -1,5 +1,6 @@
-//! Finds the messages whose rows the application has changed since they were copied, or that release 0.4.0 has marked as disputed. A
-//! deleted row is no edit, because pruning deletes the rows of scheduled messages too.
+//! Finds the messages whose rows the application has changed since they were copied, or that
+//! release 0.4.0 has marked as disputed. A deleted row is no edit, because pruning deletes the rows
+//! of scheduled messages too.
 
 use rusqlite::{Result, params};
 
@@ -28,25 +29,44 @@ impl Mirror {
         let cursor = Cursor::read(self.connection()).map_err(|error| self.failed(error))?;
         let mut rows = log.rows(&Vec::from_iter(records.iter().map(|(id, ..)| *id)))?;
         let edit = |(id, recorded, is_disputed): (i64, Identity, bool)| {
-            let at = rows.iter().position(|row| row.id == id && is_edit(&recorded, row, &cursor));
-            (at.is_some() || is_disputed).then(|| Edit { recorded, row: at.map(|at| rows.swap_remove(at)) })
+            let at = rows
+                .iter()
+                .position(|row| row.id == id && is_edit(&recorded, row, &cursor));
+            (at.is_some() || is_disputed).then(|| Edit {
+                recorded,
+                row: at.map(|at| rows.swap_remove(at)),
+            })
         };
         Ok(records.into_iter().filter_map(edit).collect())
     }
 
-    /// Call this once the messages are on hold, so that a release sends them. New content becomes a key conflict.
+    /// Call this once the messages are on hold, so that a release sends them. New content becomes a
+    /// key conflict.
     pub(crate) fn accept(&self, edits: &[Edit]) -> Result<(), DbError> {
         let accept = || {
             let tx = self.begin()?;
             let rules = CopyRules::NONE;
             let mut copier = Copier::new(self, Cursor::read(&tx)?, &rules);
-            for Edit { recorded: Identity { key, created_at_ms, digest }, row } in edits {
-                tx.execute("UPDATE log_row SET is_disputed = 0 WHERE dedup_key = ?1", [key])?;
+            for Edit {
+                recorded:
+                    Identity {
+                        key,
+                        created_at_ms,
+                        digest,
+                    },
+                row,
+            } in edits
+            {
+                tx.execute(
+                    "UPDATE log_row SET is_disputed = 0 WHERE dedup_key = ?1",
+                    [key],
+                )?;
                 let Some(row) = row else { continue };
                 if row.purpose() == Purpose::Message && row.key() == *key {
                     copier.row(row)?;
                 }
-                // A row that was only cleared has no record of its own, and is still recognised by this one.
+                // A row that was only cleared has no record of its own, and is still recognised by
+                // this one.
                 let record = "(dedup_key, created_at_ms, log_id, digest) = (?1, ?2, ?3, ?4)";
                 match row.is_cleared() {
                     true => tx.execute(
@@ -84,10 +104,12 @@ fn is_edit(recorded: &Identity, row: &LogRow, cursor: &Cursor) -> bool {
         return false;
     }
 
-    let mut identities = row.former_identities(|column| cursor.columns.may_have_read_without(column, row.id));
+    let mut identities =
+        row.former_identities(|column| cursor.columns.may_have_read_without(column, row.id));
     let has_same_key = now.key == recorded.key && row.purpose() == Purpose::Message;
     identities.push(now);
-    let has_same_time =
-        identities.iter().any(|one| one.created_at_ms == recorded.created_at_ms && one.created_at_ms != 0);
+    let has_same_time = identities
+        .iter()
+        .any(|one| one.created_at_ms == recorded.created_at_ms && one.created_at_ms != 0);
     identities.iter().all(|one| one.digest != recorded.digest) && (has_same_key || has_same_time)
 }

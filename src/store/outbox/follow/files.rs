@@ -27,12 +27,18 @@ pub(crate) fn stored_path(source: &str) -> String {
 }
 
 pub(crate) fn of(state_dir: &Path, source: &str) -> Source {
-    Source { name: source.to_owned(), path: state_dir.join(stored_path(source)) }
+    Source {
+        name: source.to_owned(),
+        path: state_dir.join(stored_path(source)),
+    }
 }
 
 pub(crate) fn is_mirror(path: &Path) -> bool {
     path.parent().is_some_and(|parent| parent.ends_with(FOLDER))
-        && path.as_os_str().as_encoded_bytes().ends_with(SUFFIX.as_bytes())
+        && path
+            .as_os_str()
+            .as_encoded_bytes()
+            .ends_with(SUFFIX.as_bytes())
 }
 
 /// The names of the sources whose mirrors are in this folder.
@@ -44,7 +50,11 @@ pub(crate) fn sources_in(folder: &Path) -> std::io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in entries {
         names.extend(
-            entry?.file_name().to_str().and_then(|name| name.strip_suffix(SUFFIX)).map(str::to_owned),
+            entry?
+                .file_name()
+                .to_str()
+                .and_then(|name| name.strip_suffix(SUFFIX))
+                .map(str::to_owned),
         );
     }
     names.sort();
@@ -53,10 +63,15 @@ pub(crate) fn sources_in(folder: &Path) -> std::io::Result<Vec<String>> {
 
 /// Every mirror in the state directory.
 pub(crate) fn all(state_dir: &Path) -> Vec<Source> {
-    sources_in(&folder(state_dir)).unwrap_or_default().iter().map(|name| of(state_dir, name)).collect()
+    sources_in(&folder(state_dir))
+        .unwrap_or_default()
+        .iter()
+        .map(|name| of(state_dir, name))
+        .collect()
 }
 
-/// The mirrors of removed sources. They still get results, retention and `erase`, and the source can be added again.
+/// The mirrors of removed sources. They still get results, retention and `erase`, and the source
+/// can be added again.
 pub(crate) fn of_removed(state_dir: &Path, sources: &[SourceState]) -> Vec<Source> {
     all(state_dir)
         .into_iter()

@@ -1,4 +1,5 @@
-//! Rows that do not do all that they ask for. The mirror notes each in the commit that copies it, and the relay passes the notes on.
+//! Rows that do not do all that they ask for. The mirror notes each in the commit that copies it,
+//! and the relay passes the notes on.
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};
@@ -20,7 +21,9 @@ pub(crate) struct Ignored {
 
 impl Ignored {
     pub(crate) fn hold_reason() -> String {
-        ReasonCode::RowChanged.with(format_args!("a later row in {TABLE} has an invalid action for it"))
+        ReasonCode::RowChanged.with(format_args!(
+            "a later row in {TABLE} has an invalid action for it"
+        ))
     }
 }
 
@@ -40,7 +43,10 @@ impl Mirror {
                 )?
                 .query_map([], |row| row.lossy(0))?
                 .collect::<Result<_>>()?;
-            Ok(Some(Ignored { unused: Notes::read(mirror)?, disputed_keys }))
+            Ok(Some(Ignored {
+                unused: Notes::read(mirror)?,
+                disputed_keys,
+            }))
         };
         read().map_err(|error| self.failed(error))
     }
@@ -50,7 +56,8 @@ impl Mirror {
         let delete = || {
             let tx = self.begin()?;
             for key in ignored.disputed_keys {
-                tx.prepare_cached("DELETE FROM outbox_meta WHERE key = 'disputed:' || ?1")?.execute([key])?;
+                tx.prepare_cached("DELETE FROM outbox_meta WHERE key = 'disputed:' || ?1")?
+                    .execute([key])?;
             }
             ignored.unused.delete(&tx)?;
             tx.commit()
@@ -59,7 +66,8 @@ impl Mirror {
     }
 }
 
-/// An invalid request may be a cancellation, so its message is held, whether or not it is ingested yet.
+/// An invalid request may be a cancellation, so its message is held, whether or not it is ingested
+/// yet.
 pub(super) fn dispute(mirror: &Connection, key: &Value) -> Result<()> {
     let waiting: Option<Option<String>> = mirror
         .prepare_cached(
@@ -68,9 +76,13 @@ pub(super) fn dispute(mirror: &Connection, key: &Value) -> Result<()> {
         .query_row([key], |found| found.lossy(0))
         .optional()?;
     if let Some(reason) = waiting {
-        let holds =
-            Holds::parse(reason.as_deref()).with(&Holds::parse(Some(&Ignored::hold_reason()))).to_string();
-        mirror.execute("UPDATE outbox SET reason = ?2 WHERE dedup_key = ?1", params![key, holds])?;
+        let holds = Holds::parse(reason.as_deref())
+            .with(&Holds::parse(Some(&Ignored::hold_reason())))
+            .to_string();
+        mirror.execute(
+            "UPDATE outbox SET reason = ?2 WHERE dedup_key = ?1",
+            params![key, holds],
+        )?;
     }
 
     mirror
@@ -81,11 +93,18 @@ pub(super) fn dispute(mirror: &Connection, key: &Value) -> Result<()> {
         .map(drop)
 }
 
-/// A request for an unknown key may mean the message whose key differs only in its type, or in padding.
+/// A request for an unknown key may mean the message whose key differs only in its type, or in
+/// padding.
 pub(super) fn dispute_other_spelling(mirror: &Connection, key: &Value) -> Result<()> {
     let key = text(key);
-    for other in [Value::Text(key.trim().into()), Value::Blob(key.as_bytes().into())] {
-        if mirror.prepare_cached("SELECT 1 FROM outbox WHERE dedup_key = ?1")?.exists([&other])? {
+    for other in [
+        Value::Text(key.trim().into()),
+        Value::Blob(key.as_bytes().into()),
+    ] {
+        if mirror
+            .prepare_cached("SELECT 1 FROM outbox WHERE dedup_key = ?1")?
+            .exists([&other])?
+        {
             dispute(mirror, &other)?;
         }
     }
@@ -101,15 +120,29 @@ pub(super) fn note_difference(mirror: &Connection, source: &str, row: &LogRow) -
             "differs in a repeat of the key, which neither changes nor revives its message",
         )
     } else {
-        (ignored_by_reschedule(mirror, row)?, "differs in a reschedule, which changes only the time")
+        (
+            ignored_by_reschedule(mirror, row)?,
+            "differs in a reschedule, which changes only the time",
+        )
     };
     let Some(column) = column else { return Ok(()) };
     if is_exact_repeat(mirror, row)? {
         return Ok(());
     }
 
-    let input = UnusedInput::new(&format!("source {source}"), Some(&row.named_key()), &column, cause);
-    unused::add(mirror, &Note { input, repeated_kind: is_repeat.then(|| text(&row.kind).into()) })
+    let input = UnusedInput::new(
+        &format!("source {source}"),
+        Some(&row.named_key()),
+        &column,
+        cause,
+    );
+    unused::add(
+        mirror,
+        &Note {
+            input,
+            repeated_kind: is_repeat.then(|| text(&row.kind).into()),
+        },
+    )
 }
 
 /// Two times that had both passed when their rows were created mean the same: at once.
@@ -149,8 +182,10 @@ fn ignored_by_reschedule(mirror: &Connection, row: &LogRow) -> Result<Option<Str
             }
         }
         let deadline_ms = integer(&row.expires_at_ms);
-        Ok((deadline_ms.is_some() && deadline_ms != message.get("expires_at_ms").ok())
-            .then(|| "expires_at_ms".to_owned()))
+        Ok(
+            (deadline_ms.is_some() && deadline_ms != message.get("expires_at_ms").ok())
+                .then(|| "expires_at_ms".to_owned()),
+        )
     };
     mirror
         .prepare_cached(

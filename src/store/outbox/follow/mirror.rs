@@ -41,25 +41,44 @@ impl Mirror {
         if !matches!(db::check_file(path), Err(DbError::Missing(_))) {
             return Ok(());
         }
-        let cannot = |error: std::io::Error| DbError::unusable(path, format!("cannot be created: {error}"));
-        let (folder, new) = (path.parent().unwrap_or(Path::new(".")), db::beside(path, ".new"));
+        let cannot =
+            |error: std::io::Error| DbError::unusable(path, format!("cannot be created: {error}"));
+        let (folder, new) = (
+            path.parent().unwrap_or(Path::new(".")),
+            db::beside(path, ".new"),
+        );
         if !folder.exists() {
-            DirBuilder::new().mode(files::FOLDER_MODE).create(folder).map_err(cannot)?;
-            std::fs::set_permissions(folder, Permissions::from_mode(files::FOLDER_MODE)).map_err(cannot)?;
+            DirBuilder::new()
+                .mode(files::FOLDER_MODE)
+                .create(folder)
+                .map_err(cannot)?;
+            std::fs::set_permissions(folder, Permissions::from_mode(files::FOLDER_MODE))
+                .map_err(cannot)?;
         }
         // The side files of a lost mirror would corrupt the new one.
-        [&new, path].into_iter().try_for_each(|file| remove(file)).map_err(cannot)?;
+        [&new, path]
+            .into_iter()
+            .try_for_each(|file| remove(file))
+            .map_err(cannot)?;
         let schema = [db::schema("outbox"), include_str!("mirror.sql")].concat();
         let connection = db::create_with_pages(&new, &schema, db::OUTBOX_PAGE_BYTES)?;
         sqlite::bind(&connection, &source.name, agent)
             .and_then(|()| Cursor::new(review).store(&connection))
             .map_err(|error| DbError::new(&new, error))?;
-        fill(&mut Self::open(&Source { path: new.clone(), ..source.clone() })?)?;
+        fill(&mut Self::open(&Source {
+            path: new.clone(),
+            ..source.clone()
+        })?)?;
         db::begin_new_log(&connection).map_err(|error| DbError::new(&new, error))?;
         drop(connection);
         std::fs::set_permissions(&new, Permissions::from_mode(files::MODE))
             .and_then(|()| std::fs::rename(&new, path))
-            .and_then(|()| folder.ancestors().take(2).try_for_each(|folder| File::open(folder)?.sync_all()))
+            .and_then(|()| {
+                folder
+                    .ancestors()
+                    .take(2)
+                    .try_for_each(|folder| File::open(folder)?.sync_all())
+            })
             .map_err(cannot)
     }
 
@@ -70,7 +89,8 @@ impl Mirror {
 
     pub(crate) fn open(source: &Source) -> Result<Self, DbError> {
         let file = OutboxFile::open(&source.path, Use::Own)?;
-        // The triggers would refuse an invalid row, which must be parked. The claim that follows a copy syncs it.
+        // The triggers would refuse an invalid row, which must be parked. The claim that follows a
+        // copy syncs it.
         file.connection()
             .set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, false)
             .and_then(|_| file.execute_batch("PRAGMA synchronous = NORMAL"))
@@ -97,8 +117,10 @@ impl Mirror {
         let now_ms = application_time_ms(self.connection()).map_err(|error| self.failed(error))?;
         self.change_cursor(|cursor| {
             cursor.review().hold = Some(reason.to_owned());
-            let earlier = Some(cursor.missing_period.start).filter(|_| cursor.missing_period.end != 0);
-            cursor.missing_period = earlier.unwrap_or(i64::MAX).min(cursor.last_created_ms + 1)..now_ms;
+            let earlier =
+                Some(cursor.missing_period.start).filter(|_| cursor.missing_period.end != 0);
+            cursor.missing_period =
+                earlier.unwrap_or(i64::MAX).min(cursor.last_created_ms + 1)..now_ms;
         })
     }
 
@@ -139,19 +161,33 @@ impl Mirror {
         let cursor = Cursor::read(&mirror).map_err(failed)?;
         let page = log.page(cursor.last_id, 1)?;
         let is_continued = super::copy::knows_all(&mirror, &page.anchors).map_err(failed)?;
-        let count =
-            page.rows.first().map_or(0, |first| page.last_assigned_id.abs_diff(first.id).saturating_add(1));
-        let count = count.max((!is_continued).into()).try_into().unwrap_or(u32::MAX);
-        Ok((count, page.rows.first().and_then(|first| first.plausible_created_ms())))
+        let count = page.rows.first().map_or(0, |first| {
+            page.last_assigned_id.abs_diff(first.id).saturating_add(1)
+        });
+        let count = count
+            .max((!is_continued).into())
+            .try_into()
+            .unwrap_or(u32::MAX);
+        Ok((
+            count,
+            page.rows
+                .first()
+                .and_then(|first| first.plausible_created_ms()),
+        ))
     }
 
     /// Those of these rows of the log that the mirror at `path` has not read.
-    pub(crate) fn unread(path: &Path, log: &mut dyn Log, rows: Vec<LogRow>) -> Result<Vec<LogRow>, DbError> {
+    pub(crate) fn unread(
+        path: &Path,
+        log: &mut dyn Log,
+        rows: Vec<LogRow>,
+    ) -> Result<Vec<LogRow>, DbError> {
         let failed = |error| DbError::new(path, error);
         let mirror = db::open(path, Use::Reading)?;
         let last_id = Cursor::read(&mirror).map_err(failed)?.last_id;
         let knows = |rows: &[LogRow]| super::copy::knows_all(&mirror, rows).map_err(failed);
-        // A restored file reuses ids, so the cursor proves nothing until the relay has read it again.
+        // A restored file reuses ids, so the cursor proves nothing until the relay has read it
+        // again.
         let is_continued = knows(&log.page(last_id, 1)?.anchors)?;
         let mut unread = Vec::new();
         for row in rows {
@@ -162,7 +198,8 @@ impl Mirror {
         Ok(unread)
     }
 
-    /// Deletes some records of rows that were read before `before_ms`, and whose messages are gone. True if there may be more.
+    /// Deletes some records of rows that were read before `before_ms`, and whose messages are gone.
+    /// True if there may be more.
     pub(crate) fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError> {
         let delete = || {
             let mirror = self.connection();
@@ -179,7 +216,9 @@ impl Mirror {
                 .execute((&self.retention_cursor, &end, before_ms, Cursor::read(mirror)?.last_id, ANCHORS))?;
             Ok(end)
         };
-        self.retention_cursor = delete().map_err(|error| self.failed(error))?.unwrap_or_default();
+        self.retention_cursor = delete()
+            .map_err(|error| self.failed(error))?
+            .unwrap_or_default();
         Ok(!self.retention_cursor.is_empty())
     }
 
@@ -192,7 +231,10 @@ impl Mirror {
     pub(crate) fn warnings(&self) -> Result<Vec<String>, DbError> {
         let cursor = self.cursor()?;
         let missed = cursor.missed.reason(clock::wall_ms());
-        let columns = cursor.columns.warning().map(|warning| ReasonCode::RowChanged.with(warning));
+        let columns = cursor
+            .columns
+            .warning()
+            .map(|warning| ReasonCode::RowChanged.with(warning));
         Ok(missed.into_iter().chain(columns).collect())
     }
 
@@ -215,5 +257,8 @@ impl Mirror {
 
 fn remove(path: &Path) -> std::io::Result<()> {
     let files: [PathBuf; 3] = ["", "-wal", "-shm"].map(|end| db::beside(path, end));
-    files.iter().filter(|file| file.exists()).try_for_each(std::fs::remove_file)
+    files
+        .iter()
+        .filter(|file| file.exists())
+        .try_for_each(std::fs::remove_file)
 }

@@ -1,8 +1,9 @@
-//! Followed sources. The application appends to its own table, the *log*, which the agent only reads. New rows are copied into a *mirror*,
-//! an ordinary SQLite outbox in the state directory, and the rest of the agent works with that.
+//! Followed sources. The application appends to its own table, the *log*, which the agent only
+//! reads. New rows are copied into a *mirror*, an ordinary SQLite outbox in the state directory,
+//! and the rest of the agent works with that.
 //!
-//! A [`Log`] reads one kind of database, and knows nothing of the mirror. `copy.rs` decides what is new, from the mirror's record of
-//! every row that it has seen.
+//! A [`Log`] reads one kind of database, and knows nothing of the mirror. `copy.rs` decides what is
+//! new, from the mirror's record of every row that it has seen.
 
 mod columns;
 mod copy;
@@ -24,7 +25,8 @@ pub(crate) use self::row::LogRow;
 pub(crate) use self::sqlite::{Description, SqliteLog, TABLE};
 use crate::store::db::DbError;
 
-/// The number of rows at or before the cursor that show whether the log is still the one that was read.
+/// The number of rows at or before the cursor that show whether the log is still the one that was
+/// read.
 const ANCHORS: u32 = 8;
 
 /// Selects some of a table's columns.
@@ -37,7 +39,12 @@ pub(crate) trait Log {
         self.page_with(after, limit, &|_| Vec::new())
     }
     /// Like [`Self::page`]. It also reads those of the table's columns that `successors` selects.
-    fn page_with(&mut self, after: i64, limit: u32, successors: &ColumnChoice<'_>) -> Result<Page, DbError>;
+    fn page_with(
+        &mut self,
+        after: i64,
+        limit: u32,
+        successors: &ColumnChoice<'_>,
+    ) -> Result<Page, DbError>;
     /// Those of these rows that still exist.
     fn rows(&mut self, ids: &[i64]) -> Result<Vec<LogRow>, DbError>;
     /// Returns once no power cut can take back a row that was read.

@@ -18,9 +18,22 @@ const CLOCK_SLACK_MS: i64 = 20 * 60_000;
 /// Other names for our columns, in the form of [`stem`].
 const SYNONYMS: [(&str, &[&str]); 4] = [
     ("action", &["actiontype", "actionname", "operation"]),
-    ("not_before_ms", &["send", "sendafter", "sendtime", "scheduled", "scheduledfor", "due"]),
+    (
+        "not_before_ms",
+        &[
+            "send",
+            "sendafter",
+            "sendtime",
+            "scheduled",
+            "scheduledfor",
+            "due",
+        ],
+    ),
     ("expires_at_ms", &["expiry", "expiration", "deadline"]),
-    ("class", &["cls", "clazz", "messageclass", "msgclass", "classname"]),
+    (
+        "class",
+        &["cls", "clazz", "messageclass", "msgclass", "classname"],
+    ),
 ];
 
 pub(super) fn of(table: &Table<'_>) -> Result<Vec<String>> {
@@ -35,8 +48,15 @@ pub(super) fn of(table: &Table<'_>) -> Result<Vec<String>> {
 
 fn near_names(table: &Table<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
-    for theirs in table.columns.iter().filter(|name| !COLUMNS.contains(&name.as_str())) {
-        if let Some(ours) = COLUMNS.iter().find(|ours| !table.has(ours) && resembles(theirs, ours)) {
+    for theirs in table
+        .columns
+        .iter()
+        .filter(|name| !COLUMNS.contains(&name.as_str()))
+    {
+        if let Some(ours) = COLUMNS
+            .iter()
+            .find(|ours| !table.has(ours) && resembles(theirs, ours))
+        {
             warnings.push(format!("has the column {theirs:?}, which is ignored. If it means {ours}, give it that name in the database"));
         }
     }
@@ -45,18 +65,25 @@ fn near_names(table: &Table<'_>) -> Vec<String> {
 
 fn resembles(theirs: &str, ours: &str) -> bool {
     let (their_stem, our_stem) = (stem(theirs), stem(ours));
-    let is_synonym =
-        SYNONYMS.iter().any(|(name, others)| *name == ours && others.contains(&their_stem.as_str()));
-    is_synonym || strsim::osa_distance(&their_stem, &our_stem) <= if our_stem.len() > 9 { 2 } else { 1 }
+    let is_synonym = SYNONYMS
+        .iter()
+        .any(|(name, others)| *name == ours && others.contains(&their_stem.as_str()));
+    is_synonym
+        || strsim::osa_distance(&their_stem, &our_stem) <= if our_stem.len() > 9 { 2 } else { 1 }
 }
 
 /// `expiresAt` and `expires_at_ms` are both `expires`.
 fn stem(name: &str) -> String {
     let letters = name.replace(|character: char| !character.is_alphanumeric(), "");
-    letters.trim_end_matches("field").trim_end_matches("ms").trim_end_matches("at").to_owned()
+    letters
+        .trim_end_matches("field")
+        .trim_end_matches("ms")
+        .trim_end_matches("at")
+        .to_owned()
 }
 
-/// An index that includes the id or the creation time, or that is limited by `action`, lets a key have several rows.
+/// An index that includes the id or the creation time, or that is limited by `action`, lets a key
+/// have several rows.
 fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
     let mut select = table.file.prepare(
         "SELECT list.name FROM pragma_index_list(?1) AS list
@@ -70,7 +97,9 @@ fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
              insert is reported as a deleted row. Drop it, or rebuild the table without UNIQUE: the agent deduplicates"
         )
     };
-    select.query_map([TABLE], |row| row.lossy(0).map(warning))?.collect()
+    select
+        .query_map([TABLE], |row| row.lossy(0).map(warning))?
+        .collect()
 }
 
 /// Judges by the latest rows, or else by the column's default.
@@ -88,15 +117,22 @@ fn creation_times(table: &Table<'_>) -> Result<Option<String>> {
             ))
         }),
     };
-    Ok(fault.map(|fault| format!("{fault}. Store the time of each insert, in milliseconds since 1970")))
+    Ok(fault
+        .map(|fault| format!("{fault}. Store the time of each insert, in milliseconds since 1970")))
 }
 
 fn fault_of_default(table: &Table<'_>, now_ms: i64) -> Result<Option<&'static str>> {
     let sql = "SELECT dflt_value FROM pragma_table_xinfo(?1) WHERE lower(name) = 'created_at_ms'";
     let default: Option<String> = table.file.query_row(sql, [TABLE], |row| row.lossy(0))?;
-    let value = default
-        .and_then(|default| table.file.query_row(&format!("SELECT {default}"), [], |row| row.get(0)).ok());
-    let Some(value) = value.filter(|value| *value != Value::Null) else { return Ok(None) };
+    let value = default.and_then(|default| {
+        table
+            .file
+            .query_row(&format!("SELECT {default}"), [], |row| row.get(0))
+            .ok()
+    });
+    let Some(value) = value.filter(|value| *value != Value::Null) else {
+        return Ok(None);
+    };
 
     let is_past = milliseconds(&value).is_some_and(|ms| ms < now_ms - CLOCK_SLACK_MS);
     Ok(fault_of(&value, now_ms)
@@ -110,7 +146,9 @@ fn fault_of(value: &Value, now_ms: i64) -> Option<&'static str> {
             Some("is no time with an offset from UTC, so messages are PARKED")
         }
         None => Some("is missing or impossible, so max_age and restores cannot tell a row's age"),
-        Some(ms) if ms > now_ms + CLOCK_SLACK_MS => Some("is in the future, and may be a local time"),
+        Some(ms) if ms > now_ms + CLOCK_SLACK_MS => {
+            Some("is in the future, and may be a local time")
+        }
         Some(_) if read_ms != milliseconds(value) => {
             Some("is in seconds or another unit, so pruning by milliseconds deletes the wrong rows")
         }

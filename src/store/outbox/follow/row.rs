@@ -1,4 +1,5 @@
-//! One row of a log. Invalid values stay as they are, so that the mirror's row is validated like that of any outbox.
+//! One row of a log. Invalid values stay as they are, so that the mirror's row is validated like
+//! that of any outbox.
 
 use std::borrow::Cow;
 use std::ops::Deref;
@@ -13,14 +14,16 @@ use crate::model::recipient::RecipientSearch;
 use crate::store::inbox::actions::requests::{RequestedAction, VALID_TIMES};
 use crate::store::outbox::sqlite::key;
 
-/// Stands for a value that is too long to read, or that must not be NULL in the mirror. The relay parks a row that has it.
+/// Stands for a value that is too long to read, or that must not be NULL in the mirror. The relay
+/// parks a row that has it.
 pub(super) const UNREADABLE: Value = Value::Blob(Vec::new());
 
 pub(crate) struct LogRow {
     pub(crate) id: i64,
     pub(super) written: Values,
     normalised: Values,
-    /// The names and values of the application's columns that may stand for lost ones: see [`super::columns`].
+    /// The names and values of the application's columns that may stand for lost ones: see
+    /// [`super::columns`].
     pub(super) successors: Vec<(String, Value)>,
 }
 
@@ -76,7 +79,11 @@ impl Values {
             true => format!("invalid-row:{created_at_ms:x}:{digest:x}"),
             false => self.named_key(),
         };
-        Identity { key, created_at_ms, digest }
+        Identity {
+            key,
+            created_at_ms,
+            digest,
+        }
     }
 
     /// Stored, so it must never change.
@@ -116,7 +123,12 @@ impl LogRow {
     /// `jsonb` is the payload's text, if it is stored as JSONB.
     pub(super) fn new(id: i64, values: [Value; 14], jsonb: Option<String>) -> Self {
         let written = Values::as_written(values);
-        Self { id, normalised: written.clone().normalised(jsonb), written, successors: Vec::new() }
+        Self {
+            id,
+            normalised: written.clone().normalised(jsonb),
+            written,
+            successors: Vec::new(),
+        }
     }
 
     /// The key under which the mirror and the inbox have it.
@@ -128,7 +140,8 @@ impl LogRow {
         self.identity_with(self.written.digest())
     }
 
-    /// Its other identities: from before some of the added columns existed, and from release 0.4.0, which normalised nothing.
+    /// Its other identities: from before some of the added columns existed, and from release 0.4.0,
+    /// which normalised nothing.
     pub(super) fn former_identities(&self, is_added: impl Fn(&str) -> bool) -> Vec<Identity> {
         let mut versions = vec![self.written.clone()];
         for (at, (column, value)) in self.written.clone().options().into_iter().enumerate() {
@@ -136,7 +149,9 @@ impl LogRow {
             let is_request = column == "action" && self.purpose() == Purpose::Request;
             if *value != Value::Null && !is_request && is_added(column) {
                 let mut without = versions.clone();
-                without.iter_mut().for_each(|version| *version.options()[at].1 = Value::Null);
+                without
+                    .iter_mut()
+                    .for_each(|version| *version.options()[at].1 = Value::Null);
                 versions.extend(without);
             }
         }
@@ -155,7 +170,11 @@ impl LogRow {
     }
 
     pub(super) fn fingerprint(&self) -> String {
-        fingerprint::of_parts(&text(&self.kind), &text(&self.recipient), &text(&self.payload))
+        fingerprint::of_parts(
+            &text(&self.kind),
+            &text(&self.recipient),
+            &text(&self.payload),
+        )
     }
 
     /// `None` unless it is a time that a working clock can have shown.
@@ -163,10 +182,13 @@ impl LogRow {
         integer(&self.created_at_ms).filter(|ms| VALID_TIMES.contains(ms))
     }
 
-    /// A message without its recipient or its text, as when the application has cleared them after the send.
+    /// A message without its recipient or its text, as when the application has cleared them after
+    /// the send.
     pub(super) fn is_cleared(&self) -> bool {
         self.purpose() == Purpose::Message
-            && [&self.recipient, &self.payload].iter().any(|value| bytes(value).is_empty())
+            && [&self.recipient, &self.payload]
+                .iter()
+                .any(|value| bytes(value).is_empty())
     }
 
     pub(crate) fn is_about(&self, customer: &RecipientSearch) -> bool {
@@ -176,7 +198,11 @@ impl LogRow {
 
     /// The reason to park it, for the faults that the mirror's row no longer shows.
     pub(super) fn damage(&self) -> Option<String> {
-        let required = [("kind", &self.kind), ("recipient", &self.recipient), ("payload", &self.payload)];
+        let required = [
+            ("kind", &self.kind),
+            ("recipient", &self.recipient),
+            ("payload", &self.payload),
+        ];
         let fault = |(name, value): (&str, &Value)| match value {
             Value::Null => Some(format!("{name} is NULL")),
             value if *value == UNREADABLE => Some(format!("{name} is too long, or is not text")),
@@ -190,9 +216,14 @@ impl LogRow {
         let unclear_time = |(name, value): (&str, &Value)| {
             // The mirror's column turns whole numbers of any type into integers.
             let is_whole = *value == Value::Null
-                || text(value).trim().parse().is_ok_and(|number: f64| number.fract() == 0.0);
+                || text(value)
+                    .trim()
+                    .parse()
+                    .is_ok_and(|number: f64| number.fract() == 0.0);
             (!is_whole).then(|| {
-                format!("{name} is neither milliseconds since 1970 nor a time with its offset from UTC")
+                format!(
+                    "{name} is neither milliseconds since 1970 nor a time with its offset from UTC"
+                )
             })
         };
         let problem = match self.purpose() {
@@ -204,7 +235,11 @@ impl LogRow {
                 .or_else(|| self.lacks_key().then(|| "dedup_key is empty or too long".into())),
         };
         problem.map(|problem| {
-            ReasonCode::Damaged.with(format_args!("{problem} (row {} of {})", self.id, super::TABLE))
+            ReasonCode::Damaged.with(format_args!(
+                "{problem} (row {} of {})",
+                self.id,
+                super::TABLE
+            ))
         })
     }
 }
@@ -240,7 +275,13 @@ pub(super) fn hash(parts: &[impl AsRef<[u8]>]) -> i64 {
         context.update(&(part.len() as u64).to_le_bytes());
         context.update(part);
     }
-    i64::from_le_bytes(*context.finish().as_ref().first_chunk().expect("a digest has 32 bytes"))
+    i64::from_le_bytes(
+        *context
+            .finish()
+            .as_ref()
+            .first_chunk()
+            .expect("a digest has 32 bytes"),
+    )
 }
 
 #[cfg(test)]
@@ -249,7 +290,9 @@ mod tests {
 
     fn row(class: Value, priority: Value) -> Values {
         let mut values = [const { Value::Null }; 14];
-        values[1..5].clone_from_slice(&["a", "K", "01000000001", "{}"].map(|text| Value::Text(text.into())));
+        values[1..5].clone_from_slice(
+            &["a", "K", "01000000001", "{}"].map(|text| Value::Text(text.into())),
+        );
         (values[8], values[11]) = (class, priority);
         Values::as_written(values)
     }
@@ -258,7 +301,10 @@ mod tests {
     fn the_stored_digest_is_stable_and_ignores_defaults() {
         let plain = row(Value::Null, Value::Null).digest();
         assert_eq!(plain, 1_347_464_687_373_490_554);
-        assert_eq!(row(Value::Text("TRANSACTIONAL".into()), Value::Integer(5)).digest(), plain);
+        assert_eq!(
+            row(Value::Text("TRANSACTIONAL".into()), Value::Integer(5)).digest(),
+            plain
+        );
         assert_ne!(row(Value::Null, Value::Integer(4)).digest(), plain);
     }
 }

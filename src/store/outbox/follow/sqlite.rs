@@ -43,9 +43,13 @@ impl Description {
 }
 
 impl SqliteLog {
-    /// Resolves links now. SQLite's side files are beside the real file, and a deployment may move a link at any time.
+    /// Resolves links now. SQLite's side files are beside the real file, and a deployment may move
+    /// a link at any time.
     pub(crate) fn new(path: &Path) -> Self {
-        Self { path: path.canonicalize().unwrap_or_else(|_| path.to_owned()), is_behind: false }
+        Self {
+            path: path.canonicalize().unwrap_or_else(|_| path.to_owned()),
+            is_behind: false,
+        }
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -63,14 +67,22 @@ impl SqliteLog {
             };
             Ok(Description {
                 rows: file.query_row(
-                    &format!("SELECT count(*) FROM (SELECT 1 FROM {TABLE} LIMIT {})", Description::ROWS_MAX),
+                    &format!(
+                        "SELECT count(*) FROM (SELECT 1 FROM {TABLE} LIMIT {})",
+                        Description::ROWS_MAX
+                    ),
                     [],
                     |row| row.get(0),
                 )?,
                 last_assigned_id: table.last_assigned_id()?,
                 has_autoincrement: table.has_autoincrement,
                 columns: table.columns.clone(),
-                unknown_columns: table.columns.iter().filter(|name| !is_known(name)).cloned().collect(),
+                unknown_columns: table
+                    .columns
+                    .iter()
+                    .filter(|name| !is_known(name))
+                    .cloned()
+                    .collect(),
                 // Advice must not make a table unusable.
                 warnings: pitfalls::of(&table).unwrap_or_default(),
                 former_source: outbox.as_ref().and_then(name_of),
@@ -81,7 +93,12 @@ impl SqliteLog {
 }
 
 impl Log for SqliteLog {
-    fn page_with(&mut self, after: i64, limit: u32, successors: &ColumnChoice<'_>) -> Result<Page, DbError> {
+    fn page_with(
+        &mut self,
+        after: i64,
+        limit: u32,
+        successors: &ColumnChoice<'_>,
+    ) -> Result<Page, DbError> {
         if !self.is_behind {
             read_only::wait_for_brief_writer(&self.path);
         }
@@ -91,8 +108,10 @@ impl Log for SqliteLog {
                 "id >= coalesce((SELECT min(id) FROM (SELECT id FROM {TABLE} WHERE id <= ?1 ORDER BY id DESC LIMIT {ANCHORS})), ?1)
                  ORDER BY id LIMIT ?2 + {ANCHORS} + 1"
             );
-            let (anchors, mut rows): (Vec<_>, Vec<_>) =
-                table.select(&sql, (after, limit))?.into_iter().partition(|row| row.id <= after);
+            let (anchors, mut rows): (Vec<_>, Vec<_>) = table
+                .select(&sql, (after, limit))?
+                .into_iter()
+                .partition(|row| row.id <= after);
             let is_last = rows.len() <= limit as usize;
             rows.truncate(limit as usize);
             for column in successors(&table.columns) {
@@ -142,14 +161,21 @@ impl<'a> Table<'a> {
         file.pragma(None, "table_xinfo", TABLE, |row| {
             let name = row.lossy::<String>("name")?.to_ascii_lowercase();
             if row.get("pk")? {
-                keys.push(format!("{name} {}", row.lossy::<String>("type")?.to_ascii_lowercase()));
+                keys.push(format!(
+                    "{name} {}",
+                    row.lossy::<String>("type")?.to_ascii_lowercase()
+                ));
             }
             let is_generated = row.get("hidden")? && COLUMNS.contains(&name.as_str());
             let default: Option<String> = row.lossy("dflt_value")?;
             if is_generated || default.is_some_and(|sql| !sql.eq_ignore_ascii_case("NULL")) {
                 filled.push(name.clone());
             }
-            if is_generated && file.prepare(&format!("SELECT [{name}] FROM {TABLE}")).is_err() {
+            if is_generated
+                && file
+                    .prepare(&format!("SELECT [{name}] FROM {TABLE}"))
+                    .is_err()
+            {
                 uncomputable.push(name);
             } else {
                 columns.push(name);
@@ -157,7 +183,9 @@ impl<'a> Table<'a> {
             Ok(())
         })?;
         let invalid = |what: &str| {
-            Err(db::other(format!("{what}. `onceward schema --follow` prints the table for its migration")))
+            Err(db::other(format!(
+                "{what}. `onceward schema --follow` prints the table for its migration"
+            )))
         };
         if columns.is_empty() {
             return invalid(&format!("has no table {TABLE}"));
@@ -165,11 +193,20 @@ impl<'a> Table<'a> {
         if keys != ["id integer"] {
             return invalid(&format!("{TABLE}.id must be an INTEGER PRIMARY KEY"));
         }
-        if let Some(name) = COLUMNS[..REQUIRED].iter().find(|name| !columns.iter().any(|one| one == *name)) {
+        if let Some(name) = COLUMNS[..REQUIRED]
+            .iter()
+            .find(|name| !columns.iter().any(|one| one == *name))
+        {
             return invalid(&format!("{TABLE} has no column {name}"));
         }
         let (.., has_autoincrement) = file.column_metadata(None, TABLE, "id")?;
-        Ok(Self { file, columns, filled, uncomputable, has_autoincrement })
+        Ok(Self {
+            file,
+            columns,
+            filled,
+            uncomputable,
+            has_autoincrement,
+        })
     }
 
     pub(super) fn has(&self, column: &str) -> bool {
@@ -178,10 +215,16 @@ impl<'a> Table<'a> {
 
     fn last_assigned_id(&self) -> Result<i64> {
         let highest: Option<i64> =
-            self.file.query_row(&format!("SELECT max(id) FROM {TABLE}"), [], |row| row.get(0))?;
+            self.file
+                .query_row(&format!("SELECT max(id) FROM {TABLE}"), [], |row| {
+                    row.get(0)
+                })?;
         let sql = "SELECT seq FROM sqlite_sequence WHERE name = ?1 COLLATE NOCASE";
         let sequence = match self.has_autoincrement {
-            true => self.file.query_row(sql, [TABLE], |row| row.lossy(0)).optional()?,
+            true => self
+                .file
+                .query_row(sql, [TABLE], |row| row.lossy(0))
+                .optional()?,
             false => None,
         };
         Ok(highest.max(sequence).unwrap_or(0))
@@ -200,7 +243,10 @@ impl<'a> Table<'a> {
             });
             match value {
                 Ok(value) => row.successors.push((column.to_owned(), value)),
-                Err(error) if error.sqlite_error_code().is_none_or(|code| code == ErrorCode::Unknown) => {}
+                Err(error)
+                    if error
+                        .sqlite_error_code()
+                        .is_none_or(|code| code == ErrorCode::Unknown) => {}
                 Err(error) => return Err(error),
             }
         }
@@ -209,7 +255,11 @@ impl<'a> Table<'a> {
 
     pub(super) fn select(&self, condition: &str, values: impl Params) -> Result<Vec<LogRow>> {
         let columns = COLUMNS.map(|name| {
-            let bytes_max = if name == "payload" { PAYLOAD_BYTES_MAX } else { OTHER_BYTES_MAX };
+            let bytes_max = if name == "payload" {
+                PAYLOAD_BYTES_MAX
+            } else {
+                OTHER_BYTES_MAX
+            };
             match self.has(name) {
                 true => format!("iif(octet_length([{name}]) > {bytes_max}, x'', [{name}])"),
                 false => "NULL".into(),
@@ -219,10 +269,17 @@ impl<'a> Table<'a> {
             "iif(typeof(payload) = 'blob' AND length(payload) <= {PAYLOAD_BYTES_MAX} AND json_valid(payload, 8), json(payload), NULL)"
         );
         self.file
-            .prepare(&format!("SELECT id, {}, {jsonb} FROM {TABLE} WHERE {condition}", columns.join(", ")))?
+            .prepare(&format!(
+                "SELECT id, {}, {jsonb} FROM {TABLE} WHERE {condition}",
+                columns.join(", ")
+            ))?
             .query_map(values, |row| {
                 let values = std::array::from_fn(|at| owned(row.get_ref_unwrap(at + 1)));
-                Ok(LogRow::new(row.get(0)?, values, row.get(COLUMNS.len() + 1).ok()))
+                Ok(LogRow::new(
+                    row.get(0)?,
+                    values,
+                    row.get(COLUMNS.len() + 1).ok(),
+                ))
             })?
             .collect()
     }
@@ -234,18 +291,24 @@ fn owned(value: ValueRef<'_>) -> Value {
         ValueRef::Null => Value::Null,
         ValueRef::Integer(number) => Value::Integer(number),
         ValueRef::Real(number) => Value::Real(number),
-        ValueRef::Text(bytes) => {
-            str::from_utf8(bytes).map_or_else(|_| Value::Blob(bytes.into()), |text| Value::Text(text.into()))
-        }
+        ValueRef::Text(bytes) => str::from_utf8(bytes).map_or_else(
+            |_| Value::Blob(bytes.into()),
+            |text| Value::Text(text.into()),
+        ),
         ValueRef::Blob(bytes) => Value::Blob(bytes.into()),
     }
 }
 
 /// An application that has changed to the log may still insert into its former outbox.
 fn abandoned_outbox(file: &Connection) -> Result<Option<String>> {
-    let Some(table) = TableName::find(file)? else { return Ok(None) };
-    let has_rows =
-        |sql| file.prepare(&table.rename(sql)).and_then(|mut select| select.exists([])).unwrap_or(false);
+    let Some(table) = TableName::find(file)? else {
+        return Ok(None);
+    };
+    let has_rows = |sql| {
+        file.prepare(&table.rename(sql))
+            .and_then(|mut select| select.exists([]))
+            .unwrap_or(false)
+    };
     let queries = [
         "SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
         "SELECT 1 FROM outbox_conflict",

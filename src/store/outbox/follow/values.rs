@@ -1,5 +1,5 @@
-//! The values of a row as the application wrote them, and the one step that reads whatever has a single meaning. The rest stays as it is,
-//! and parks its message.
+//! The values of a row as the application wrote them, and the one step that reads whatever has a
+//! single meaning. The rest stays as it is, and parks its message.
 
 use std::ops::Range;
 
@@ -53,7 +53,8 @@ pub(crate) struct Values {
 }
 
 impl Values {
-    /// `values` are those of [`COLUMNS`]. Our defaults become NULL. Stored digests cover the result, so it must never change.
+    /// `values` are those of [`COLUMNS`]. Our defaults become NULL. Stored digests cover the
+    /// result, so it must never change.
     pub(super) fn as_written(values: [Value; 14]) -> Self {
         let [
             created_at_ms,
@@ -82,7 +83,10 @@ impl Values {
             action: optional(action),
             not_before_ms: optional(not_before_ms),
             expires_at_ms: optional(expires_at_ms),
-            class: unless(optional(class), Value::Text(Class::Transactional.as_str().into())),
+            class: unless(
+                optional(class),
+                Value::Text(Class::Transactional.as_str().into()),
+            ),
             destination: optional(destination),
             ordering_key: optional(ordering_key),
             priority: unless(optional(priority), Value::Integer(5)),
@@ -91,7 +95,8 @@ impl Values {
         }
     }
 
-    /// `jsonb` is the payload's text, if it is stored as JSONB. The key and the action are never changed.
+    /// `jsonb` is the payload's text, if it is stored as JSONB. The key and the action are never
+    /// changed.
     pub(super) fn normalised(self, jsonb: Option<String>) -> Self {
         let counts_seconds = is_seconds(&self.created_at_ms);
         Self {
@@ -126,7 +131,9 @@ fn unless(value: Value, default: Value) -> Value {
 
 fn text(value: Value) -> Value {
     match value {
-        Value::Blob(bytes) if !bytes.is_empty() && bytes.iter().all(|byte| (b' '..=b'~').contains(byte)) => {
+        Value::Blob(bytes)
+            if !bytes.is_empty() && bytes.iter().all(|byte| (b' '..=b'~').contains(byte)) =>
+        {
             Value::Text(String::from_utf8_lossy(&bytes).into())
         }
         other => other,
@@ -135,14 +142,21 @@ fn text(value: Value) -> Value {
 
 /// Go and Python write encoded JSON as bytes.
 fn payload(value: Value, jsonb: Option<String>) -> Value {
-    let Value::Blob(bytes) = &value else { return value };
+    let Value::Blob(bytes) = &value else {
+        return value;
+    };
     let is_json = |text: &&str| serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
-    let json = str::from_utf8(bytes).ok().filter(is_json).map(str::to_owned);
+    let json = str::from_utf8(bytes)
+        .ok()
+        .filter(is_json)
+        .map(str::to_owned);
     json.or(jsonb).map_or(value, Value::Text)
 }
 
 fn class(value: Value) -> Value {
-    let Value::Text(name) = &value else { return value };
+    let Value::Text(name) = &value else {
+        return value;
+    };
     match Class::parse(&name.trim().to_ascii_uppercase()) {
         Some(Class::Transactional) => Value::Null,
         Some(class) => Value::Text(class.as_str().into()),
@@ -167,7 +181,9 @@ fn is_seconds(value: &Value) -> bool {
 pub(super) fn milliseconds(value: &Value) -> Option<i64> {
     match (value, number(value)) {
         (Value::Integer(ms), _) => Some(*ms),
-        (_, Some(number)) => Some(number as i64).filter(|ms| number == 0.0 || VALID_TIMES.contains(ms)),
+        (_, Some(number)) => {
+            Some(number as i64).filter(|ms| number == 0.0 || VALID_TIMES.contains(ms))
+        }
         (Value::Text(text), None) => with_offset(text),
         _ => None,
     }
@@ -180,17 +196,26 @@ fn with_offset(text: &str) -> Option<i64> {
         text.trim()
     )?;
     let offset = parts.get(2).map_or("Z", |offset| offset.as_str());
-    Some(format!("{}{offset}", &parts[1]).parse::<Timestamp>().ok()?.as_millisecond())
+    Some(
+        format!("{}{offset}", &parts[1])
+            .parse::<Timestamp>()
+            .ok()?
+            .as_millisecond(),
+    )
 }
 
 /// A row was not created in 1970, nor in the year 30000, so its digits tell the unit.
 pub(super) fn creation_time(value: Value) -> Value {
     let scaled = match integer(&value) {
         _ if is_seconds(&value) => number(&value).map(|seconds| (seconds * 1e3) as i64),
-        Some(number) => [number / 1_000, number / 1_000_000].into_iter().find(|ms| VALID_TIMES.contains(ms)),
+        Some(number) => [number / 1_000, number / 1_000_000]
+            .into_iter()
+            .find(|ms| VALID_TIMES.contains(ms)),
         None => None,
     };
-    scaled.or_else(|| milliseconds(&value)).map_or(value, Value::Integer)
+    scaled
+        .or_else(|| milliseconds(&value))
+        .map_or(value, Value::Integer)
 }
 
 /// Whether it looks like a time in any unit or spelling, even one that would park its message.
@@ -202,7 +227,8 @@ pub(super) fn is_time(value: &Value) -> bool {
     }
 }
 
-/// Ten digits could also be a duration in milliseconds, unless the row's creation time is in seconds too.
+/// Ten digits could also be a duration in milliseconds, unless the row's creation time is in
+/// seconds too.
 fn optional_time(value: Value, counts_seconds: bool) -> Value {
     if counts_seconds && is_seconds(&value) {
         return creation_time(value);

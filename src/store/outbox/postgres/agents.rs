@@ -1,4 +1,5 @@
-//! Lists the agents of a shared outbox, and reassigns the messages of an agent that is permanently lost.
+//! Lists the agents of a shared outbox, and reassigns the messages of an agent that is permanently
+//! lost.
 
 use std::time::Duration;
 
@@ -9,12 +10,18 @@ use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Reassigned, SharingAgent};
 
-/// After this long without a heartbeat, an agent can no longer start a request. It covers the lease, the interval
-/// between stored heartbeats, and a margin for clock drift.
+/// After this long without a heartbeat, an agent can no longer start a request. It covers the
+/// lease, the interval between stored heartbeats, and a margin for clock drift.
 const SILENCE_MIN: Duration = Duration::from_secs(45);
 
-pub(super) fn last_applied_change(server: &mut Server, agent: &str) -> Result<Option<i64>, DbError> {
-    let rows = server.ask("SELECT told FROM onceward.agent WHERE id = $1", &[(&agent, Type::TEXT)])?;
+pub(super) fn last_applied_change(
+    server: &mut Server,
+    agent: &str,
+) -> Result<Option<i64>, DbError> {
+    let rows = server.ask(
+        "SELECT told FROM onceward.agent WHERE id = $1",
+        &[(&agent, Type::TEXT)],
+    )?;
     Ok(rows.first().map(|row| row.get("told")))
 }
 
@@ -40,10 +47,11 @@ impl Server {
         Ok(rows.iter().map(agent).collect())
     }
 
-    /// Reassigns a lost agent's messages. Rows that it certainly did not send become unclaimed, and `to` ingests the rest as ERROR.
-    /// If the lost agent returns, it sends none of them.
+    /// Reassigns a lost agent's messages. Rows that it certainly did not send become unclaimed, and
+    /// `to` ingests the rest as ERROR. If the lost agent returns, it sends none of them.
     ///
-    /// Refuses while one of its requests could still be in flight. `longest` is the longest request timeout.
+    /// Refuses while one of its requests could still be in flight. `longest` is the longest request
+    /// timeout.
     pub fn reassign(
         &mut self,
         from: &String,
@@ -68,7 +76,8 @@ impl Server {
             }
             let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was last seen at {last_seen}"));
             let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not been seen since the database failed over"));
-            // If the lost agent has not reconciled with the server that a failover promoted, it may have sent any row that looks unclaimed.
+            // If the lost agent has not reconciled with the server that a failover promoted, it may
+            // have sent any row that looks unclaimed.
             let held = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
@@ -78,7 +87,8 @@ impl Server {
                     &[(from, Type::TEXT), (to, Type::TEXT), (&forgotten, Type::TEXT)],
                 )
                 .await?;
-            // Also hold the rows that other agents are ingesting: the failover may have lost a hand-back that gave them to the lost agent.
+            // Also hold the rows that other agents are ingesting: the failover may have lost a
+            // hand-back that gave them to the lost agent.
             let claimed = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET reason = $2

@@ -1,8 +1,9 @@
 //! Brings back the rows that a claim has set aside, once they head their ordering groups.
 //!
-//! `onceward.claim` would do that with `onceward.bring_back`. But while the statistics show no row aside, as they usually do, that function
-//! reads all such rows for each group, and can exceed the statement timeout. Changing it would stop the agents of earlier releases. So this
-//! module does its work, and moves its cursor past the last group for the duration of the claim.
+//! `onceward.claim` would do that with `onceward.bring_back`. But while the statistics show no row
+//! aside, as they usually do, that function reads all such rows for each group, and can exceed the
+//! statement timeout. Changing it would stop the agents of earlier releases. So this module does
+//! its work, and moves its cursor past the last group for the duration of the claim.
 
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, SimpleQueryMessage};
@@ -13,8 +14,8 @@ const LOCK: &str = "
     SELECT FROM onceward.server FOR UPDATE;
     SELECT line FROM onceward.server WHERE (SELECT ordering_key FROM onceward.outbox WHERE is_aside ORDER BY 1 DESC LIMIT 1) IS NOT NULL";
 
-/// Covers up to 1,000 groups after `$1`, and returns the next cursor unless it reached the end. No condition names both `id` and
-/// `is_aside`, so only the primary key can serve it.
+/// Covers up to 1,000 groups after `$1`, and returns the next cursor unless it reached the end. No
+/// condition names both `id` and `is_aside`, so only the primary key can serve it.
 const BRING_BACK: &str = "
     WITH RECURSIVE lines (key, nth) AS (
       SELECT (SELECT ordering_key FROM onceward.outbox WHERE is_aside AND ordering_key > $1 ORDER BY 1 LIMIT 1), 1
@@ -39,12 +40,19 @@ pub(super) async fn bring_back_for<T>(
         SimpleQueryMessage::Row(row) if !row.is_empty() => row.get(0),
         _ => None,
     });
-    let Some(cursor) = cursor else { return claim.await };
-    let next: Option<String> =
-        client.query_typed_one(BRING_BACK, &[(&cursor, Type::TEXT)]).await?.try_get(0)?;
+    let Some(cursor) = cursor else {
+        return claim.await;
+    };
+    let next: Option<String> = client
+        .query_typed_one(BRING_BACK, &[(&cursor, Type::TEXT)])
+        .await?
+        .try_get(0)?;
     let claimed = claim.await?;
     client
-        .execute_typed("UPDATE onceward.server SET line = coalesce($1, '')", &[(&next, Type::TEXT)])
+        .execute_typed(
+            "UPDATE onceward.server SET line = coalesce($1, '')",
+            &[(&next, Type::TEXT)],
+        )
         .await?;
     Ok(claimed)
 }

@@ -1,5 +1,5 @@
-//! Batches in a shared outbox. Each definition is a row of `outbox_key`, a table that applications cannot read. The row has no
-//! `deleted_ms`, so it never expires.
+//! Batches in a shared outbox. Each definition is a row of `outbox_key`, a table that applications
+//! cannot read. The row has no `deleted_ms`, so it never expires.
 
 use serde_json::{Value, json};
 use tokio_postgres::types::Type;
@@ -23,8 +23,10 @@ const DEFINITIONS: &str = "
 
 const DEFINE: &str = "INSERT INTO onceward.outbox_key (dedup_key, content) SELECT * FROM unnest($1, $2) ORDER BY 1 ON CONFLICT DO NOTHING";
 
-/// Without this lock, two uploads could both find a key unused, and the trigger would store the second row as a conflict.
-const LOCK_UPLOADS: &str = "SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint)";
+/// Without this lock, two uploads could both find a key unused, and the trigger would store the
+/// second row as a conflict.
+const LOCK_UPLOADS: &str =
+    "SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint)";
 
 const INSERT: &str = "
     INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, expires_at_ms)
@@ -34,19 +36,32 @@ const INSERT: &str = "
 
 impl Server {
     pub(crate) fn has_all_keys(&mut self) -> Result<bool, DbError> {
-        Ok(self.ask("SELECT onceward.all_known()", &[])?.iter().any(|row| row.get(0)))
+        Ok(self
+            .ask("SELECT onceward.all_known()", &[])?
+            .iter()
+            .any(|row| row.get(0)))
     }
 
     pub(crate) fn batch_definitions(&mut self) -> Result<Vec<String>, DbError> {
-        Ok(self.ask(DEFINITIONS, &[])?.iter().map(|row| row.get("content")).collect())
+        Ok(self
+            .ask(DEFINITIONS, &[])?
+            .iter()
+            .map(|row| row.get("content"))
+            .collect())
     }
 
-    pub(crate) fn define_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError> {
+    pub(crate) fn define_batches(
+        &mut self,
+        definitions: &[(String, String)],
+    ) -> Result<(), DbError> {
         let (keys, values): (Vec<String>, Vec<String>) = definitions.iter().cloned().unzip();
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             let added = client
-                .execute_typed(DEFINE, &[(&keys, Type::TEXT_ARRAY), (&values, Type::TEXT_ARRAY)])
+                .execute_typed(
+                    DEFINE,
+                    &[(&keys, Type::TEXT_ARRAY), (&values, Type::TEXT_ARRAY)],
+                )
                 .await?;
             commit_durably(client, added).await
         })
@@ -66,11 +81,22 @@ impl Server {
                    FROM onceward.outbox WHERE dedup_key = used.dedup_key LIMIT 1) AS message ON true
               ORDER BY dedup_key"
         );
-        let (mut after, end) = (format!("{}:", query.batch_key), format!("{};", query.batch_key));
+        let (mut after, end) = (
+            format!("{}:", query.batch_key),
+            format!("{};", query.batch_key),
+        );
         loop {
-            let rows = self
-                .ask(&sql, &[(&after, Type::TEXT), (&end, Type::TEXT), (&query.with_payloads, Type::BOOL)])?;
-            let Some(last) = rows.last() else { return Ok(()) };
+            let rows = self.ask(
+                &sql,
+                &[
+                    (&after, Type::TEXT),
+                    (&end, Type::TEXT),
+                    (&query.with_payloads, Type::BOOL),
+                ],
+            )?;
+            let Some(last) = rows.last() else {
+                return Ok(());
+            };
             after = last.get("dedup_key");
             for row in rows {
                 visit(Member {
@@ -102,9 +128,13 @@ impl Server {
         });
         let rows = rows.collect::<Value>().to_string();
         self.run(async |client| {
-            client.batch_execute(&format!("{BEGIN}; {LOCK_UPLOADS}")).await?;
+            client
+                .batch_execute(&format!("{BEGIN}; {LOCK_UPLOADS}"))
+                .await?;
             let inserted = client.execute_typed(INSERT, &[(&rows, Type::TEXT)]).await?;
-            commit_durably(client, inserted).await.map(|()| inserted as u32)
+            commit_durably(client, inserted)
+                .await
+                .map(|()| inserted as u32)
         })
     }
 }

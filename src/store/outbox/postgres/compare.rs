@@ -1,5 +1,5 @@
-//! Reconciles the inbox with the shared outbox: at startup, after a failover or after `source reassign`. `tests/model/shared.rs`
-//! checks these rules in every interleaving.
+//! Reconciles the inbox with the shared outbox: at startup, after a failover or after
+//! `source reassign`. `tests/model/shared.rs` checks these rules in every interleaving.
 
 use std::collections::HashSet;
 
@@ -11,10 +11,10 @@ use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::{Record, reason_in_outbox};
 use crate::store::outbox::Compared;
 
-/// Restarts the 30 s during which no agent may claim rows. A new schema normally waits only 3 s. But if an agent remembers an earlier
-/// database, the new schema replaces a lost one, and must wait as long as after a failover.
-const RESTART_FIRST_WAIT: &str =
-    "UPDATE onceward.server SET since = clock_timestamp() WHERE since > clock_timestamp() - interval '57 s'";
+/// Restarts the 30 s during which no agent may claim rows. A new schema normally waits only 3 s.
+/// But if an agent remembers an earlier database, the new schema replaces a lost one, and must wait
+/// as long as after a failover.
+const RESTART_FIRST_WAIT: &str = "UPDATE onceward.server SET since = clock_timestamp() WHERE since > clock_timestamp() - interval '57 s'";
 
 /// What the outbox has under a message's key.
 pub(super) enum Found {
@@ -28,14 +28,20 @@ pub(super) enum Found {
 }
 
 fn outbox_reason(mine: &Record) -> Option<&str> {
-    reason_in_outbox(mine.status, mine.delivery.as_deref(), mine.reason.as_deref())
+    reason_in_outbox(
+        mine.status,
+        mine.delivery.as_deref(),
+        mine.reason.as_deref(),
+    )
 }
 
 pub(super) enum Joined {
     Compared(Compared),
-    /// The database records a start of this agent that is not in `runs`. Two agents therefore have this id, and one is a copy.
+    /// The database records a start of this agent that is not in `runs`. Two agents therefore have
+    /// this id, and one is a copy.
     IsCopy,
-    /// The agent was seen on another machine at this time (UTC milliseconds), recently enough to hold a lease.
+    /// The agent was seen on another machine at this time (UTC milliseconds), recently enough to
+    /// hold a lease.
     SeenElsewhere(i64),
 }
 
@@ -43,8 +49,8 @@ pub(super) enum Joined {
 pub(super) struct Comparing<'a> {
     pub(super) agent: &'a String,
     pub(super) runs: &'a [String],
-    /// The database's `onceward.server_id()` at the last heartbeat. The relay has published its opt-outs only to that server, so the final
-    /// batch is rolled back if the id has changed.
+    /// The database's `onceward.server_id()` at the last heartbeat. The relay has published its
+    /// opt-outs only to that server, so the final batch is rolled back if the id has changed.
     pub(super) last_server_id: Option<&'a str>,
     pub(super) known_agents: &'a Vec<String>,
     pub(super) mine: &'a [Record],
@@ -53,28 +59,35 @@ pub(super) struct Comparing<'a> {
 }
 
 impl Comparing<'_> {
-    /// Restores the rows that the database has lost, and finds the messages that now belong to another agent.
+    /// Restores the rows that the database has lost, and finds the messages that now belong to
+    /// another agent.
     pub(super) async fn run(&self, client: &Client) -> Result<Joined, Error> {
         client.batch_execute(BEGIN).await?;
         if let Some(last_server_id) = self.last_server_id.filter(|_| self.is_last)
-            && client.query_typed_one("SELECT onceward.server_id()", &[]).await?.get::<_, &str>(0)
+            && client
+                .query_typed_one("SELECT onceward.server_id()", &[])
+                .await?
+                .get::<_, &str>(0)
                 != last_server_id
         {
             client.batch_execute("ROLLBACK").await?;
             return Ok(Joined::Compared(Compared::default()));
         }
-        // Locking `onceward.server` blocks all claims, so time out and retry rather than wait for a row that an application has locked. If
-        // the server id has changed, the UPDATE blocks claims for another 30 s.
+        // Locking `onceward.server` blocks all claims, so time out and retry rather than wait for a
+        // row that an application has locked. If the server id has changed, the UPDATE blocks
+        // claims for another 30 s.
         client
-            .batch_execute("SELECT FROM onceward.server FOR UPDATE; SET LOCAL lock_timeout = '200ms'")
+            .batch_execute(
+                "SELECT FROM onceward.server FOR UPDATE; SET LOCAL lock_timeout = '200ms'",
+            )
             .await?;
         client
             .batch_execute(
                 "UPDATE onceward.server SET id = onceward.server_id(), since = clock_timestamp() WHERE id <> onceward.server_id()",
             )
             .await?;
-        // A recent heartbeat from this same state directory does not indicate a copy. The process that sent it has ended, because this
-        // process holds the directory's lock.
+        // A recent heartbeat from this same state directory does not indicate a copy. The process
+        // that sent it has ended, because this process holds the directory's lock.
         let before = client
             .query_typed_opt(
                 "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
@@ -87,18 +100,25 @@ impl Comparing<'_> {
             .await?;
         let (mut was_reassigned, mut is_same_server) = (false, false);
         if let Some(before) = before {
-            let seen_elsewhere = before.get::<_, Option<i64>>("seen_elsewhere_ms").map(Joined::SeenElsewhere);
-            if let Some(refused) = if before.get("is_copy") { Some(Joined::IsCopy) } else { seen_elsewhere } {
+            let seen_elsewhere = before
+                .get::<_, Option<i64>>("seen_elsewhere_ms")
+                .map(Joined::SeenElsewhere);
+            if let Some(refused) = if before.get("is_copy") {
+                Some(Joined::IsCopy)
+            } else {
+                seen_elsewhere
+            } {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(refused);
             }
-            (was_reassigned, is_same_server) = (before.get("was_given_up"), before.get("is_same_server"));
+            (was_reassigned, is_same_server) =
+                (before.get("was_given_up"), before.get("is_same_server"));
         } else if !self.mine.is_empty() || !self.known_agents.is_empty() {
             client.batch_execute(RESTART_FIRST_WAIT).await?;
         }
         if !was_reassigned && !is_same_server {
-            // Register the agents whose registration the failover lost, so that every agent waits for them to reconcile. They may have sent
-            // rows that now look new.
+            // Register the agents whose registration the failover lost, so that every agent waits
+            // for them to reconcile. They may have sent rows that now look new.
             for sql in [
                 "INSERT INTO onceward.agent (id, version, seen_at, told) SELECT id, '', clock_timestamp(), 0 FROM unnest($1) AS id
                  ON CONFLICT (id) DO NOTHING",
@@ -109,8 +129,11 @@ impl Comparing<'_> {
             }
         }
         self.join(client).await?;
-        let all_known =
-            self.is_last && client.query_typed_one("SELECT onceward.all_known()", &[]).await?.get(0);
+        let all_known = self.is_last
+            && client
+                .query_typed_one("SELECT onceward.all_known()", &[])
+                .await?
+                .get(0);
         if all_known {
             super::requests::reopen(client, self.mine).await?;
         }
@@ -119,10 +142,18 @@ impl Comparing<'_> {
             self.restore_holds(client).await?;
         }
         let outdated = self.outdated(client).await?;
-        let current: Vec<Record> =
-            self.mine.iter().filter(|one| !outdated.contains(&one.id)).cloned().collect();
-        let mut compared =
-            Comparing { mine: &current, ..*self }.put_back(client, !was_reassigned, all_known).await?;
+        let current: Vec<Record> = self
+            .mine
+            .iter()
+            .filter(|one| !outdated.contains(&one.id))
+            .cloned()
+            .collect();
+        let mut compared = Comparing {
+            mine: &current,
+            ..*self
+        }
+        .put_back(client, !was_reassigned, all_known)
+        .await?;
         compared.lost.extend(outdated);
         client.batch_execute("COMMIT").await?;
         Ok(Joined::Compared(compared))
@@ -153,12 +184,26 @@ impl Comparing<'_> {
             .map(drop)
     }
 
-    /// Writes this agent's inbox records to the outbox. If the agent is `registered` (not reassigned), it writes a final status even to an
-    /// unfinished row that another agent has claimed. It claims an unclaimed row for an unfinished message only after every agent has
+    /// Writes this agent's inbox records to the outbox. If the agent is `registered` (not
+    /// reassigned), it writes a final status even to an unfinished row that another agent has
+    /// claimed. It claims an unclaimed row for an unfinished message only after every agent has
     /// reconciled (`all_known`), because another agent may have sent the message.
-    async fn put_back(&self, client: &Client, registered: bool, all_known: bool) -> Result<Compared, Error> {
-        let keys: Vec<&str> = self.mine.iter().map(|one| one.message.dedup_key.as_str()).collect();
-        let ids: Vec<&str> = self.mine.iter().map(|one| one.message.message_id.as_str()).collect();
+    async fn put_back(
+        &self,
+        client: &Client,
+        registered: bool,
+        all_known: bool,
+    ) -> Result<Compared, Error> {
+        let keys: Vec<&str> = self
+            .mine
+            .iter()
+            .map(|one| one.message.dedup_key.as_str())
+            .collect();
+        let ids: Vec<&str> = self
+            .mine
+            .iter()
+            .map(|one| one.message.message_id.as_str())
+            .collect();
         let statuses: Vec<&str> = self.mine.iter().map(|one| one.status.in_outbox()).collect();
         let reasons: Vec<Option<&str>> = self.mine.iter().map(outbox_reason).collect();
         let times: Vec<i64> = self.mine.iter().map(|one| one.updated_at_ms).collect();
@@ -185,21 +230,34 @@ impl Comparing<'_> {
             )
             .await?;
         if self.is_last {
-            // The outbox says that this agent owns these rows, but the inbox has no record of them. The agent gave them away in commits
-            // that the database has lost, so it ingests them as ERROR.
+            // The outbox says that this agent owns these rows, but the inbox has no record of them.
+            // The agent gave them away in commits that the database has lost, so it ingests them as
+            // ERROR.
             let reason = ReasonCode::Reassigned.with("the agent that owned it has no record of it");
             client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = $3
                       WHERE claimed_by = $1 AND status = 'PUBLISHED' AND message_id <> ALL ($2)",
-                    &[(self.agent, Type::TEXT), (&ids, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
+                    &[
+                        (self.agent, Type::TEXT),
+                        (&ids, Type::TEXT_ARRAY),
+                        (&reason, Type::TEXT),
+                    ],
                 )
                 .await?;
         }
         let found: HashSet<&str> = found.iter().map(|row| row.get(0)).collect();
-        let is_given_away = |one: &Record| reason::code(one.reason.as_deref()) == Some(ReasonCode::GivenAway);
-        let mut compared = Compared { may_send: all_known, ..Compared::default() };
-        for one in self.mine.iter().filter(|one| !found.contains(one.message.dedup_key.as_str())) {
+        let is_given_away =
+            |one: &Record| reason::code(one.reason.as_deref()) == Some(ReasonCode::GivenAway);
+        let mut compared = Compared {
+            may_send: all_known,
+            ..Compared::default()
+        };
+        for one in self
+            .mine
+            .iter()
+            .filter(|one| !found.contains(one.message.dedup_key.as_str()))
+        {
             if is_given_away(one) {
                 continue;
             }
@@ -207,20 +265,27 @@ impl Comparing<'_> {
             let is_doubted = one.holds().has(ReasonCode::MayBeSent);
             match self.find(client, one).await? {
                 Found::OwnedByOther => compared.lost.push(one.id),
-                // The message was reassigned. Only finished rows are deleted, so its new owner has finished it.
+                // The message was reassigned. Only finished rows are deleted, so its new owner has
+                // finished it.
                 Found::KeyOnly if !registered => compared.lost.push(one.id),
-                // Do not restore a wiped message that is unfinished. Restore a finished one, because its event may be inserted again.
+                // Do not restore a wiped message that is unfinished. Restore a finished one,
+                // because its event may be inserted again.
                 _ if one.wiped && waits => {}
-                // Another agent may have sent it before a failover, or an operator requeued it after its row was deleted.
+                // Another agent may have sent it before a failover, or an operator requeued it
+                // after its row was deleted.
                 Found::KeyOnly if waits && !is_doubted => compared.doubtful.push(one.id),
                 Found::KeyOnly => {}
-                // Another agent may have sent it so long ago that its key has expired, or a failover lost the row.
-                Found::Nothing if waits && !is_doubted && !registered => compared.doubtful.push(one.id),
+                // Another agent may have sent it so long ago that its key has expired, or a
+                // failover lost the row.
+                Found::Nothing if waits && !is_doubted && !registered => {
+                    compared.doubtful.push(one.id)
+                }
                 Found::Nothing | Found::Free if waits && !all_known => {}
                 Found::Nothing | Found::Free => self.insert_again(client, one).await?,
             }
         }
-        compared.may_send &= compared.doubtful.is_empty(); // once they are HELD, they are compared again
+        // once they are HELD, they are compared again
+        compared.may_send &= compared.doubtful.is_empty();
         Ok(compared)
     }
 
@@ -232,21 +297,39 @@ impl Comparing<'_> {
             )
             .await?;
         if let Some(row) = row {
-            return Ok(if row.get(0) { Found::OwnedByOther } else { Found::Free });
+            return Ok(if row.get(0) {
+                Found::OwnedByOther
+            } else {
+                Found::Free
+            });
         }
         let key = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
-        let key = client.query_typed_opt(key, &[(&mine.message.dedup_key, Type::TEXT)]).await?;
-        Ok(if key.is_some() { Found::KeyOnly } else { Found::Nothing })
+        let key = client
+            .query_typed_opt(key, &[(&mine.message.dedup_key, Type::TEXT)])
+            .await?;
+        Ok(if key.is_some() {
+            Found::KeyOnly
+        } else {
+            Found::Nothing
+        })
     }
 
     pub(super) async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
         let (message, status) = (&mine.message, mine.status.in_outbox());
-        let (key, id, class) = (&message.dedup_key, message.message_id.as_str(), message.class.as_str());
+        let (key, id, class) = (
+            &message.dedup_key,
+            message.message_id.as_str(),
+            message.class.as_str(),
+        );
         // Blocks while the application is inserting the same key again.
-        let insert_key = "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
-        client.execute_typed(insert_key, &[(key, Type::TEXT)]).await?;
-        // The application may have inserted the key again. Delete that row if it has the same content. If its content differs, the next
-        // statement renames it to KEY#FINGERPRINT and holds it, unless that key exists already, in which case it is deleted here too.
+        let insert_key =
+            "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
+        client
+            .execute_typed(insert_key, &[(key, Type::TEXT)])
+            .await?;
+        // The application may have inserted the key again. Delete that row if it has the same
+        // content. If its content differs, the next statement renames it to KEY#FINGERPRINT and
+        // holds it, unless that key exists already, in which case it is deleted here too.
         client
             .execute_typed(
                 "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'
@@ -270,7 +353,8 @@ impl Comparing<'_> {
                 &[(key, Type::TEXT)],
             )
             .await?;
-        // Inserts nothing if this agent has already claimed the row that the application inserted again.
+        // Inserts nothing if this agent has already claimed the row that the application inserted
+        // again.
         client
             .execute_typed(
                 "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, message_id, class, destination, priority,

@@ -14,8 +14,8 @@ use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
 /// How often the whole schema is compared, as long as the triggers do not change.
 const COMPARE_EVERY: Duration = Duration::from_secs(10);
 
-/// Selects a value that changes whenever an outbox trigger or its function changes. The agent reads it before every claim, because
-/// deduplication depends on the triggers.
+/// Selects a value that changes whenever an outbox trigger or its function changes. The agent reads
+/// it before every claim, because deduplication depends on the triggers.
 const TRIGGER_STAMP: &str = "
     SELECT string_agg(xmin || '/' || (SELECT p.xmin FROM pg_catalog.pg_proc AS p WHERE p.oid = tgfoid), ',' ORDER BY tgname)
       FROM pg_catalog.pg_trigger WHERE tgrelid = pg_catalog.to_regclass('onceward.outbox')";
@@ -47,10 +47,13 @@ pub(super) struct LastComparison {
 impl Server {
     /// Like [`Self::drift`], but usually costs one index lookup.
     pub(super) fn recent_drift(&mut self) -> Result<Drift, DbError> {
-        let stamp = self.run(async |client| client.query_typed_one(TRIGGER_STAMP, &[]).await?.try_get(0))?;
+        let stamp =
+            self.run(async |client| client.query_typed_one(TRIGGER_STAMP, &[]).await?.try_get(0))?;
         let now = clock::mono();
-        if let Some(last) =
-            self.last_comparison.as_ref().filter(|last| last.stamp == stamp && now < last.valid_until)
+        if let Some(last) = self
+            .last_comparison
+            .as_ref()
+            .filter(|last| last.stamp == stamp && now < last.valid_until)
         {
             return Ok(last.drift.clone());
         }
@@ -73,26 +76,35 @@ impl Server {
             }
         }
         let expected = |version| shape::of(shape::objects(version));
-        // A migration must not run twice. So if the version number is lost, assume the latest version whose migration added an object that
-        // the schema still has.
+        // A migration must not run twice. So if the version number is lost, assume the latest
+        // version whose migration added an object that the schema still has.
         let has_left_object = |next: &u32| {
             let before = expected(next - 1);
-            expected(*next).keys().any(|object| actual.contains_key(object) && !before.contains_key(object))
+            expected(*next)
+                .keys()
+                .any(|object| actual.contains_key(object) && !before.contains_key(object))
         };
         let has_number = version > 1 && !empty.contains(&("schema_version", "version"));
         let version = (version + 1..=POSTGRES.latest())
             .rfind(|next| !has_number && has_left_object(next))
             .unwrap_or(version);
         let mut drift = Drift::between(version, &expected(version), &actual);
-        empty.into_iter().for_each(|(table, row)| drift.add_missing_row(table, row));
+        empty
+            .into_iter()
+            .for_each(|(table, row)| drift.add_missing_row(table, row));
         Ok(drift)
     }
 
     /// Whether the table is empty. False if this role may not read it, as with a bridge's role.
     fn is_empty(&mut self, table: &str) -> Result<bool, DbError> {
-        let may_read =
-            self.ask(&format!("SELECT WHERE has_table_privilege('onceward.{table}', 'SELECT')"), &[])?;
-        Ok(!may_read.is_empty() && self.ask(&format!("SELECT FROM onceward.{table}"), &[])?.is_empty())
+        let may_read = self.ask(
+            &format!("SELECT WHERE has_table_privilege('onceward.{table}', 'SELECT')"),
+            &[],
+        )?;
+        Ok(!may_read.is_empty()
+            && self
+                .ask(&format!("SELECT FROM onceward.{table}"), &[])?
+                .is_empty())
     }
 
     pub(super) fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {
@@ -110,7 +122,10 @@ impl Server {
 fn describe(row: &tokio_postgres::Row) -> (Object, String) {
     let sql = row.get::<_, Option<&str>>("sql").unwrap_or_default();
     let (kind, definition) = match row.get("kind") {
-        "column" => (Kind::Column, shape::column(row.get("data_type"), row.get("flag"), sql)),
+        "column" => (
+            Kind::Column,
+            shape::column(row.get("data_type"), row.get("flag"), sql),
+        ),
         "function" => (Kind::Function, shape::function(sql, row.get("flag"))),
         "trigger" => (Kind::Trigger, shape::trigger(sql)),
         "index" => (Kind::Index, shape::index(sql)),
@@ -118,5 +133,8 @@ fn describe(row: &tokio_postgres::Row) -> (Object, String) {
         "view" => (Kind::View, String::new()),
         _ => (Kind::Table, String::new()),
     };
-    (Object::new(kind, row.get("owner"), row.get("name")), definition)
+    (
+        Object::new(kind, row.get("owner"), row.get("name")),
+        definition,
+    )
 }

@@ -12,8 +12,8 @@ use crate::store::db::DbError;
 use crate::store::inbox::privacy::erase::cancel_reason;
 use crate::store::inbox::{Record, reason_in_outbox};
 
-/// An SQL condition that is true if `text` may match a recipient search for `needle`. It is also true for non-ASCII text with few ASCII
-/// digits, because that may have digits in another script.
+/// An SQL condition that is true if `text` may match a recipient search for `needle`. It is also
+/// true for non-ASCII text with few ASCII digits, because that may have digits in another script.
 pub(super) fn may_match(text: &str, needle: &str) -> String {
     format!(
         "(strpos(lower(regexp_replace({text}, '[^0-9A-Za-z]', '', 'g')), {needle}) > 0
@@ -28,39 +28,65 @@ impl Server {
         customer: &RecipientSearch,
         this: &str,
     ) -> Result<Vec<SharedRow>, DbError> {
-        let text =
-            "CASE WHEN recipient = '' AND payload LIKE 'content:%' THEN ordering_key ELSE recipient END";
-        let mut rows = self.rows(&may_match(text, "$1"), &[(&customer.needle(), Type::TEXT)], this)?;
-        rows.retain(|SharedRow { record: Record { message, wiped, .. }, .. }| match &message.ordering_key {
-            Some(key) if *wiped => customer.occurs_in(key),
-            _ => customer.matches(&message.recipient, &message.payload),
-        });
+        let text = "CASE WHEN recipient = '' AND payload LIKE 'content:%' THEN ordering_key ELSE recipient END";
+        let mut rows = self.rows(
+            &may_match(text, "$1"),
+            &[(&customer.needle(), Type::TEXT)],
+            this,
+        )?;
+        rows.retain(
+            |SharedRow {
+                 record: Record { message, wiped, .. },
+                 ..
+             }| match &message.ordering_key {
+                Some(key) if *wiped => customer.occurs_in(key),
+                _ => customer.matches(&message.recipient, &message.payload),
+            },
+        );
         Ok(rows)
     }
 
     pub(crate) fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError> {
         const HAS_OLD_AGENT: &str = "SELECT FROM onceward.agent WHERE seen_at IS NOT NULL AND onceward.release_order(version) < '{0,2,0}'";
         const INSERT: &str = "INSERT INTO onceward.outbox_request (dedup_key, action) SELECT unnest($1), 'cancel' RETURNING dedup_key, id";
-        // The trigger adds a request for each conflict of a key, but a conflict can be another customer's message.
+        // The trigger adds a request for each conflict of a key, but a conflict can be another
+        // customer's message.
         const REFUSE_OTHERS: &str = "
             UPDATE onceward.outbox_request SET result = 'REFUSED', reason = $2, answered_at_ms = onceward.now_ms()
              WHERE result IS NULL AND xmin = pg_current_xact_id()::xid AND dedup_key <> ALL ($1)";
         let reason = ReasonCode::OtherContent.with("it is not a message of the erased customer");
         self.run(async |client| {
-            if !has_table(client).await? || !client.query_typed(HAS_OLD_AGENT, &[]).await?.is_empty() {
+            if !has_table(client).await?
+                || !client.query_typed(HAS_OLD_AGENT, &[]).await?.is_empty()
+            {
                 return Ok(Vec::new());
             }
             client.batch_execute(BEGIN).await?;
-            let rows = client.query_typed(INSERT, &[(&keys, Type::TEXT_ARRAY)]).await?;
-            client.execute_typed(REFUSE_OTHERS, &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)]).await?;
+            let rows = client
+                .query_typed(INSERT, &[(&keys, Type::TEXT_ARRAY)])
+                .await?;
+            client
+                .execute_typed(
+                    REFUSE_OTHERS,
+                    &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
+                )
+                .await?;
             client.batch_execute("COMMIT").await?;
-            Ok(rows.iter().map(|row| (row.get("dedup_key"), row.get("id"))).collect())
+            Ok(rows
+                .iter()
+                .map(|row| (row.get("dedup_key"), row.get("id")))
+                .collect())
         })
     }
 
-    /// Writes the final status of one of `this` agent's rows. It is needed while the agent is stopped, because no relay runs then.
+    /// Writes the final status of one of `this` agent's rows. It is needed while the agent is
+    /// stopped, because no relay runs then.
     pub(crate) fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError> {
-        let reason = reason_in_outbox(record.status, record.delivery.as_deref(), record.reason.as_deref());
+        let reason = reason_in_outbox(
+            record.status,
+            record.delivery.as_deref(),
+            record.reason.as_deref(),
+        );
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             let sql = "UPDATE onceward.outbox SET status = $3, reason = $4, updated_at_ms = $5
@@ -84,8 +110,15 @@ impl Server {
 
     pub(crate) fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError> {
         const FOUND: &str = "(dedup_key, recipient) IN (SELECT * FROM unnest($1, $2))";
-        let (keys, recipients): (Vec<&str>, Vec<&str>) =
-            rows.iter().map(|row| (&*row.record.message.dedup_key, &*row.record.message.recipient)).unzip();
+        let (keys, recipients): (Vec<&str>, Vec<&str>) = rows
+            .iter()
+            .map(|row| {
+                (
+                    &*row.record.message.dedup_key,
+                    &*row.record.message.recipient,
+                )
+            })
+            .unzip();
         let cancel = format!(
             "UPDATE onceward.outbox SET status = 'CANCELLED', reason = $3, updated_at_ms = onceward.now_ms(), is_aside = false
               WHERE {FOUND} AND status = 'PENDING'"
@@ -107,7 +140,10 @@ impl Server {
                 )
                 .await?;
             let wiped = client
-                .execute_typed(&wipe, &[(&keys, Type::TEXT_ARRAY), (&recipients, Type::TEXT_ARRAY)])
+                .execute_typed(
+                    &wipe,
+                    &[(&keys, Type::TEXT_ARRAY), (&recipients, Type::TEXT_ARRAY)],
+                )
                 .await?;
             commit_durably(client, wiped).await
         })

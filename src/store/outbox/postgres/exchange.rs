@@ -22,8 +22,10 @@ impl PostgresOutbox {
             to_write.retain(|known| known.message_id != change.message_id);
             to_write.push(change.clone());
         }
-        // If the transaction fails, `self.cursor` stays 0, so that reconciliation writes these changes again.
-        let cursor = std::mem::take(&mut self.cursor).max(changes.last().map_or(0, |last| last.change));
+        // If the transaction fails, `self.cursor` stays 0, so that reconciliation writes these
+        // changes again.
+        let cursor =
+            std::mem::take(&mut self.cursor).max(changes.last().map_or(0, |last| last.change));
         let done = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
             // This heartbeat also locks the agent's row, which blocks `source reassign`.
@@ -46,7 +48,9 @@ impl PostgresOutbox {
         })?;
         self.needs_reconcile = done.is_none();
         let Some((rows, deferred)) = done else {
-            return Err(self.server.error("this agent no longer owns some of its messages"));
+            return Err(self
+                .server
+                .error("this agent no longer owns some of its messages"));
         };
         to_write.retain(|change| deferred.contains(&change.message_id));
         (self.cursor, self.deferred) = (cursor, to_write);
@@ -54,7 +58,8 @@ impl PostgresOutbox {
     }
 }
 
-/// Marks `taken` rows PUBLISHED, and returns how many the agent still owned. It may send them only after the commit.
+/// Marks `taken` rows PUBLISHED, and returns how many the agent still owned. It may send them only
+/// after the commit.
 async fn mark_published(
     client: &tokio_postgres::Client,
     agent: &String,
@@ -64,7 +69,10 @@ async fn mark_published(
         return Ok(0);
     }
     let rows: Vec<i64> = taken.iter().map(|taken| taken.place.id()).collect();
-    let ids: Vec<&str> = taken.iter().map(|taken| taken.message_id.as_str()).collect();
+    let ids: Vec<&str> = taken
+        .iter()
+        .map(|taken| taken.message_id.as_str())
+        .collect();
     client
         .execute_typed(
             "UPDATE onceward.outbox AS row SET status = 'PUBLISHED', message_id = taken.message_id, updated_at_ms = onceward.now_ms()
@@ -75,7 +83,8 @@ async fn mark_published(
         .await
 }
 
-/// Writes statuses back, up to the change `cursor`. Skips the rows that an application has locked, and returns their ids.
+/// Writes statuses back, up to the change `cursor`. Skips the rows that an application has locked,
+/// and returns their ids.
 async fn write_changes(
     client: &tokio_postgres::Client,
     agent: &String,
@@ -85,16 +94,23 @@ async fn write_changes(
     if changes.is_empty() {
         return Ok(Vec::new());
     }
-    // The inbox stores a key conflict as KEY#FINGERPRINT, while its outbox row may have the plain key.
+    // The inbox stores a key conflict as KEY#FINGERPRINT, while its outbox row may have the plain
+    // key.
     let rows: Vec<(&str, &StatusChange)> = changes
         .iter()
         .flat_map(|one| {
             let plain_key = one.dedup_key.rsplit_once('#').map(|(key, _)| key);
-            [Some(one.dedup_key.as_str()), plain_key].into_iter().flatten().map(move |key| (key, one))
+            [Some(one.dedup_key.as_str()), plain_key]
+                .into_iter()
+                .flatten()
+                .map(move |key| (key, one))
         })
         .collect();
     let keys: Vec<&str> = rows.iter().map(|(key, _)| *key).collect();
-    let ids: Vec<&str> = rows.iter().map(|(_, one)| one.message_id.as_str()).collect();
+    let ids: Vec<&str> = rows
+        .iter()
+        .map(|(_, one)| one.message_id.as_str())
+        .collect();
     let statuses: Vec<&str> = rows.iter().map(|(_, one)| one.status.in_outbox()).collect();
     let reasons: Vec<Option<&str>> = rows.iter().map(|(_, one)| one.reason.as_deref()).collect();
     let times: Vec<i64> = rows.iter().map(|(_, one)| one.at_ms).collect();
@@ -119,18 +135,30 @@ async fn write_changes(
             ],
         )
         .await?;
-    let locked: Vec<MessageId> = locked.iter().map(|row| MessageId::new(row.get::<_, String>(0))).collect();
-    // Keep the stored cursor before the first skipped change, so that the agent writes that change again after a restart.
-    let first_locked =
-        changes.iter().filter(|one| locked.contains(&one.message_id)).map(|one| one.change).min();
+    let locked: Vec<MessageId> = locked
+        .iter()
+        .map(|row| MessageId::new(row.get::<_, String>(0)))
+        .collect();
+    // Keep the stored cursor before the first skipped change, so that the agent writes that change
+    // again after a restart.
+    let first_locked = changes
+        .iter()
+        .filter(|one| locked.contains(&one.message_id))
+        .map(|one| one.change)
+        .min();
     client
         .execute_typed(
             "UPDATE onceward.agent SET told = greatest(told, $2) WHERE id = $1",
-            &[(agent, Type::TEXT), (&first_locked.map_or(cursor, |first| first - 1), Type::INT8)],
+            &[
+                (agent, Type::TEXT),
+                (&first_locked.map_or(cursor, |first| first - 1), Type::INT8),
+            ],
         )
         .await?;
     let wiped = rows.iter().filter(|(_, one)| one.fingerprint.is_some());
-    let (keys, ids): (Vec<&str>, Vec<&str>) = wiped.map(|(key, one)| (key, one.message_id.as_str())).unzip();
+    let (keys, ids): (Vec<&str>, Vec<&str>) = wiped
+        .map(|(key, one)| (key, one.message_id.as_str()))
+        .unzip();
     if !keys.is_empty() {
         client
             .execute_typed(
@@ -170,7 +198,8 @@ async fn claim(
         )
         .await?;
     let mut rows: Vec<Row> = rows.iter().map(read).collect::<Result<_, _>>()?;
-    // Only a full claim leaves a backlog behind. A larger one repeats claims that are not ingested yet, and must not grow.
+    // Only a full claim leaves a backlog behind. A larger one repeats claims that are not ingested
+    // yet, and must not grow.
     if rows.len() == wanted.most as usize {
         let priority = rows.iter().map(|row| i64::from(row.message.priority)).max();
         rows.extend(claim_close_deadlines(client, agent, wanted, priority).await?);
@@ -178,8 +207,8 @@ async fn claim(
     Ok(rows)
 }
 
-/// Also claims the rows of at least this priority that could expire behind the backlog, so that the inbox can send them first. Call it
-/// after `onceward.claim`, whose lock serializes claims.
+/// Also claims the rows of at least this priority that could expire behind the backlog, so that the
+/// inbox can send them first. Call it after `onceward.claim`, whose lock serializes claims.
 async fn claim_close_deadlines(
     client: &tokio_postgres::Client,
     agent: &String,

@@ -1,4 +1,5 @@
-//! The PostgreSQL side of a hand-back: passes the rows of messages that an agent has given up to the other agents.
+//! The PostgreSQL side of a hand-back: passes the rows of messages that an agent has given up to
+//! the other agents.
 
 use std::time::Duration;
 
@@ -20,8 +21,8 @@ const MINE: &str = "FROM unnest($2, $3, $4, $5) AS my (dedup_key, message_id, ho
 const IS_OWN: &str = "row.message_id = my.message_id AND claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED') AND NOT onceward.is_doubtful(row)";
 const HAS_OTHER_TIME: &str = "my.not_before_ms <> coalesce(row.not_before_ms, created_at_ms)";
 
-/// Passes on a leaving agent's PUBLISHING rows. Those without a reason become unclaimed. The others go straight to a running agent, where
-/// an operator sees them even if they are not due.
+/// Passes on a leaving agent's PUBLISHING rows. Those without a reason become unclaimed. The others
+/// go straight to a running agent, where an operator sees them even if they are not due.
 const PASS_ON: [&str; 2] = [
     "UPDATE onceward.outbox SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
       WHERE claimed_by = $1 AND status = 'PUBLISHING' AND reason IS NULL",
@@ -34,14 +35,21 @@ const PASS_ON: [&str; 2] = [
 impl SharedOutbox for PostgresOutbox {
     fn reconfigure(&mut self, settings: &Settings) {
         self.key_retention = settings.retention.keys;
-        if let Some(source) = settings.sources.iter().find(|source| source.name == self.server.settings.name)
+        if let Some(source) = settings
+            .sources
+            .iter()
+            .find(|source| source.name == self.server.settings.name)
         {
             self.server.settings.password.clone_from(&source.password);
         }
     }
 
     fn session(&mut self) -> Session<'_> {
-        Session { store: &mut self.server, this: &self.agent, opt_outs: &mut self.opt_outs }
+        Session {
+            store: &mut self.server,
+            this: &self.agent,
+            opt_outs: &mut self.opt_outs,
+        }
     }
 
     fn prepare_to_stop(&mut self, timeout: Duration) {
@@ -49,15 +57,21 @@ impl SharedOutbox for PostgresOutbox {
     }
 
     fn leave(&mut self) -> Result<(), DbError> {
-        // Backdate the heartbeat, so that the other agents get this one's share of the rate limits at once. The agent stays registered,
-        // because its records are needed after a failover.
+        // Backdate the heartbeat, so that the other agents get this one's share of the rate limits
+        // at once. The agent stays registered, because its records are needed after a failover.
         let expire = format!(
             "UPDATE onceward.agent SET seen_at = clock_timestamp() - interval '25 s' WHERE id = $1 AND {IS_KNOWN} AND onceward.all_known()"
         );
         let (agent, run) = (&self.agent, &self.run);
         self.server.run(async |client| {
-            client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
-            if client.execute_typed(&expire, &[(agent, Type::TEXT), (run, Type::TEXT)]).await? == 1 {
+            client
+                .batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE"))
+                .await?;
+            if client
+                .execute_typed(&expire, &[(agent, Type::TEXT), (run, Type::TEXT)])
+                .await?
+                == 1
+            {
                 for sql in PASS_ON {
                     client.execute_typed(sql, &[(agent, Type::TEXT)]).await?;
                 }
@@ -68,14 +82,25 @@ impl SharedOutbox for PostgresOutbox {
 }
 
 impl Comparing<'_> {
-    /// Frees the rows of the messages that this agent has handed back, or holds them after a failover.
-    pub(super) async fn hand_back(&self, client: &Client, is_same_server: bool) -> Result<(), Error> {
+    /// Frees the rows of the messages that this agent has handed back, or holds them after a
+    /// failover.
+    pub(super) async fn hand_back(
+        &self,
+        client: &Client,
+        is_same_server: bool,
+    ) -> Result<(), Error> {
         let given_up: Vec<Record> = self.mine.iter().filter_map(hand_back::original).collect();
         if !is_same_server {
             return self.hold_after_failover(client, &given_up).await;
         }
-        // A trigger refuses to change a claimed row's send time, so make the row PENDING within this transaction.
-        self.update(client, &given_up, &format!("status = 'PENDING' {MINE} AND {IS_OWN}")).await?;
+        // A trigger refuses to change a claimed row's send time, so make the row PENDING within
+        // this transaction.
+        self.update(
+            client,
+            &given_up,
+            &format!("status = 'PENDING' {MINE} AND {IS_OWN}"),
+        )
+        .await?;
         let release = format!(
             "status = CASE WHEN hold IS NULL THEN 'PENDING' ELSE 'PUBLISHING' END, reason = hold, updated_at_ms = onceward.now_ms(),
              claimed_by = CASE WHEN hold IS NOT NULL THEN $1 END, claimed_at_ms = CASE WHEN hold IS NOT NULL THEN claimed_at_ms END,
@@ -85,16 +110,18 @@ impl Comparing<'_> {
         self.update(client, &given_up, &release).await
     }
 
-    /// Holds handed-back rows as possibly sent, because the failover may have lost both the hand-back and what the next owner did. An agent
-    /// that has finished the message overwrites the hold.
+    /// Holds handed-back rows as possibly sent, because the failover may have lost both the
+    /// hand-back and what the next owner did. An agent that has finished the message overwrites the
+    /// hold.
     async fn hold_after_failover(&self, client: &Client, given_up: &[Record]) -> Result<(), Error> {
         for one in given_up {
             if matches!(self.find(client, one).await?, Found::Nothing) {
                 self.insert_again(client, one).await?;
             }
         }
-        let reason = ReasonCode::MayBeSent
-            .with("it was handed back during a database failover, and another agent may have sent it");
+        let reason = ReasonCode::MayBeSent.with(
+            "it was handed back during a database failover, and another agent may have sent it",
+        );
         let hold = format!(
             "status = 'PUBLISHING', reason = '{reason}', claimed_by = coalesce(claimed_by, $1), claimed_at_ms = onceward.now_ms(), is_aside = false
              {MINE} AND ({IS_OWN} OR row.message_id = my.message_id AND status IN ('PENDING', 'PUBLISHING') AND reason IS NULL
@@ -103,42 +130,62 @@ impl Comparing<'_> {
         self.update(client, given_up, &hold).await
     }
 
-    /// Copies the reasons of HELD messages to their rows. After a failover, another agent may claim such a row first, and must hold it too.
+    /// Copies the reasons of HELD messages to their rows. After a failover, another agent may claim
+    /// such a row first, and must hold it too.
     pub(super) async fn restore_holds(&self, client: &Client) -> Result<(), Error> {
-        let held: Vec<Record> = self.mine.iter().filter(|one| one.status == Status::Held).cloned().collect();
+        let held: Vec<Record> = self
+            .mine
+            .iter()
+            .filter(|one| one.status == Status::Held)
+            .cloned()
+            .collect();
         let restore = format!(
             "reason = hold {MINE} AND reason IS NULL AND (status = 'PENDING' OR status = 'PUBLISHING' AND claimed_by <> $1)"
         );
         self.update(client, &held, &restore).await
     }
 
-    /// The inbox ids of messages that are still PENDING here, although another agent has handed them back with a hold or a later send time.
-    /// The caller gives up these inbox rows, so the outbox's version applies.
+    /// The inbox ids of messages that are still PENDING here, although another agent has handed
+    /// them back with a hold or a later send time. The caller gives up these inbox rows, so the
+    /// outbox's version applies.
     pub(super) async fn outdated(&self, client: &Client) -> Result<Vec<i64>, Error> {
         let queued = || self.mine.iter().filter(|one| one.status == Status::Pending);
         let rows: Vec<_> = queued().map(|one| one.id).collect();
-        let ids: Vec<_> = queued().map(|one| one.message.message_id.as_str()).collect();
+        let ids: Vec<_> = queued()
+            .map(|one| one.message.message_id.as_str())
+            .collect();
         let times: Vec<_> = queued().map(|one| one.message.not_before_ms).collect();
         let sql = "SELECT my.id FROM unnest($1, $2, $3) AS my (id, message_id, not_before_ms) JOIN onceward.outbox AS row USING (message_id)
                     WHERE status IN ('PENDING', 'PUBLISHING') AND (reason IS NOT NULL OR updated_at_ms IS NOT NULL AND row.not_before_ms > my.not_before_ms)";
         let found = client
             .query_typed(
                 sql,
-                &[(&rows, Type::INT8_ARRAY), (&ids, Type::TEXT_ARRAY), (&times, Type::INT8_ARRAY)],
+                &[
+                    (&rows, Type::INT8_ARRAY),
+                    (&ids, Type::TEXT_ARRAY),
+                    (&times, Type::INT8_ARRAY),
+                ],
             )
             .await?;
         found.iter().map(|row| row.try_get("id")).collect()
     }
 
-    /// Updates the outbox rows of `records`. `change` is the part of the UPDATE statement that follows SET.
+    /// Updates the outbox rows of `records`. `change` is the part of the UPDATE statement that
+    /// follows SET.
     async fn update(&self, client: &Client, records: &[Record], change: &str) -> Result<(), Error> {
         if records.is_empty() {
             return Ok(());
         }
         let keys: Vec<_> = records.iter().map(|one| &one.message.dedup_key).collect();
-        let ids: Vec<_> = records.iter().map(|one| one.message.message_id.as_str()).collect();
+        let ids: Vec<_> = records
+            .iter()
+            .map(|one| one.message.message_id.as_str())
+            .collect();
         let holds: Vec<_> = records.iter().map(|one| &one.reason).collect();
-        let times: Vec<_> = records.iter().map(|one| one.message.not_before_ms).collect();
+        let times: Vec<_> = records
+            .iter()
+            .map(|one| one.message.not_before_ms)
+            .collect();
         let values: [(&(dyn ToSql + Sync), Type); 5] = [
             (self.agent, Type::TEXT),
             (&keys, Type::TEXT_ARRAY),
@@ -146,6 +193,12 @@ impl Comparing<'_> {
             (&holds, Type::TEXT_ARRAY),
             (&times, Type::INT8_ARRAY),
         ];
-        client.execute_typed(&format!("UPDATE onceward.outbox AS row SET {change}"), &values).await.map(drop)
+        client
+            .execute_typed(
+                &format!("UPDATE onceward.outbox AS row SET {change}"),
+                &values,
+            )
+            .await
+            .map(drop)
     }
 }

@@ -1,4 +1,5 @@
-//! Adds the keys of another source to a shared outbox, as if their rows had been sent and deleted there.
+//! Adds the keys of another source to a shared outbox, as if their rows had been sent and deleted
+//! there.
 
 use tokio_postgres::types::Type;
 
@@ -8,7 +9,8 @@ use crate::store::db::DbError;
 use crate::store::inbox::{MAY_BE_SENT, Record};
 use crate::store::outbox::shared::ImportCounts;
 
-/// Inserts the keys with their content hashes. A wiped message gets 'unknown', which matches no content, so a repeat of its event is HELD.
+/// Inserts the keys with their content hashes. A wiped message gets 'unknown', which matches no
+/// content, so a repeat of its event is HELD.
 const INSERT_KEYS: &str = "
     INSERT INTO onceward.outbox_key (dedup_key, content, deleted_ms)
     SELECT dedup_key, CASE WHEN payload IS NULL THEN 'unknown' ELSE onceward.content(kind, recipient, payload) END, onceward.now_ms()
@@ -32,26 +34,36 @@ impl Server {
     ) -> Result<(), DbError> {
         // PostgreSQL's text cannot hold NUL.
         let column = |value: fn(&Record) -> Option<&str>| -> Vec<Option<String>> {
-            records.iter().map(|record| value(record).map(|text| text.replace('\0', "\u{fffd}"))).collect()
+            records
+                .iter()
+                .map(|record| value(record).map(|text| text.replace('\0', "\u{fffd}")))
+                .collect()
         };
         let keys = column(|record| Some(&record.message.dedup_key));
         let ids = column(|record| Some(record.message.message_id.as_str()));
         let kinds = column(|record| Some(&record.message.kind));
         let recipients = column(|record| Some(&record.message.recipient));
         let payloads = column(|record| (!record.wiped).then_some(&record.message.payload));
-        let reason = format!("{MAY_BE_SENT} its dedup_key was used in the source whose keys were imported");
+        let reason =
+            format!("{MAY_BE_SENT} its dedup_key was used in the source whose keys were imported");
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            let events =
-                [&keys, &kinds, &recipients, &payloads].map(|column| (column as _, Type::TEXT_ARRAY));
+            let events = [&keys, &kinds, &recipients, &payloads]
+                .map(|column| (column as _, Type::TEXT_ARRAY));
             counts.total += records.len() as u64;
             let added = client.execute_typed(INSERT_KEYS, &events).await?;
             counts.added += added;
             counts.held += client
-                .execute_typed(HOLD_REPEATS, &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)])
+                .execute_typed(
+                    HOLD_REPEATS,
+                    &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
+                )
                 .await?;
             let claimed = client
-                .query_typed_one(COUNT_CLAIMED, &[(&keys, Type::TEXT_ARRAY), (&ids, Type::TEXT_ARRAY)])
+                .query_typed_one(
+                    COUNT_CLAIMED,
+                    &[(&keys, Type::TEXT_ARRAY), (&ids, Type::TEXT_ARRAY)],
+                )
                 .await?;
             counts.claimed += claimed.try_get::<_, i64>(0)?.unsigned_abs();
             commit_durably(client, added).await

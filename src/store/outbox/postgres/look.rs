@@ -12,33 +12,45 @@ use crate::store::outbox::{Look, Permission};
 
 /// How long after a heartbeat an agent may start requests for the messages that it has claimed.
 ///
-/// The intervals in the SQL follow from this one. A heartbeat is stored every 5 s. After 25 s without one, the agent loses its share of the
-/// rate limits and may start on another machine. After 45 s plus the longest request timeout, its messages can be reassigned. Every live
-/// agent notices a failover within 30 s.
+/// The intervals in the SQL follow from this one. A heartbeat is stored every 5 s. After 25 s
+/// without one, the agent loses its share of the rate limits and may start on another machine.
+/// After 45 s plus the longest request timeout, its messages can be reassigned. Every live agent
+/// notices a failover within 30 s.
 const LEASE: Duration = Duration::from_secs(20);
 
-/// The largest accepted difference from the database's clock. All agents must roughly agree on send times and deadlines.
+/// The largest accepted difference from the database's clock. All agents must roughly agree on send
+/// times and deadlines.
 const CLOCK_SKEW_MAX_MS: i64 = 300_000;
 
 impl PostgresOutbox {
     pub(super) fn heartbeat(&mut self) -> Result<Look, DbError> {
         let began = clock::mono();
-        let me =
-            [(&self.agent as _, Type::TEXT), (&self.run as _, Type::TEXT), (&self.beats as _, Type::INT8)];
+        let me = [
+            (&self.agent as _, Type::TEXT),
+            (&self.run as _, Type::TEXT),
+            (&self.beats as _, Type::INT8),
+        ];
         let sql = "SELECT * FROM onceward.look($1, $2, $3)";
         let row = self.server.query(sql, &me)?.remove(0);
         self.beats = row.get("beat");
         self.last_server_id = row.get("this_server");
-        self.clocks_agree = (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < CLOCK_SKEW_MAX_MS;
+        self.clocks_agree =
+            (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < CLOCK_SKEW_MAX_MS;
         if self.server.has_own_clock || !self.clocks_agree {
-            clock::compared(self.clocks_agree); // a database on this machine shares its clock, so agreement proves nothing
+            // a database on this machine shares its clock, so agreement proves nothing
+            clock::compared(self.clocks_agree);
         }
         let is_known = row.get::<_, Option<bool>>("is_known").unwrap_or(false);
-        // Whenever the database may have lost commits, `is_known` is false for every agent. The opt-out log may then need to be read again.
+        // Whenever the database may have lost commits, `is_known` is false for every agent. The
+        // opt-out log may then need to be read again.
         if !is_known || row.get("is_new") {
-            self.opt_outs.enter_epoch(opt_outs::epoch(&mut self.server)?);
+            self.opt_outs
+                .enter_epoch(opt_outs::epoch(&mut self.server)?);
         }
-        self.opt_outs.follow(&mut self.server, row.get::<_, Option<i64>>("last_opt_out").unwrap_or(0))?;
+        self.opt_outs.follow(
+            &mut self.server,
+            row.get::<_, Option<i64>>("last_opt_out").unwrap_or(0),
+        )?;
         if is_known {
             self.agents = row.get("all_agents");
         }
@@ -74,13 +86,20 @@ impl PostgresOutbox {
             notice,
             is_new: row.get("is_new"),
         };
-        let waiting = if self.clocks_agree { row.get::<_, i64>("rows_waiting") as u32 } else { 0 };
+        let waiting = if self.clocks_agree {
+            row.get::<_, i64>("rows_waiting") as u32
+        } else {
+            0
+        };
         if !is_known || permission.held.is_some() || permission.is_new {
             // Reconcile from the cursor that the database has committed.
             (self.cursor, self.deferred) = (0, Vec::new());
         }
         Ok(Look {
-            last_change: row.get::<_, Option<i64>>("told").unwrap_or(0).max(self.cursor),
+            last_change: row
+                .get::<_, Option<i64>>("told")
+                .unwrap_or(0)
+                .max(self.cursor),
             waiting: waiting + self.deferred.len() as u32,
             permission: Some(permission),
         })

@@ -25,7 +25,8 @@ IF EXISTS (SELECT FROM pg_tables WHERE schemaname = 'onceward' AND tablename = '
 END IF;
 ";
 
-/// The SQL that repairs any drift and leads to the latest version. It is safe to run twice, and empty if there is nothing to do.
+/// The SQL that repairs any drift and leads to the latest version. It is safe to run twice, and
+/// empty if there is nothing to do.
 pub(crate) fn script(drift: &Drift) -> String {
     let step = |(next, sql)| {
         format!(
@@ -41,9 +42,13 @@ pub(crate) fn script(drift: &Drift) -> String {
     }
 }
 
-/// Makes the outbox refuse agents of an earlier release than this one. Fails while such an agent is registered.
-pub(crate) const REFUSE_OLD_AGENTS: &str =
-    concat!("SELECT onceward.require_agents('", env!("CARGO_PKG_VERSION"), "');\n");
+/// Makes the outbox refuse agents of an earlier release than this one. Fails while such an agent is
+/// registered.
+pub(crate) const REFUSE_OLD_AGENTS: &str = concat!(
+    "SELECT onceward.require_agents('",
+    env!("CARGO_PKG_VERSION"),
+    "');\n"
+);
 
 impl Server {
     pub(super) fn has_table(&mut self, name: &'static str) -> Result<bool, DbError> {

@@ -1,10 +1,12 @@
 //! An outbox in PostgreSQL, which several agents share. `schema.postgres.sql` has its tables.
 //!
-//! No message is sent by two agents: a row belongs to the agent in `claimed_by`, which sends it only after committing the status
-//! PUBLISHED. A PUBLISHING row was therefore not sent, and can be reassigned at any time. A PUBLISHED row may have been sent, so its
-//! next owner ingests it as ERROR. Until then, the row is PUBLISHING with a `reason` that `onceward.is_doubtful` recognizes.
+//! No message is sent by two agents: a row belongs to the agent in `claimed_by`, which sends it
+//! only after committing the status PUBLISHED. A PUBLISHING row was therefore not sent, and can be
+//! reassigned at any time. A PUBLISHED row may have been sent, so its next owner ingests it as
+//! ERROR. Until then, the row is PUBLISHING with a `reason` that `onceward.is_doubtful` recognizes.
 //!
-//! To support PgBouncer in transaction mode, no state outlives a transaction, and statements are unnamed.
+//! To support PgBouncer in transaction mode, no state outlives a transaction, and statements are
+//! unnamed.
 
 mod agents;
 mod aside;
@@ -52,15 +54,18 @@ use crate::store::inbox::{Record, StatusChange};
 /// Poll interval for new rows. LISTEN does not work behind PgBouncer.
 const POLL: Duration = Duration::from_millis(250);
 
-/// Begins a durable transaction, which the server aborts if the agent vanishes. The `search_path` excludes other users' functions and
-/// operators. JIT is off, because compiling takes longer than any of our statements. Warnings are on, because only a warning reveals that a
-/// commit did not wait for its standby.
+/// Begins a durable transaction, which the server aborts if the agent vanishes. The `search_path`
+/// excludes other users' functions and operators. JIT is off, because compiling takes longer than
+/// any of our statements. Warnings are on, because only a warning reveals that a commit did not
+/// wait for its standby.
 const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL synchronous_commit = on; SET LOCAL statement_timeout = '10s';
                      SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL search_path = pg_catalog, pg_temp;
                      SET LOCAL jit = off; SET LOCAL client_min_messages = warning";
 
-/// An SQL condition: the agent is registered, `$2` is the id of its latest start, and it has reconciled with this PostgreSQL server.
-const IS_KNOWN: &str = "seen_at IS NOT NULL AND run = $2 AND compared = (SELECT onceward.server_id())";
+/// An SQL condition: the agent is registered, `$2` is the id of its latest start, and it has
+/// reconciled with this PostgreSQL server.
+const IS_KNOWN: &str =
+    "seen_at IS NOT NULL AND run = $2 AND compared = (SELECT onceward.server_id())";
 
 /// One agent's connection to a shared outbox.
 pub struct PostgresOutbox {
@@ -71,7 +76,8 @@ pub struct PostgresOutbox {
     last_server_id: Option<String>,
     /// The database's heartbeat counter for this agent. A decrease reveals a restore.
     beats: Option<i64>,
-    /// When an agent with this id was last seen on another machine. If that time advances, one of the two agents is a copy.
+    /// When an agent with this id was last seen on another machine. If that time advances, one of
+    /// the two agents is a copy.
     seen_elsewhere_ms: Option<i64>,
     opt_outs: OptOutReplica,
     waker: Waker,
@@ -79,7 +85,8 @@ pub struct PostgresOutbox {
     needs_reconcile: bool,
     /// The ids of the registered agents, kept to register them again if a failover loses one.
     agents: Vec<String>,
-    /// The last status change written back, and the changes deferred because an application has locked their rows.
+    /// The last status change written back, and the changes deferred because an application has
+    /// locked their rows.
     cursor: i64,
     deferred: Vec<StatusChange>,
     retention_cursor: i64,
@@ -90,8 +97,15 @@ pub struct PostgresOutbox {
 }
 
 impl PostgresOutbox {
-    /// Does not connect yet. `agent` comes from [`name_there`], and `own` is the path of `outbox.db`.
-    pub fn new(server: Server, agent: String, own: PathBuf, waker: Waker, key_retention: Duration) -> Self {
+    /// Does not connect yet. `agent` comes from [`name_there`], and `own` is the path of
+    /// `outbox.db`.
+    pub fn new(
+        server: Server,
+        agent: String,
+        own: PathBuf,
+        waker: Waker,
+        key_retention: Duration,
+    ) -> Self {
         Self {
             opt_outs: OptOutReplica::new(&server.settings.name, own),
             server,
@@ -144,10 +158,13 @@ impl Outbox for PostgresOutbox {
             cursor: told,
             is_last: last,
         };
-        let joined = self.server.run(async |client| comparing.run(client).await)?;
+        let joined = self
+            .server
+            .run(async |client| comparing.run(client).await)?;
         self.run = runs.last().cloned().unwrap_or_default();
         self.needs_reconcile &= !last;
-        self.request_table_exists = false; // a restored database may predate the migration that added the table
+        // a restored database may predate the migration that added the table
+        self.request_table_exists = false;
         match joined {
             Joined::Compared(compared) => Ok(Some(compared)),
             Joined::IsCopy => Ok(None),
@@ -191,7 +208,10 @@ impl Outbox for PostgresOutbox {
 
     fn wait(&mut self, longest: Duration) {
         let wait = longest.min(POLL);
-        let timeout = Timespec { tv_sec: wait.as_secs() as i64, tv_nsec: i64::from(wait.subsec_nanos()) };
+        let timeout = Timespec {
+            tv_sec: wait.as_secs() as i64,
+            tv_nsec: i64::from(wait.subsec_nanos()),
+        };
         let mut fds = [PollFd::new(self.waker.fd(), PollFlags::IN)];
         if poll(&mut fds, Some(&timeout)).unwrap_or(0) > 0 {
             self.waker.drain();
@@ -201,9 +221,16 @@ impl Outbox for PostgresOutbox {
 
 /// The routes as arguments for `onceward.goes_to`.
 fn patterns(routes: &[Route]) -> (Vec<String>, Vec<&str>) {
-    routes.iter().map(|route| (like(&route.kind), route.destination.as_str())).unzip()
+    routes
+        .iter()
+        .map(|route| (like(&route.kind), route.destination.as_str()))
+        .unzip()
 }
 
 fn like(pattern: &str) -> String {
-    pattern.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_").replace('*', "%")
+    pattern
+        .replace('\\', "\\\\")
+        .replace('%', "\\%")
+        .replace('_', "\\_")
+        .replace('*', "%")
 }

@@ -1,4 +1,5 @@
-//! The table `onceward.suppress`: a log of opt-outs and their removals, which every agent applies before it sends from the outbox.
+//! The table `onceward.suppress`: a log of opt-outs and their removals, which every agent applies
+//! before it sends from the outbox.
 
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
@@ -43,24 +44,33 @@ impl Server {
     }
 }
 
-/// A value that changes whenever the database may have lost commits. It includes the row in `onceward.server`, because restoring a disk
-/// snapshot does not change `onceward.server_id()`.
+/// A value that changes whenever the database may have lost commits. It includes the row in
+/// `onceward.server`, because restoring a disk snapshot does not change `onceward.server_id()`.
 pub(super) fn epoch(server: &mut Server) -> Result<String, DbError> {
     let sql = "SELECT concat_ws('/', onceward.server_id(), (SELECT id || '/' || extract(epoch FROM since) FROM onceward.server))";
     Ok(server.query(sql, &[])?[0].get(0))
 }
 
-pub(super) fn opt_outs_after(server: &mut Server, position: i64) -> Result<Vec<OptOutChange>, DbError> {
+pub(super) fn opt_outs_after(
+    server: &mut Server,
+    position: i64,
+) -> Result<Vec<OptOutChange>, DbError> {
     let sql = "SELECT id, recipient, destination, channel, class, note, opt_in, at_ms FROM onceward.suppress
                 WHERE id > $1 ORDER BY id LIMIT 10000";
     let rows = server.ask(sql, &[(&position, Type::INT8)])?;
-    rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| server.error(error.to_string()))
+    rows.iter()
+        .map(read)
+        .collect::<Result<_, _>>()
+        .map_err(|error| server.error(error.to_string()))
 }
 
 pub(super) fn publish_opt_outs(server: &mut Server, rows: &[OptOutRow]) -> Result<bool, DbError> {
     server.run(async |client| {
-        // Wait only briefly: an application's uncommitted opt-out may hold the lock that orders the log.
-        client.batch_execute(&format!("{BEGIN}; SET LOCAL lock_timeout = '200ms'")).await?;
+        // Wait only briefly: an application's uncommitted opt-out may hold the lock that orders the
+        // log.
+        client
+            .batch_execute(&format!("{BEGIN}; SET LOCAL lock_timeout = '200ms'"))
+            .await?;
         match insert(client, rows).await {
             Err(error) if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
                 client.batch_execute("ROLLBACK").await.map(|()| false)
@@ -78,17 +88,20 @@ pub(super) async fn opt_out_recipient(
     scope: &OptOut,
     region: recipient::Region,
 ) -> Result<(), Error> {
-    let sql = "SELECT recipient, payload FROM onceward.outbox WHERE message_id = $1 AND recipient <> ''";
+    let sql =
+        "SELECT recipient, payload FROM onceward.outbox WHERE message_id = $1 AND recipient <> ''";
     let opt_out = |row: &Row| {
         let recipient = recipient::with_origin(row.get("recipient"), row.get("payload"), region);
         OptOutRow::new(&recipient, scope, Some("reported by the vendor"), i64::MAX)
     };
-    let found = client.query_typed(sql, &[(&message_id, Type::TEXT)]).await?;
+    let found = client
+        .query_typed(sql, &[(&message_id, Type::TEXT)])
+        .await?;
     insert(client, &found.iter().map(opt_out).collect::<Vec<_>>()).await
 }
 
-/// Skips rows with a blank recipient or an unknown class. A time that is in the future or not in milliseconds becomes the current time,
-/// because removals are compared by time.
+/// Skips rows with a blank recipient or an unknown class. A time that is in the future or not in
+/// milliseconds becomes the current time, because removals are compared by time.
 async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
     let sql = "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, at_ms)
                SELECT left(recipient, 200), destination, channel, class, note,
@@ -97,7 +110,9 @@ async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
                 WHERE btrim(recipient) <> '' AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
     // PostgreSQL's text cannot hold NUL.
     let column = |value: fn(&OptOutRow) -> Option<String>| -> Vec<Option<String>> {
-        rows.iter().map(|row| value(row).map(|text| text.replace('\0', " "))).collect()
+        rows.iter()
+            .map(|row| value(row).map(|text| text.replace('\0', " ")))
+            .collect()
     };
     let texts = [
         column(|row| Some(row.identity.recipient.lossy().into())),
@@ -107,7 +122,10 @@ async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
         column(|row| row.note.clone()),
     ];
     let times: Vec<i64> = rows.iter().map(|row| row.at_ms).collect();
-    let mut values: Vec<_> = texts.iter().map(|column| (column as _, Type::TEXT_ARRAY)).collect();
+    let mut values: Vec<_> = texts
+        .iter()
+        .map(|column| (column as _, Type::TEXT_ARRAY))
+        .collect();
     values.push((&times as _, Type::INT8_ARRAY));
     client.execute_typed(sql, &values).await.map(drop)
 }

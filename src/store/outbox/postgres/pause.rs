@@ -9,7 +9,8 @@ use crate::store::db::DbError;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::outbox::shared::PauseOrders;
 
-/// Makes pause and resume orders commit in the order of their revision numbers, so that confirming one confirms all earlier ones.
+/// Makes pause and resume orders commit in the order of their revision numbers, so that confirming
+/// one confirms all earlier ones.
 const LOCK: &str = "SELECT pg_advisory_xact_lock('onceward.pause'::regclass::oid::bigint)";
 
 pub(super) fn order_pause(server: &mut Server, order: &PauseOrder) -> Result<Option<i64>, DbError> {
@@ -20,13 +21,23 @@ pub(super) fn order_pause(server: &mut Server, order: &PauseOrder) -> Result<Opt
         client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
         let next = "SELECT greatest(max(revision) + 1, onceward.now_ms()) FROM onceward.pause";
         let revision = client.query_typed_one(next, &[]).await?.try_get(0)?;
-        store(client, &PauseOrder { revision, ..order.clone() }).await?;
+        store(
+            client,
+            &PauseOrder {
+                revision,
+                ..order.clone()
+            },
+        )
+        .await?;
         client.batch_execute("COMMIT").await?;
         Ok(Some(revision))
     })
 }
 
-pub(super) fn pause_orders(server: &mut Server, this: &str) -> Result<Option<PauseOrders>, DbError> {
+pub(super) fn pause_orders(
+    server: &mut Server,
+    this: &str,
+) -> Result<Option<PauseOrders>, DbError> {
     if !server.has_table("pause")? {
         return Ok(None);
     }
@@ -36,17 +47,29 @@ pub(super) fn pause_orders(server: &mut Server, this: &str) -> Result<Option<Pau
     let before_ms = clock::wall_ms();
     let rows = server.query(sql, &[(&this, Type::TEXT)])?;
     let after_ms = clock::wall_ms();
-    // The database read its clock between `before_ms` and `after_ms`. Use the smallest clock offset that is consistent with that, so that a
-    // slow query does not look like a wrong clock.
-    let offset = |database_ms: i64| (before_ms - database_ms).max(0) + (after_ms - database_ms).min(0);
+    // The database read its clock between `before_ms` and `after_ms`. Use the smallest clock offset
+    // that is consistent with that, so that a slow query does not look like a wrong clock.
+    let offset =
+        |database_ms: i64| (before_ms - database_ms).max(0) + (after_ms - database_ms).min(0);
     let clock_offset_ms = rows.first().map_or(0, |row| offset(row.get("now_ms")));
-    let orders =
-        rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| server.error(error.to_string()))?;
+    let orders = rows
+        .iter()
+        .map(read)
+        .collect::<Result<_, _>>()
+        .map_err(|error| server.error(error.to_string()))?;
     let need_confirmation = rows.iter().any(|row| row.get("is_unconfirmed"));
-    Ok(Some(PauseOrders { orders, need_confirmation, clock_offset_ms }))
+    Ok(Some(PauseOrders {
+        orders,
+        need_confirmation,
+        clock_offset_ms,
+    }))
 }
 
-pub(super) fn confirm_pauses(server: &mut Server, this: &str, orders: &[PauseOrder]) -> Result<(), DbError> {
+pub(super) fn confirm_pauses(
+    server: &mut Server,
+    this: &str,
+    orders: &[PauseOrder],
+) -> Result<(), DbError> {
     let revision = orders.iter().map(|order| order.revision).max().unwrap_or(0);
     server.run(async |client| {
         client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
@@ -59,11 +82,18 @@ pub(super) fn confirm_pauses(server: &mut Server, this: &str, orders: &[PauseOrd
     })
 }
 
-pub(super) fn unconfirmed_agents(server: &mut Server, revision: i64) -> Result<Vec<String>, DbError> {
+pub(super) fn unconfirmed_agents(
+    server: &mut Server,
+    revision: i64,
+) -> Result<Vec<String>, DbError> {
     let sql =
         "SELECT id FROM onceward.agent AS registered LEFT JOIN onceward.pause_confirmation ON agent = id
                 WHERE seen_at IS NOT NULL AND coalesce(revision, 0) < $1 ORDER BY id";
-    Ok(server.ask(sql, &[(&revision, Type::INT8)])?.iter().map(|row| row.get("id")).collect())
+    Ok(server
+        .ask(sql, &[(&revision, Type::INT8)])?
+        .iter()
+        .map(|row| row.get("id"))
+        .collect())
 }
 
 async fn store(client: &Client, order: &PauseOrder) -> Result<u64, Error> {

@@ -16,16 +16,18 @@ use crate::store::outbox::shared::SharedStore;
 pub use crate::store::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 
-/// Derives a message's inbox status from its row. See [`reason_in_outbox`](crate::store::inbox::reason_in_outbox).
+/// Derives a message's inbox status from its row. See
+/// [`reason_in_outbox`](crate::store::inbox::reason_in_outbox).
 pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
                            WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
                            WHEN reason ~ '^(HOLD|LIMIT_[A-Z_]+|ROW_CHANGED|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
 
-/// An SQL condition: the row is unclaimed, or agent `$1` has claimed it but not yet marked it PUBLISHED. The redundant terms let PostgreSQL
-/// use the partial indexes.
+/// An SQL condition: the row is unclaimed, or agent `$1` has claimed it but not yet marked it
+/// PUBLISHED. The redundant terms let PostgreSQL use the partial indexes.
 const FREE: &str = "(status = 'PENDING' AND NOT is_aside OR status = 'PENDING' AND is_aside OR status = 'PUBLISHING' AND claimed_by = $1)";
 
-/// Selects each distinct four-character ending of a recipient, except endings of four digits. Costs one index lookup per ending.
+/// Selects each distinct four-character ending of a recipient, except endings of four digits. Costs
+/// one index lookup per ending.
 const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
     SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> ''
     UNION ALL SELECT (SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> '' AND right(recipient, 4) > tail)
@@ -33,7 +35,8 @@ const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
   SELECT tail FROM known WHERE tail !~ '^[0-9]{4}$'";
 
 impl Server {
-    /// Counts unclaimed messages, up to `limit` for each combination of kind, destination, class and priority.
+    /// Counts unclaimed messages, up to `limit` for each combination of kind, destination, class
+    /// and priority.
     pub fn waiting(&mut self, limit: u32) -> Result<Load, DbError> {
         let rows = self.ask(
             "SELECT count(*) FILTER (WHERE due_ms <= now_ms) AS waiting, min(due_ms) FILTER (WHERE due_ms <= now_ms) AS oldest_ms,
@@ -58,16 +61,20 @@ impl Server {
         Ok(rows.first().map(load).unwrap_or_default())
     }
 
-    /// The ids of a few rows whose due time has too many digits for epoch milliseconds. They never become due, so no agent validates them.
+    /// The ids of a few rows whose due time has too many digits for epoch milliseconds. They never
+    /// become due, so no agent validates them.
     pub(crate) fn never_due(&mut self) -> Result<Vec<String>, DbError> {
         let sql = "SELECT row.id::text FROM onceward.waiting AS kind JOIN onceward.outbox AS row USING (kind, destination, class, priority)
                     WHERE row.status = 'PENDING' AND NOT row.is_aside AND coalesce(row.not_before_ms, 0) BETWEEN 19000000000000 AND 32471999999999 LIMIT 10";
-        Ok(self.ask(sql, &[])?.iter().map(|row| row.get("id")).collect())
+        Ok(self
+            .ask(sql, &[])?
+            .iter()
+            .map(|row| row.get("id"))
+            .collect())
     }
 
     pub(crate) fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
-        let sql =
-            "SELECT dedup_key FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2";
+        let sql = "SELECT dedup_key FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2";
         let rows = self.ask(sql, &[(&this, Type::TEXT), (&i64::from(limit), Type::INT8)])?;
         Ok(rows.iter().map(|row| row.get("dedup_key")).collect())
     }
@@ -81,7 +88,11 @@ impl Server {
     /// The unclaimed messages with these ids or keys.
     pub fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError> {
         let sql = format!("{FREE} AND (message_id = ANY ($2) OR dedup_key = ANY ($2))");
-        self.rows(&sql, &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)], this)
+        self.rows(
+            &sql,
+            &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)],
+            this,
+        )
     }
 
     /// Up to `limit` matching messages that `this` agent does not own, or is still ingesting.
@@ -103,15 +114,29 @@ impl Server {
         this: &str,
         page: SearchPage,
     ) -> Result<Vec<(i64, SharedRow)>, DbError> {
-        let SearchPage { among, before, limit } = page;
+        let SearchPage {
+            among,
+            before,
+            limit,
+        } = page;
         let search = filter.recipient(self.region);
-        let (tail, needle) = search.as_ref().map(|search| (search.tail(), search.needle())).unzip();
-        // SQL only prefilters by recipient, so a recipient search applies the limit after the exact match below.
-        let (may_match, sql_limit) =
-            (may_match("recipient", "$3"), search.is_none().then_some(i64::from(limit)));
+        let (tail, needle) = search
+            .as_ref()
+            .map(|search| (search.tail(), search.needle()))
+            .unzip();
+        // SQL only prefilters by recipient, so a recipient search applies the limit after the exact
+        // match below.
+        let (may_match, sql_limit) = (
+            may_match("recipient", "$3"),
+            search.is_none().then_some(i64::from(limit)),
+        );
         let key = like(filter.key.as_deref().unwrap_or("*"));
         // An exact key also matches its conflicts, KEY#FINGERPRINT.
-        let other = if filter.key.as_ref().is_some_and(|key| !key.contains('*')) { "#_:%" } else { "" };
+        let other = if filter.key.as_ref().is_some_and(|key| !key.contains('*')) {
+            "#_:%"
+        } else {
+            ""
+        };
         let kind = like(filter.kind.as_deref().unwrap_or("*"));
         let states = filter.states().unwrap_or(Status::ALL.to_vec());
         let states: Vec<&str> = states.into_iter().map(Status::as_str).collect();
@@ -156,9 +181,15 @@ impl Server {
         Ok(rows)
     }
 
-    /// Claims the messages `ids` for `this` agent to ingest as HELD, unless the agent is not allowed to claim now. Returns those of `ids`
-    /// that the agent has claimed, now or earlier, and has not yet marked PUBLISHED.
-    pub fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError> {
+    /// Claims the messages `ids` for `this` agent to ingest as HELD, unless the agent is not
+    /// allowed to claim now. Returns those of `ids` that the agent has claimed, now or earlier, and
+    /// has not yet marked PUBLISHED.
+    pub fn fetch(
+        &mut self,
+        ids: &[String],
+        this: &str,
+        reason: &str,
+    ) -> Result<Vec<String>, DbError> {
         self.run(async |client| {
             client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
             let rows = client
@@ -190,7 +221,14 @@ impl Server {
         let last_change = rows.first().and_then(|row| row.get("told")).unwrap_or(0);
         let rows = rows
             .iter()
-            .map(|row| (row.get("id"), row.get("dedup_key"), row.get("message_id"), row.get("status")))
+            .map(|row| {
+                (
+                    row.get("id"),
+                    row.get("dedup_key"),
+                    row.get("message_id"),
+                    row.get("status"),
+                )
+            })
             .collect();
         Ok(OutboxPage { last_change, rows })
     }
@@ -201,7 +239,11 @@ impl Server {
         values: &[(&(dyn ToSql + Sync), Type)],
         this: &str,
     ) -> Result<Vec<SharedRow>, DbError> {
-        Ok(self.rows_with_ids(condition, values, this)?.into_iter().map(|(_, row)| row).collect())
+        Ok(self
+            .rows_with_ids(condition, values, this)?
+            .into_iter()
+            .map(|(_, row)| row)
+            .collect())
     }
 
     fn rows_with_ids(
@@ -215,12 +257,15 @@ impl Server {
                FROM onceward.outbox WHERE {condition}"
         );
         let rows = self.ask(&sql, values)?;
-        let read =
-            |row| shared_row(row, &self.settings.name, this).map_err(|error| self.error(error.to_string()));
+        let read = |row| {
+            shared_row(row, &self.settings.name, this)
+                .map_err(|error| self.error(error.to_string()))
+        };
         rows.iter().map(read).collect()
     }
 
-    /// Runs a trial transaction, and returns warnings about PostgreSQL settings that can lose commits.
+    /// Runs a trial transaction, and returns warnings about PostgreSQL settings that can lose
+    /// commits.
     pub fn check(&mut self) -> Result<Vec<&'static str>, DbError> {
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
@@ -250,13 +295,20 @@ fn shared_row(
     let message = read(row)?.message;
     let (status, agent): (&str, Option<String>) = (row.get("inbox_status"), row.get("claimed_by"));
     let (reason, is_claimed): (Option<String>, bool) = (row.get("reason"), row.get("is_claimed"));
-    let did_not_arrive = status == "SENT" && reason::code(reason.as_deref()) == Some(ReasonCode::Undelivered);
-    let taken_at_ms = row.get::<_, Option<i64>>("claimed_at_ms").unwrap_or(message.created_at_ms);
+    let did_not_arrive =
+        status == "SENT" && reason::code(reason.as_deref()) == Some(ReasonCode::Undelivered);
+    let taken_at_ms = row
+        .get::<_, Option<i64>>("claimed_at_ms")
+        .unwrap_or(message.created_at_ms);
     let record = Record {
-        doubt: reason::code(row.get("reason")).filter(|code| code.implies_doubt()).map(|_| Cause::Unrecorded),
+        doubt: reason::code(row.get("reason"))
+            .filter(|code| code.implies_doubt())
+            .map(|_| Cause::Unrecorded),
         status: Status::parse(status).unwrap_or(Status::Pending),
         taken_at_ms,
-        updated_at_ms: row.get::<_, Option<i64>>("updated_at_ms").unwrap_or(taken_at_ms),
+        updated_at_ms: row
+            .get::<_, Option<i64>>("updated_at_ms")
+            .unwrap_or(taken_at_ms),
         reason: reason.filter(|_| !did_not_arrive),
         delivery: did_not_arrive.then(|| "UNDELIVERED".into()),
         wiped: message.recipient.is_empty(),
@@ -264,5 +316,11 @@ fn shared_row(
     };
     // A row that this agent is still ingesting counts as unclaimed.
     let is_on_its_way = is_claimed && agent.as_deref() == Some(this);
-    Ok((row.try_get("id")?, SharedRow { record, agent: agent.filter(|_| !is_on_its_way) }))
+    Ok((
+        row.try_get("id")?,
+        SharedRow {
+            record,
+            agent: agent.filter(|_| !is_on_its_way),
+        },
+    ))
 }

@@ -1,11 +1,13 @@
-//! Writes the PL/pgSQL that restores a drifted shared outbox to the schema of its format version. No row is deleted.
+//! Writes the PL/pgSQL that restores a drifted shared outbox to the schema of its format version.
+//! No row is deleted.
 
 use super::shape::{self, Expected};
 use crate::store::outbox::drift::{Drift, Kind, Object};
 
-/// Puts a hold on each waiting row whose `outbox_key` entry was written by a different transaction. While the insert and delete triggers
-/// were missing, a sent row could be deleted and inserted again, and only the agent that sent it would recognize the duplicate. This
-/// statement runs first, because the repair changes `xmin`.
+/// Puts a hold on each waiting row whose `outbox_key` entry was written by a different transaction.
+/// While the insert and delete triggers were missing, a sent row could be deleted and inserted
+/// again, and only the agent that sent it would recognize the duplicate. This statement runs first,
+/// because the repair changes `xmin`.
 const HOLD_REINSERTED: &str = "\
 UPDATE onceward.outbox AS o SET reason = 'MAY_BE_SENT: its dedup_key may have been used before the schema drifted'
   FROM onceward.outbox_key AS k
@@ -14,7 +16,8 @@ UPDATE onceward.outbox AS o SET reason = 'MAY_BE_SENT: its dedup_key may have be
 /// Does the work that the missing triggers skipped.
 const RESTORE_ROWS: &str = include_str!("repair.sql");
 
-/// Relinks unanswered requests to their messages, whose ids may be missing or replaced by the repair.
+/// Relinks unanswered requests to their messages, whose ids may be missing or replaced by the
+/// repair.
 const RELINK_REQUESTS: &str = "\
 UPDATE onceward.outbox_request AS r SET request_id = coalesce(nullif(request_id, ''), gen_random_uuid()::text),
        message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = r.dedup_key)
@@ -25,30 +28,51 @@ pub(super) fn statements(drift: &Drift) -> String {
     let objects = shape::objects(drift.version);
     let of_kind = |kind: Kind| objects.iter().filter(move |one| one.object.kind == kind);
     let is_damaged = |one: &&Expected| {
-        let comes_with_table =
-            matches!(one.object.kind, Kind::Column | Kind::Unique) && drift.lacks_table(&one.object.table);
+        let comes_with_table = matches!(one.object.kind, Kind::Column | Kind::Unique)
+            && drift.lacks_table(&one.object.table);
         !comes_with_table && drift.objects().any(|object| *object == one.object)
     };
     let repair = |one: &Expected| format!("{};\n", one.repair);
-    let indexes: String = of_kind(Kind::Index).filter(is_damaged).map(repair).collect();
+    let indexes: String = of_kind(Kind::Index)
+        .filter(is_damaged)
+        .map(repair)
+        .collect();
     if !drift.stops_sending() {
         return indexes;
     }
-    // Drop the triggers first: they would refuse the corrections, and prevent changes of a column's type.
+    // Drop the triggers first: they would refuse the corrections, and prevent changes of a column's
+    // type.
     let mut script = String::from("SET LOCAL check_function_bodies = off;\n");
-    for Expected { object: Object { table, name, .. }, .. } in of_kind(Kind::Trigger) {
+    for Expected {
+        object: Object { table, name, .. },
+        ..
+    } in of_kind(Kind::Trigger)
+    {
         script += &format!("DROP TRIGGER IF EXISTS {name} ON onceward.{table};\n");
     }
     if ["outbox_insert", "outbox_delete"]
         .iter()
         .all(|name| drift.objects().any(|object| object.name == *name))
-        && !drift.differences.iter().any(|one| one.is_missing && one.object.kind == Kind::Column)
+        && !drift
+            .differences
+            .iter()
+            .any(|one| one.is_missing && one.object.kind == Kind::Column)
     {
         script += &format!("{HOLD_REINSERTED};\n");
     }
-    let is_structure =
-        |one: &&Expected| matches!(one.object.kind, Kind::Table | Kind::Column | Kind::Function | Kind::View);
-    script.extend(objects.iter().filter(is_structure).filter(is_damaged).map(repair));
+    let is_structure = |one: &&Expected| {
+        matches!(
+            one.object.kind,
+            Kind::Table | Kind::Column | Kind::Function | Kind::View
+        )
+    };
+    script.extend(
+        objects
+            .iter()
+            .filter(is_structure)
+            .filter(is_damaged)
+            .map(repair),
+    );
     script += RESTORE_ROWS;
     let has_table = |name| objects.iter().any(|one| one.object == Object::table(name));
     if has_table("outbox_request") {
@@ -61,6 +85,11 @@ pub(super) fn statements(drift: &Drift) -> String {
             drift.version
         );
     }
-    script.extend(of_kind(Kind::Unique).filter(is_damaged).chain(of_kind(Kind::Trigger)).map(repair));
+    script.extend(
+        of_kind(Kind::Unique)
+            .filter(is_damaged)
+            .chain(of_kind(Kind::Trigger))
+            .map(repair),
+    );
     script + &indexes
 }

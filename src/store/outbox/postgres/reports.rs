@@ -44,12 +44,18 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
     let digests = column(|entry| hash(&entry.identity()));
     let subjects = column(|entry| hash(entry.subject()));
     let bodies = column(|entry| serde_json::json!(entry).to_string());
-    let insert = "INSERT INTO onceward.report (digest, subject, body) SELECT * FROM unnest($1, $2, $3)
+    let insert =
+        "INSERT INTO onceward.report (digest, subject, body) SELECT * FROM unnest($1, $2, $3)
                   ON CONFLICT DO NOTHING RETURNING digest";
     let region = server.region;
     server.run(async |client| {
-        // Limit the wait for locks, so that an application's uncommitted opt-out does not block the other agents' reports.
-        client.batch_execute(&format!("{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'")).await?;
+        // Limit the wait for locks, so that an application's uncommitted opt-out does not block the
+        // other agents' reports.
+        client
+            .batch_execute(&format!(
+                "{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'"
+            ))
+            .await?;
         let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
         let inserted = client.query_typed(insert, &columns).await?;
         let inserted: HashSet<&str> = inserted.iter().map(|row| row.get("digest")).collect();
@@ -61,7 +67,9 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
         for opt_out in new_opt_outs(&added, &related(client, &added).await?) {
             client.batch_execute("SAVEPOINT opt_out").await?;
             match opt_out_recipient(client, opt_out.message_id, &opt_out.scope, region).await {
-                Err(error) if opt_out.is_own && error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
+                Err(error)
+                    if opt_out.is_own && error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) =>
+                {
                     client.batch_execute("ROLLBACK TO opt_out").await?;
                 }
                 result => result?,
@@ -70,33 +78,54 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
         let added = inserted.len() as u64;
         // Delete expired rows here too, so that retention keeps pace even if no relay is ever idle.
         client
-            .execute_typed(DELETE_EXPIRED, &[(&(2 * added as i64), Type::INT8), (&RETENTION_MS, Type::INT8)])
+            .execute_typed(
+                DELETE_EXPIRED,
+                &[
+                    (&(2 * added as i64), Type::INT8),
+                    (&RETENTION_MS, Type::INT8),
+                ],
+            )
             .await?;
         commit_durably(client, added).await
     })
 }
 
-/// Loads the log entries that have the same [`LogEntry::subject`] as any `added` entry that can cause an opt-out. Skips damaged rows.
+/// Loads the log entries that have the same [`LogEntry::subject`] as any `added` entry that can
+/// cause an opt-out. Skips damaged rows.
 async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, Error> {
-    let subjects: Vec<String> =
-        added.iter().filter(|entry| entry.can_cause_opt_out()).map(|entry| hash(entry.subject())).collect();
+    let subjects: Vec<String> = added
+        .iter()
+        .filter(|entry| entry.can_cause_opt_out())
+        .map(|entry| hash(entry.subject()))
+        .collect();
     if subjects.is_empty() {
         return Ok(Vec::new());
     }
     // The limit matters only if a vendor gives the same id to every message.
     let sql = "SELECT body FROM (SELECT DISTINCT unnest($1) AS subject) AS wanted,
                                 LATERAL (SELECT body FROM onceward.report WHERE subject = wanted.subject LIMIT 100) AS found";
-    let rows = client.query_typed(sql, &[(&subjects, Type::TEXT_ARRAY)]).await?;
-    Ok(rows.iter().filter_map(|row| serde_json::from_str(row.get("body")).ok()).collect())
+    let rows = client
+        .query_typed(sql, &[(&subjects, Type::TEXT_ARRAY)])
+        .await?;
+    Ok(rows
+        .iter()
+        .filter_map(|row| serde_json::from_str(row.get("body")).ok())
+        .collect())
 }
 
 pub(super) fn reports_after(server: &mut Server, position: i64) -> Result<ReportPage, DbError> {
     let sql = "SELECT id, body FROM onceward.report WHERE id > $1 ORDER BY id LIMIT 200";
     let rows = server.ask(sql, &[(&position, Type::INT8)])?;
-    Ok(ReportPage { reports: parse(server, &rows)?, last: rows.last().map(|row| row.get("id")) })
+    Ok(ReportPage {
+        reports: parse(server, &rows)?,
+        last: rows.last().map(|row| row.get("id")),
+    })
 }
 
-pub(super) fn reports_about(server: &mut Server, ids: &[&str]) -> Result<Vec<SharedReport>, DbError> {
+pub(super) fn reports_about(
+    server: &mut Server,
+    ids: &[&str],
+) -> Result<Vec<SharedReport>, DbError> {
     let subjects: Vec<String> = ids.iter().copied().map(hash).collect();
     let sql = "SELECT id, body FROM onceward.report WHERE subject = ANY ($1) ORDER BY id";
     let rows = server.ask(sql, &[(&subjects, Type::TEXT_ARRAY)])?;
@@ -111,16 +140,23 @@ pub(super) fn delete_expired(server: &mut Server) -> Result<bool, DbError> {
     server.run(async |client| {
         client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
         let deleted = client
-            .execute_typed(DELETE_EXPIRED, &[(&1_000_i64, Type::INT8), (&RETENTION_MS, Type::INT8)])
+            .execute_typed(
+                DELETE_EXPIRED,
+                &[(&1_000_i64, Type::INT8), (&RETENTION_MS, Type::INT8)],
+            )
             .await?;
         client.batch_execute("COMMIT").await.map(|()| deleted > 0)
     })
 }
 
 fn parse(server: &Server, rows: &[Row]) -> Result<Vec<SharedReport>, DbError> {
-    let damaged = |id: i64| server.error(format!("row {id} of onceward.report is damaged. Delete it"));
-    let entry = |row: &Row| serde_json::from_str(row.get("body")).map_err(|_| damaged(row.get("id")));
-    rows.iter().filter_map(|row| entry(row).map(LogEntry::into_report).transpose()).collect()
+    let damaged =
+        |id: i64| server.error(format!("row {id} of onceward.report is damaged. Delete it"));
+    let entry =
+        |row: &Row| serde_json::from_str(row.get("body")).map_err(|_| damaged(row.get("id")));
+    rows.iter()
+        .filter_map(|row| entry(row).map(LogEntry::into_report).transpose())
+        .collect()
 }
 
 /// Hashes an id for storage, because a vendor's id may be too long for an index, or contain NUL.

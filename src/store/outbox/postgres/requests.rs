@@ -1,5 +1,6 @@
-//! The table `onceward.outbox_request`. The agent that owns a message applies its requests. Any agent handles the requests for messages
-//! without an owner, through `onceward.handle_unowned_requests`.
+//! The table `onceward.outbox_request`. The agent that owns a message applies its requests. Any
+//! agent handles the requests for messages without an owner, through
+//! `onceward.handle_unowned_requests`.
 
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
@@ -13,13 +14,15 @@ use crate::store::inbox::actions::requests::{
 };
 use crate::store::outbox::requests::{RequestTable, Selection};
 
-/// The requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request, whatever the statistics.
+/// The requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request,
+/// whatever the statistics.
 const OWN: &str = "
     FROM onceward.outbox_request AS request
     CROSS JOIN LATERAL (SELECT status, claimed_by, message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key LIMIT 1) AS row
    WHERE claimed_by = $1";
 const AWAITS_INGESTION: &str = "(status = 'PUBLISHING' AND row.message_id = request.message_id)";
-/// Matches a cancellation answered TOO_LATE. The outbox row does not show it, so each agent that ingests the message applies it again.
+/// Matches a cancellation answered TOO_LATE. The outbox row does not show it, so each agent that
+/// ingests the message applies it again.
 const IS_LATE_CANCEL: &str = "action = 'cancel' AND result = 'TOO_LATE'";
 
 impl RequestTable for PostgresOutbox {
@@ -35,11 +38,14 @@ impl RequestTable for PostgresOutbox {
 
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError> {
         let keys = answers.iter().map(|answer| &answer.request.dedup_key);
-        let keys: Vec<&String> = keys.chain(revisions.iter().map(|revision| &revision.dedup_key)).collect();
+        let keys: Vec<&String> = keys
+            .chain(revisions.iter().map(|revision| &revision.dedup_key))
+            .collect();
         let agent = &self.agent;
         self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            // A request stays unanswered while an application locks its message's row, or if that row was reassigned.
+            // A request stays unanswered while an application locks its message's row, or if that
+            // row was reassigned.
             let lock = "SELECT dedup_key FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED";
             let rows = client.query_typed(lock, &[(agent, Type::TEXT), (&keys, Type::TEXT_ARRAY)]).await?;
             let ours: Vec<String> = rows.iter().map(|row| row.get("dedup_key")).collect();
@@ -64,7 +70,8 @@ impl RequestTable for PostgresOutbox {
 type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 impl PostgresOutbox {
-    /// Whether `outbox_request` exists. A missing table is not cached, because a migration can add it and a request can follow at once.
+    /// Whether `outbox_request` exists. A missing table is not cached, because a migration can add
+    /// it and a request can follow at once.
     fn has_request_table(&mut self) -> Result<bool, DbError> {
         self.request_table_exists = self.request_table_exists || self.server.run(has_table)?;
         Ok(self.request_table_exists)
@@ -72,11 +79,16 @@ impl PostgresOutbox {
 
     fn requests_of_claimed(&mut self, keys: &[&str]) -> Result<Vec<OutboxRequest>, DbError> {
         let any = "SELECT FROM unnest($1) AS key, LATERAL (SELECT FROM onceward.outbox_request WHERE dedup_key = key LIMIT 1) AS request LIMIT 1";
-        if self.server.query(any, &[(&keys, Type::TEXT_ARRAY)])?.is_empty() {
+        if self
+            .server
+            .query(any, &[(&keys, Type::TEXT_ARRAY)])?
+            .is_empty()
+        {
             return Ok(Vec::new());
         }
-        let condition =
-            format!("dedup_key = ANY ($2) AND (result IS NULL OR {IS_LATE_CANCEL} AND {AWAITS_INGESTION})");
+        let condition = format!(
+            "dedup_key = ANY ($2) AND (result IS NULL OR {IS_LATE_CANCEL} AND {AWAITS_INGESTION})"
+        );
         self.select_own(&condition, (&keys, Type::TEXT_ARRAY))
     }
 
@@ -93,11 +105,14 @@ impl PostgresOutbox {
         )
     }
 
-    /// Handles requests for messages that no agent owns. It runs at most once per `POLL`, because a row must be ingested to be cancelled,
-    /// and that delays new claims.
+    /// Handles requests for messages that no agent owns. It runs at most once per `POLL`, because a
+    /// row must be ingested to be cancelled, and that delays new claims.
     fn handle_unowned(&mut self) -> Result<(), DbError> {
         if self.clocks_agree && self.next_unowned_requests <= clock::mono() {
-            self.server.commit("SELECT onceward.handle_unowned_requests($1)", (&self.agent, Type::TEXT))?;
+            self.server.commit(
+                "SELECT onceward.handle_unowned_requests($1)",
+                (&self.agent, Type::TEXT),
+            )?;
             self.next_unowned_requests = clock::mono() + POLL;
         }
         Ok(())
@@ -114,8 +129,13 @@ impl PostgresOutbox {
                     {AWAITS_INGESTION} IS TRUE AS awaits_ingestion
              {OWN} AND {condition} ORDER BY id"
         );
-        let rows = self.server.ask(&sql, &[(&self.agent, Type::TEXT), parameter])?;
-        rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| self.server.error(error.to_string()))
+        let rows = self
+            .server
+            .ask(&sql, &[(&self.agent, Type::TEXT), parameter])?;
+        rows.iter()
+            .map(read)
+            .collect::<Result<_, _>>()
+            .map_err(|error| self.server.error(error.to_string()))
     }
 }
 
@@ -140,7 +160,9 @@ impl Server {
     pub(crate) fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError> {
         let sql = "SELECT result, reason FROM onceward.outbox_request WHERE id = $1 AND result IS NOT NULL";
         let rows = self.ask(sql, &[(&request, Type::INT8)])?;
-        Ok(rows.first().map(|row| Decision::from_columns(row.get("result"), row.get("reason"))))
+        Ok(rows
+            .first()
+            .map(|row| Decision::from_columns(row.get("result"), row.get("reason"))))
     }
 
     pub(crate) fn answered_cancels(
@@ -162,7 +184,10 @@ impl Server {
             answered_at_ms: row.get::<_, Option<i64>>("answered_at_ms").unwrap_or(0),
         };
         Ok(self
-            .ask(sql, &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)])?
+            .ask(
+                sql,
+                &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)],
+            )?
             .iter()
             .map(read)
             .collect())
@@ -178,11 +203,15 @@ impl Server {
     }
 }
 
-/// Marks requests as unanswered again if their message is unfinished in this inbox, but its outbox row is unclaimed or lost. Another agent
-/// may have answered them without seeing this inbox, so this agent must apply them too. Runs before this agent reclaims the rows.
+/// Marks requests as unanswered again if their message is unfinished in this inbox, but its outbox
+/// row is unclaimed or lost. Another agent may have answered them without seeing this inbox, so
+/// this agent must apply them too. Runs before this agent reclaims the rows.
 pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error> {
-    let keys: Vec<&String> =
-        mine.iter().filter(|one| !one.status.is_finished()).map(|one| &one.message.dedup_key).collect();
+    let keys: Vec<&String> = mine
+        .iter()
+        .filter(|one| !one.status.is_finished())
+        .map(|one| &one.message.dedup_key)
+        .collect();
     if keys.is_empty() || !has_table(client).await? {
         return Ok(());
     }
@@ -193,12 +222,18 @@ pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error
                 OR {IS_LATE_CANCEL} AND message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key)
                 OR result = 'UNKNOWN_KEY' AND to_timestamp(answered_at_ms / 1000.0) > (SELECT since FROM onceward.server)
                    AND NOT EXISTS (SELECT FROM onceward.outbox WHERE dedup_key = request.dedup_key))");
-    client.execute_typed(&reopen, &[(&keys, Type::TEXT_ARRAY)]).await.map(drop)
+    client
+        .execute_typed(&reopen, &[(&keys, Type::TEXT_ARRAY)])
+        .await
+        .map(drop)
 }
 
 pub(super) async fn has_table(client: &Client) -> Result<bool, Error> {
     client
-        .query_typed_one("SELECT pg_catalog.to_regclass('onceward.outbox_request') IS NOT NULL", &[])
+        .query_typed_one(
+            "SELECT pg_catalog.to_regclass('onceward.outbox_request') IS NOT NULL",
+            &[],
+        )
         .await?
         .try_get(0)
 }
@@ -219,10 +254,12 @@ async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
     let keys: Vec<_> = revisions.iter().map(|one| &one.dedup_key).collect();
     let times: Vec<_> = revisions.iter().map(|one| one.not_before_ms).collect();
     let reasons: Vec<_> = revisions.iter().map(|one| &one.cancel_reason).collect();
-    // In every format version, a trigger refuses to change a claimed row's send time. So make the row PENDING within this transaction.
-    let unlock =
-        "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
-    client.execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)]).await?;
+    // In every format version, a trigger refuses to change a claimed row's send time. So make the
+    // row PENDING within this transaction.
+    let unlock = "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
+    client
+        .execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)])
+        .await?;
     let write = "
         UPDATE onceward.outbox AS row SET status = CASE WHEN cancel_reason IS NULL THEN 'PUBLISHED' ELSE 'CANCELLED' END,
                reason = coalesce(cancel_reason, reason), not_before_ms = coalesce(new.not_before_ms, row.not_before_ms)
@@ -231,7 +268,11 @@ async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
     client
         .execute_typed(
             write,
-            &[(&keys, Type::TEXT_ARRAY), (&times, Type::INT8_ARRAY), (&reasons, Type::TEXT_ARRAY)],
+            &[
+                (&keys, Type::TEXT_ARRAY),
+                (&times, Type::INT8_ARRAY),
+                (&reasons, Type::TEXT_ARRAY),
+            ],
         )
         .await
         .map(drop)

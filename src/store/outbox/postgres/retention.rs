@@ -15,8 +15,8 @@ impl PostgresOutbox {
         let (after, keys_ms) = (self.retention_cursor, clock::ms(self.key_retention));
         let (next, keys) = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            // A row's age also depends on `claimed_at_ms`, which the database's clock sets. An agent with a wrong clock therefore cannot
-            // make a recently claimed row look old.
+            // A row's age also depends on `claimed_at_ms`, which the database's clock sets. An
+            // agent with a wrong clock therefore cannot make a recently claimed row look old.
             let page = client
                 .query_typed_one(
                     "WITH page AS MATERIALIZED (SELECT id, message_id, status, updated_at_ms, claimed_at_ms FROM onceward.outbox
@@ -31,7 +31,8 @@ impl PostgresOutbox {
                 .await?;
             let old = page.try_get::<_, Vec<i64>>("ids")?.into_iter().zip(page.try_get::<_, Vec<&str>>("message_ids")?);
             let ids: Vec<i64> = old.filter(|(_, message_id)| !is_retained(message_id)).map(|(id, _)| id).collect();
-            // Their keys stay in `outbox_key`. Rows that an application has locked are left for the next pass.
+            // Their keys stay in `outbox_key`. Rows that an application has locked are left for the
+            // next pass.
             let delete = "DELETE FROM onceward.outbox WHERE id IN (SELECT id FROM onceward.outbox WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED)";
             client.execute_typed(delete, &[(&ids, Type::INT8_ARRAY)]).await?;
             let keys = client

@@ -12,7 +12,8 @@ use crate::store::outbox::{Place, Row};
 pub(super) const MESSAGE: &str = "id, message_id, dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, \
                        expires_at_ms, traceparent, created_at_ms, reason, ordering_key";
 
-/// Reads a row. An invalid value makes the message PARKED. A column of the wrong type is an error, because it affects all rows.
+/// Reads a row. An invalid value makes the message PARKED. A column of the wrong type is an error,
+/// because it affects all rows.
 pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
     let raw = RawRow {
         message_id: MessageId::new(row.try_get::<_, &str>("message_id")?),
@@ -32,15 +33,25 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
     };
     let ParsedRow { message, damage } = raw.parse();
     let initial = match row.try_get::<_, Option<String>>("reason")? {
-        Some(reason) if Reason::parse(&reason).code == ReasonCode::Reassigned => Some(InitialStatus::Ended(
-            crate::model::lifecycle::Status::Error,
-            Some(carry_over(&reason, damage.as_deref())),
-        )),
-        Some(reason) if Holds::parse(Some(&reason)).iter().any(|hold| hold.code.is_hold()) => {
+        Some(reason) if Reason::parse(&reason).code == ReasonCode::Reassigned => {
+            Some(InitialStatus::Ended(
+                crate::model::lifecycle::Status::Error,
+                Some(carry_over(&reason, damage.as_deref())),
+            ))
+        }
+        Some(reason)
+            if Holds::parse(Some(&reason))
+                .iter()
+                .any(|hold| hold.code.is_hold()) =>
+        {
             Some(InitialStatus::Hold(carry_over(&reason, damage.as_deref())))
         }
         // Any other reason means that the message was PARKED at the agent that handed it back.
         reason => damage.or(reason).map(InitialStatus::Park),
     };
-    Ok(Row { place: Place::Outbox(row.try_get("id")?), message, initial })
+    Ok(Row {
+        place: Place::Outbox(row.try_get("id")?),
+        message,
+        initial,
+    })
 }

@@ -1,5 +1,6 @@
-//! The expected schema of a shared outbox. It is parsed from the migration files, because an agent may lack the privileges to create a
-//! reference schema. The same functions normalize the definitions in these files and those in the server's catalog.
+//! The expected schema of a shared outbox. It is parsed from the migration files, because an agent
+//! may lack the privileges to create a reference schema. The same functions normalize the
+//! definitions in these files and those in the server's catalog.
 
 use crate::store::db::migrate::{POSTGRES, POSTGRES_INITIAL};
 use crate::store::db::sql_text::{self, Token, source, tokens, words};
@@ -14,19 +15,26 @@ pub(super) struct Expected {
 
 /// The objects of a format version, in the order of their creation.
 pub(super) fn objects(version: u32) -> Vec<Expected> {
-    let migrations = POSTGRES.after(1).take_while(|(next, _)| *next <= version).map(|(_, sql)| sql);
+    let migrations = POSTGRES
+        .after(1)
+        .take_while(|(next, _)| *next <= version)
+        .map(|(_, sql)| sql);
     read_scripts(std::iter::once(POSTGRES_INITIAL).chain(migrations))
 }
 
 pub(super) fn of(objects: Vec<Expected>) -> Shape {
-    objects.into_iter().map(|one| (one.object, one.definition)).collect()
+    objects
+        .into_iter()
+        .map(|one| (one.object, one.definition))
+        .collect()
 }
 
 fn read_scripts<'a>(scripts: impl Iterator<Item = &'a str>) -> Vec<Expected> {
     let mut objects: Vec<Expected> = Vec::new();
     for sql in scripts {
-        for new in
-            tokens(sql).split(|token| token.text == ";").flat_map(|statement| read_statement(sql, statement))
+        for new in tokens(sql)
+            .split(|token| token.text == ";")
+            .flat_map(|statement| read_statement(sql, statement))
         {
             match objects.iter_mut().find(|old| old.object == new.object) {
                 Some(old) => *old = new,
@@ -43,28 +51,59 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
         ["create", "or", "replace", rest @ ..] | ["create", rest @ ..] => {
             (rest, source(sql, &statement[all.len() - rest.len()..]))
         }
-        ["alter", "table", "onceward", ".", table, "add", "column", ..] => {
+        [
+            "alter",
+            "table",
+            "onceward",
+            ".",
+            table,
+            "add",
+            "column",
+            ..,
+        ] => {
             return read_column(sql, table, &statement[7..]);
         }
         _ => return Vec::new(),
     };
-    let table = rest.windows(4).find(|part| part[..2] == ["on", "onceward"]).map_or("", |part| part[3]);
+    let table = rest
+        .windows(4)
+        .find(|part| part[..2] == ["on", "onceward"])
+        .map_or("", |part| part[3]);
     let one = |kind, table, name, definition, repair| {
-        vec![Expected { object: Object::new(kind, table, name), definition, repair }]
+        vec![Expected {
+            object: Object::new(kind, table, name),
+            definition,
+            repair,
+        }]
     };
     match *rest {
         ["table", "onceward", ".", name, ..] => {
-            let mut objects = one(Kind::Table, name, name, String::new(), format!("CREATE {text}"));
-            objects
-                .extend(sql_text::list_items(statement).iter().flat_map(|item| read_column(sql, name, item)));
+            let mut objects = one(
+                Kind::Table,
+                name,
+                name,
+                String::new(),
+                format!("CREATE {text}"),
+            );
+            objects.extend(
+                sql_text::list_items(statement)
+                    .iter()
+                    .flat_map(|item| read_column(sql, name, item)),
+            );
             objects
         }
-        ["view", "onceward", ".", name, ..] => {
-            one(Kind::View, "", name, String::new(), format!("CREATE OR REPLACE {text}"))
-        }
+        ["view", "onceward", ".", name, ..] => one(
+            Kind::View,
+            "",
+            name,
+            String::new(),
+            format!("CREATE OR REPLACE {text}"),
+        ),
         ["function", "onceward", ".", name, ..] => {
-            let body =
-                rest.iter().find(|word| word.starts_with("$$")).map_or("", |body| body.trim_matches('$'));
+            let body = rest
+                .iter()
+                .find(|word| word.starts_with("$$"))
+                .map_or("", |body| body.trim_matches('$'));
             one(
                 Kind::Function,
                 "",
@@ -80,27 +119,41 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
             index(text),
             format!("DROP INDEX IF EXISTS onceward.{name};\nCREATE {text}"),
         ),
-        ["trigger", name, ..] => {
-            one(Kind::Trigger, table, name, trigger(&format!("CREATE {text}")), format!("CREATE {text}"))
-        }
+        ["trigger", name, ..] => one(
+            Kind::Trigger,
+            table,
+            name,
+            trigger(&format!("CREATE {text}")),
+            format!("CREATE {text}"),
+        ),
         _ => Vec::new(),
     }
 }
 
-/// Parses a column definition into the column and its unique constraint, if any. DEFAULT must be the last clause before CHECK or UNIQUE.
+/// Parses a column definition into the column and its unique constraint, if any. DEFAULT must be
+/// the last clause before CHECK or UNIQUE.
 fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
     let mut all = words(item);
-    all.truncate(all.iter().position(|word| matches!(*word, "check" | "constraint")).unwrap_or(all.len()));
-    let [name, data_type, ..] = all[..] else { return Vec::new() };
+    all.truncate(
+        all.iter()
+            .position(|word| matches!(*word, "check" | "constraint"))
+            .unwrap_or(all.len()),
+    );
+    let [name, data_type, ..] = all[..] else {
+        return Vec::new();
+    };
     let is_required = all.contains(&"primary") || all.contains(&"not");
     let end = all.len() - usize::from(all.last() == Some(&"unique"));
-    let default =
-        all.iter().position(|word| *word == "default").map_or("NULL", |at| source(sql, &item[at + 1..end]));
+    let default = all
+        .iter()
+        .position(|word| *word == "default")
+        .map_or("NULL", |at| source(sql, &item[at + 1..end]));
     let is_identity = all.contains(&"identity");
 
     let alter = format!("ALTER TABLE onceward.{table} ALTER {name}");
-    let attribute =
-        format!("FROM pg_attribute WHERE attrelid = 'onceward.{table}'::regclass AND attname = '{name}'");
+    let attribute = format!(
+        "FROM pg_attribute WHERE attrelid = 'onceward.{table}'::regclass AND attname = '{name}'"
+    );
     let mut repair = format!(
         "ALTER TABLE onceward.{table} ADD COLUMN IF NOT EXISTS {};\n\
          IF (SELECT atttypid <> '{data_type}'::regtype {attribute}) THEN\n  \
@@ -114,17 +167,33 @@ fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
                PERFORM setval(pg_get_serial_sequence('onceward.{table}', '{name}'), max({name})) FROM onceward.{table};\nEND IF"
         )
     } else if is_required {
-        let filler = if default == "NULL" && data_type == "text" { "''" } else { default };
+        let filler = if default == "NULL" && data_type == "text" {
+            "''"
+        } else {
+            default
+        };
         format!(
             "UPDATE onceward.{table} SET {name} = {filler} WHERE {name} IS NULL;\n{alter} SET DEFAULT {default}, ALTER {name} SET NOT NULL"
         )
     } else {
         format!("{alter} SET DEFAULT {default}, ALTER {name} DROP NOT NULL")
     };
-    let definition = column(data_type, is_required, if is_identity { "nextval()" } else { default });
-    let mut objects = vec![Expected { object: Object::new(Kind::Column, table, name), definition, repair }];
+    let definition = column(
+        data_type,
+        is_required,
+        if is_identity { "nextval()" } else { default },
+    );
+    let mut objects = vec![Expected {
+        object: Object::new(Kind::Column, table, name),
+        definition,
+        repair,
+    }];
     if all.contains(&"primary") || all.contains(&"unique") {
-        let constraint = if all.contains(&"primary") { "PRIMARY KEY" } else { "UNIQUE" };
+        let constraint = if all.contains(&"primary") {
+            "PRIMARY KEY"
+        } else {
+            "UNIQUE"
+        };
         let repair = format!("ALTER TABLE onceward.{table} ADD {constraint} ({name})");
         objects.push(Expected {
             object: Object::new(Kind::Unique, table, name),
@@ -135,7 +204,8 @@ fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
     objects
 }
 
-/// Normalizes a column. A computed default is reduced to the functions that it calls, because the server adds casts and parentheses.
+/// Normalizes a column. A computed default is reduced to the functions that it calls, because the
+/// server adds casts and parentheses.
 pub(super) fn column(data_type: &str, is_required: bool, default: &str) -> String {
     let data_type = match data_type {
         "character varying" => "text",
@@ -149,7 +219,10 @@ pub(super) fn column(data_type: &str, is_required: bool, default: &str) -> Strin
         .filter(|pair| pair[1] == "(" && pair[0].starts_with(char::is_alphabetic))
         .map(|pair| pair[0])
         .collect();
-    let constant = default.first().filter(|_| calls.is_empty()).map_or("", |value| value.trim_matches('\''));
+    let constant = default
+        .first()
+        .filter(|_| calls.is_empty())
+        .map_or("", |value| value.trim_matches('\''));
     format!("{data_type} {is_required} {constant}{}", calls.join(" "))
 }
 
@@ -157,12 +230,14 @@ pub(super) fn function(body: &str, is_security_definer: bool) -> String {
     format!("{is_security_definer} {}", sql_text::normalize(body))
 }
 
-/// Normalizes an index definition. The result says only whether it has a WHERE clause, because the server rewrites the clause's text.
+/// Normalizes an index definition. The result says only whether it has a WHERE clause, because the
+/// server rewrites the clause's text.
 pub(super) fn index(sql: &str) -> String {
     words(&tokens(sql)).contains(&"where").to_string()
 }
 
-/// Normalizes a trigger to its sorted words, because the server reorders the events and adds casts and parentheses.
+/// Normalizes a trigger to its sorted words, because the server reorders the events and adds casts
+/// and parentheses.
 pub(super) fn trigger(sql: &str) -> String {
     let tokens = tokens(sql);
     let mut words = words(&tokens);
@@ -181,8 +256,13 @@ mod tests {
         let sql = include_str!("../../../../schema.postgres.sql");
         let fresh = of(read_scripts([sql].into_iter()));
         assert_eq!(of(objects(POSTGRES.latest())), fresh);
-        let created =
-            fresh.keys().filter(|object| !matches!(object.kind, Kind::Column | Kind::Unique)).count();
-        assert_eq!(created, sql.matches("\nCREATE ").count() - sql.matches("\nCREATE SCHEMA").count());
+        let created = fresh
+            .keys()
+            .filter(|object| !matches!(object.kind, Kind::Column | Kind::Unique))
+            .count();
+        assert_eq!(
+            created,
+            sql.matches("\nCREATE ").count() - sql.matches("\nCREATE SCHEMA").count()
+        );
     }
 }

@@ -19,8 +19,8 @@ use crate::store::outbox::Outbox;
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::report_log::LogEntry;
 use crate::store::outbox::shared::{
-    ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow, SharedStore,
-    SharingAgent,
+    ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow,
+    SharedStore, SharingAgent,
 };
 use crate::store::outbox::sqlite::own_path;
 use crate::store::outbox::sqlite::waiting::OutboxPage;
@@ -44,8 +44,16 @@ impl SharedStore for Server {
         Box::new(Server::in_region(*self, region))
     }
 
-    fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox> {
-        let (agent, own) = (name_there(agent, &self.settings.name), own_path(&settings.agent.state_dir));
+    fn into_outbox(
+        self: Box<Self>,
+        agent: &str,
+        settings: &Settings,
+        waker: Waker,
+    ) -> Box<dyn Outbox> {
+        let (agent, own) = (
+            name_there(agent, &self.settings.name),
+            own_path(&settings.agent.state_dir),
+        );
         let server = Server::in_region(*self, settings.agent.region);
         let mut outbox = PostgresOutbox::new(server, agent, own, waker, settings.retention.keys);
         outbox.opt_outs.use_index(&settings.agent);
@@ -57,7 +65,11 @@ impl SharedStore for Server {
     }
 
     fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, DbError> {
-        let fence = if refuses_old_agents { migrate::REFUSE_OLD_AGENTS } else { "" };
+        let fence = if refuses_old_agents {
+            migrate::REFUSE_OLD_AGENTS
+        } else {
+            ""
+        };
         Ok(migrate::script(&self.drift()?) + fence)
     }
 

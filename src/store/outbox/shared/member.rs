@@ -15,11 +15,14 @@ pub struct Session<'a> {
 
 /// One agent's view of a shared outbox.
 pub trait SharedOutbox {
-    /// Borrows the database connection, for work outside an exchange, such as sharing opt-outs, reports and pauses.
+    /// Borrows the database connection, for work outside an exchange, such as sharing opt-outs,
+    /// reports and pauses.
     fn session(&mut self) -> Session<'_>;
-    /// Shortens the timeout, and makes the next look return the cursor that the database has committed.
+    /// Shortens the timeout, and makes the next look return the cursor that the database has
+    /// committed.
     fn prepare_to_stop(&mut self, timeout: Duration);
-    /// Passes on the rows that this agent has claimed but not ingested, and ends its lease. Call it after the last reconciliation.
+    /// Passes on the rows that this agent has claimed but not ingested, and ends its lease. Call it
+    /// after the last reconciliation.
     fn leave(&mut self) -> Result<(), DbError>;
     /// Applies reloaded settings, such as a new password for the next connection.
     fn reconfigure(&mut self, _settings: &Settings) {}

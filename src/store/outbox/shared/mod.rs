@@ -1,5 +1,6 @@
-//! The interface to a database that several agents share. To support another database, implement [`SharedStore`] in a folder beside
-//! `postgres/`, and add its URL scheme to [`SharedDatabase`]. The compiler then names the two places that select it.
+//! The interface to a database that several agents share. To support another database, implement
+//! [`SharedStore`] in a folder beside `postgres/`, and add its URL scheme to [`SharedDatabase`].
+//! The compiler then names the two places that select it.
 
 mod member;
 mod opt_outs;
@@ -17,19 +18,23 @@ pub(crate) use self::types::{ImportCounts, OptOutChange, PauseOrders, ReportLog,
 use crate::config::{SharedDatabase, SourceSettings};
 use crate::store::db::DbError;
 
-/// The store of a `[[source]]`, which connects on first use. Fails only if this build does not support its database.
+/// The store of a `[[source]]`, which connects on first use. Fails only if this build does not
+/// support its database.
 pub(crate) fn connect(source: &SourceSettings) -> Result<Box<dyn SharedStore>, DbError> {
     let unusable = |reason| Err(DbError::unusable(source.name.as_ref(), reason));
     match source.database() {
         #[cfg(feature = "postgres")]
         Some(SharedDatabase::Postgres) => Ok(Box::new(super::postgres::Server::new(source))),
         #[cfg(not(feature = "postgres"))]
-        Some(SharedDatabase::Postgres) => unusable("this program was built without PostgreSQL support"),
+        Some(SharedDatabase::Postgres) => {
+            unusable("this program was built without PostgreSQL support")
+        }
         None => unusable("its URL names no supported database"),
     }
 }
 
-/// An agent's name in a shared outbox. It includes the source, so that a database configured twice does not send each message twice.
+/// An agent's name in a shared outbox. It includes the source, so that a database configured twice
+/// does not send each message twice.
 pub fn name_there(agent: &str, source: &str) -> String {
     format!("{agent}:{source}")
 }

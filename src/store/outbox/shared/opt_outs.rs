@@ -1,4 +1,5 @@
-//! Applies a shared outbox's opt-out log to `suppress` in `outbox.db`. `engine/relay/shared/opt_outs.rs` has the other direction.
+//! Applies a shared outbox's opt-out log to `suppress` in `outbox.db`.
+//! `engine/relay/shared/opt_outs.rs` has the other direction.
 
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
@@ -16,10 +17,11 @@ use crate::store::inbox::{self, Inbox};
 use crate::store::outbox::suppress::rows;
 use crate::store::outbox::suppress::search::Matches;
 
-/// A trigger that updates an opt-out's time when it is inserted again, so that an earlier removal that arrives late does not lift it. It
-/// also replaces a stored time that is too large to be in milliseconds, because no removal could lift that opt-out. It does not use the
-/// local clock, which may be wrong. It accepts times in seconds, which applications may write, and avoids `iif`, which their SQLite may
-/// lack.
+/// A trigger that updates an opt-out's time when it is inserted again, so that an earlier removal
+/// that arrives late does not lift it. It also replaces a stored time that is too large to be in
+/// milliseconds, because no removal could lift that opt-out. It does not use the local clock, which
+/// may be wrong. It accepts times in seconds, which applications may write, and avoids `iif`, which
+/// their SQLite may lack.
 const RENEW_ON_INSERT: &str = "
     CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
     BEGIN
@@ -30,10 +32,13 @@ const RENEW_ON_INSERT: &str = "
                                < CASE WHEN NEW.at_ms < 1e11 THEN NEW.at_ms * 1000 ELSE NEW.at_ms END);
     END";
 
-/// Opens this agent's `outbox.db`, and installs [`RENEW_ON_INSERT`], so that inserting an existing opt-out again updates its time.
+/// Opens this agent's `outbox.db`, and installs [`RENEW_ON_INSERT`], so that inserting an existing
+/// opt-out again updates its time.
 pub(crate) fn open_for_sharing(path: &Path) -> Result<Connection, DbError> {
     let outbox = OUTBOX.open(path, Use::Own)?;
-    outbox.execute_batch(RENEW_ON_INSERT).map_err(|error| DbError::new(path, error))?;
+    outbox
+        .execute_batch(RENEW_ON_INSERT)
+        .map_err(|error| DbError::new(path, error))?;
     Ok(outbox)
 }
 
@@ -42,18 +47,20 @@ pub(crate) struct OptOutReplica {
     /// The key of the cursor in `outbox_meta`.
     cursor_key: String,
     outbox: PathBuf,
-    /// The path of `inbox.db`. Its opt-out index is used to find the rows of `suppress` that a removal deletes.
+    /// The path of `inbox.db`. Its opt-out index is used to find the rows of `suppress` that a
+    /// removal deletes.
     inbox: Option<PathBuf>,
     region: Region,
-    /// Changes whenever the database may have lost commits. The log is then read from its beginning.
+    /// Changes whenever the database may have lost commits. The log is then read from its
+    /// beginning.
     epoch: String,
     /// The position of the last log entry applied in the current `epoch`. `None` until it is known.
     position: Option<i64>,
     /// Hashes of the opt-outs that came from the log, so that they are not published again.
     received: HashSet<u64>,
     hasher: RandomState,
-    /// Local opt-outs that are newer than a removal in the log, and must therefore be published again. Until then, the stored cursor stays
-    /// before that removal.
+    /// Local opt-outs that are newer than a removal in the log, and must therefore be published
+    /// again. Until then, the stored cursor stays before that removal.
     renewed: BTreeMap<Identity, OptOutRow>,
 }
 
@@ -115,12 +122,16 @@ impl OptOutReplica {
         let failed = |error| DbError::new(&path, error);
         let mut outbox = open_for_sharing(&path)?;
         let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
-        let mut position = self.position.map_or_else(|| self.stored_position(&outbox), Ok).map_err(failed)?;
+        let mut position = self
+            .position
+            .map_or_else(|| self.stored_position(&outbox), Ok)
+            .map_err(failed)?;
         while position < end {
             let changes = store.opt_outs_after(position)?;
             let Some(last) = changes.last() else { break };
             position = last.position;
-            self.apply(&mut outbox, inbox.as_ref(), &changes, position).map_err(failed)?;
+            self.apply(&mut outbox, inbox.as_ref(), &changes, position)
+                .map_err(failed)?;
         }
         self.position = Some(position);
         Ok(())
@@ -128,14 +139,24 @@ impl OptOutReplica {
 
     fn stored_position(&self, outbox: &Connection) -> rusqlite::Result<i64> {
         let cursor: Option<String> = outbox
-            .query_row("SELECT value FROM outbox_meta WHERE key = ?1", [&self.cursor_key], |row| row.get(0))
+            .query_row(
+                "SELECT value FROM outbox_meta WHERE key = ?1",
+                [&self.cursor_key],
+                |row| row.get(0),
+            )
             .optional()?;
-        let in_this_epoch =
-            |cursor: String| cursor.strip_prefix(&self.epoch)?.strip_prefix(' ')?.parse().ok();
+        let in_this_epoch = |cursor: String| {
+            cursor
+                .strip_prefix(&self.epoch)?
+                .strip_prefix(' ')?
+                .parse()
+                .ok()
+        };
         Ok(cursor.and_then(in_this_epoch).unwrap_or(0))
     }
 
-    /// Applies `changes` in one transaction, so that no message is sent between a removal and the opt-out that follows it.
+    /// Applies `changes` in one transaction, so that no message is sent between a removal and the
+    /// opt-out that follows it.
     fn apply(
         &mut self,
         outbox: &mut Connection,
@@ -143,8 +164,11 @@ impl OptOutReplica {
         changes: &[OptOutChange],
         position: i64,
     ) -> rusqlite::Result<()> {
-        let removed: Vec<&str> =
-            changes.iter().filter(|change| change.is_removal).map(|change| &*change.recipient).collect();
+        let removed: Vec<&str> = changes
+            .iter()
+            .filter(|change| change.is_removal)
+            .map(|change| &*change.recipient)
+            .collect();
         let mut matches = Matches::of_recipients(outbox, inbox, self.region, &removed)?;
         let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for change in changes {
@@ -154,7 +178,8 @@ impl OptOutReplica {
                     self.renewed.remove(&lifted);
                 }
                 let newer = matches.exact(&change.recipient, &change.scope);
-                self.renewed.extend(newer.into_iter().map(|row| (row.identity.clone(), row)));
+                self.renewed
+                    .extend(newer.into_iter().map(|row| (row.identity.clone(), row)));
             } else {
                 let row = self.local_row(&tx, change)?;
                 rows::insert(&tx, &row)?;
@@ -165,18 +190,28 @@ impl OptOutReplica {
         }
         if self.renewed.is_empty() {
             let cursor = format!("{} {position}", self.epoch);
-            tx.execute("INSERT OR REPLACE INTO outbox_meta VALUES (?1, ?2)", [&self.cursor_key, &cursor])?;
+            tx.execute(
+                "INSERT OR REPLACE INTO outbox_meta VALUES (?1, ?2)",
+                [&self.cursor_key, &cursor],
+            )?;
         }
         tx.commit()
     }
 
     fn local_row(&self, outbox: &Connection, change: &OptOutChange) -> rusqlite::Result<OptOutRow> {
         let row = |text| OptOutRow::new(text, &change.scope, change.note.as_deref(), change.at_ms);
-        let (verbatim, stored) =
-            (row(&change.recipient), recipient::stored_form(&change.recipient, self.region));
-        // If an application wrote the row, keep its spelling: the application's DELETE would miss a normalized copy. Also keep a blank
-        // recipient as it is, because the table refuses an empty one. `onceward check` reports such rows.
+        let (verbatim, stored) = (
+            row(&change.recipient),
+            recipient::stored_form(&change.recipient, self.region),
+        );
+        // If an application wrote the row, keep its spelling: the application's DELETE would miss a
+        // normalized copy. Also keep a blank recipient as it is, because the table refuses an empty
+        // one. `onceward check` reports such rows.
         let keeps_spelling = stored.is_empty() || rows::exists(outbox, &verbatim.identity)?;
-        Ok(if keeps_spelling { verbatim } else { row(&stored) })
+        Ok(if keeps_spelling {
+            verbatim
+        } else {
+            row(&stored)
+        })
     }
 }

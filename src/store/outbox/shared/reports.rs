@@ -20,13 +20,15 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 #[derive(Default)]
 pub(crate) struct ReportExchange {
     logs: Vec<Mutex<Log>>,
-    /// Identifies the set of shared databases. Agents that use the same databases have the same value.
+    /// Identifies the set of shared databases. Agents that use the same databases have the same
+    /// value.
     group: String,
 }
 
 struct Log {
     store: Box<dyn SharedStore>,
-    /// The time and text of the last error. Callers that were waiting for the lock then return it, instead of each timing out.
+    /// The time and text of the last error. Callers that were waiting for the lock then return it,
+    /// instead of each timing out.
     failure: Option<(Instant, String)>,
 }
 
@@ -40,10 +42,17 @@ impl ReportExchange {
     pub(crate) fn new(settings: &Settings) -> Result<Self, DbError> {
         let mut exchange = Self::default();
         for source in &settings.sources {
-            let store = connect(source)?.with_patience(TIMEOUT).in_region(settings.agent.region);
-            exchange.logs.push(Mutex::new(Log { store, failure: None }));
+            let store = connect(source)?
+                .with_patience(TIMEOUT)
+                .in_region(settings.agent.region);
+            exchange.logs.push(Mutex::new(Log {
+                store,
+                failure: None,
+            }));
             let without_options = source.url.split('?').next();
-            exchange.group += without_options.and_then(|url| url.rsplit('@').next()).unwrap_or_default();
+            exchange.group += without_options
+                .and_then(|url| url.rsplit('@').next())
+                .unwrap_or_default();
         }
         Ok(exchange)
     }
@@ -64,14 +73,20 @@ impl ReportExchange {
         let is_shared = !self.logs.is_empty();
         move |turn, destination| {
             let taken = turn.take_vendor_reports(destination, &reports)?;
-            let foreign =
-                if is_shared { report_exchange::foreign(turn, destination, &reports)? } else { Vec::new() };
+            let foreign = if is_shared {
+                report_exchange::foreign(turn, destination, &reports)?
+            } else {
+                Vec::new()
+            };
             Ok(Stored { taken, foreign })
         }
     }
 
     /// Appends the reports about other agents' messages to the shared logs.
-    pub(crate) fn pass_on(&self, Stored { mut taken, foreign }: Stored) -> Result<ReportsTaken, String> {
+    pub(crate) fn pass_on(
+        &self,
+        Stored { mut taken, foreign }: Stored,
+    ) -> Result<ReportsTaken, String> {
         if !foreign.is_empty() {
             let entries: Vec<LogEntry> = foreign.into_iter().map(LogEntry::Report).collect();
             let logs = self.with_each(|store, _| store.append_to_report_log(&entries));
@@ -87,13 +102,19 @@ impl ReportExchange {
 
     /// Every report that an agent has received about these message ids or vendor ids.
     pub(crate) fn about(&self, ids: &[&str]) -> Result<Vec<SharedReport>, String> {
-        let found =
-            self.with_each(|store, log| log.is_complete.then(|| store.reports_about(ids)).transpose())?;
+        let found = self.with_each(|store, log| {
+            log.is_complete
+                .then(|| store.reports_about(ids))
+                .transpose()
+        })?;
         let found: Option<Vec<_>> = found.into_iter().collect();
-        Ok(found.ok_or("the agents are still reconciling after a database failover")?.concat())
+        Ok(found
+            .ok_or("the agents are still reconciling after a database failover")?
+            .concat())
     }
 
-    /// Runs `call` on each outbox that has a report log, and collects the results. An unmigrated outbox has none.
+    /// Runs `call` on each outbox that has a report log, and collects the results. An unmigrated
+    /// outbox has none.
     fn with_each<T>(
         &self,
         call: impl Fn(&mut dyn SharedStore, ReportLog) -> Result<T, DbError>,
@@ -106,9 +127,12 @@ impl ReportExchange {
             }
             // Try twice, because the server may have closed an idle connection.
             let state = store.report_log().or_else(|_| store.report_log());
-            let result = state.and_then(|state| state.map(|state| call(store.as_mut(), state)).transpose());
+            let result =
+                state.and_then(|state| state.map(|state| call(store.as_mut(), state)).transpose());
             results.extend(
-                result.map_err(|error| failure.insert((clock::mono(), error.to_string())).1.clone())?,
+                result.map_err(|error| {
+                    failure.insert((clock::mono(), error.to_string())).1.clone()
+                })?,
             );
         }
         Ok(results)

@@ -24,7 +24,8 @@ pub struct SharingAgent {
     pub is_this: bool,
     /// Its Onceward version.
     pub version: String,
-    /// Its last heartbeat by the database's clock, in UTC milliseconds. Null once its messages were reassigned.
+    /// Its last heartbeat by the database's clock, in UTC milliseconds. Null once its messages were
+    /// reassigned.
     pub seen_at_ms: Option<i64>,
     /// The number of its messages that are unfinished or in ERROR.
     pub holds: i64,
@@ -63,7 +64,8 @@ pub enum Reassigned {
         /// Certainly not sent; they are queued again.
         free: u64,
     },
-    /// Refused, because the agent may be alive. The fields are the seconds since its last heartbeat, and the minimum required.
+    /// Refused, because the agent may be alive. The fields are the seconds since its last
+    /// heartbeat, and the minimum required.
     TooEarly(i64, i64),
 }
 

@@ -21,15 +21,17 @@ pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
     let outbox = OutboxFile::open(&source.path, Use::Application)?;
     let found = meta(&outbox, "name").and_then(|name| Ok((name, meta(&outbox, "served_by")?)));
     match found.map_err(|error| DbError::new(&source.path, error))? {
-        (Some(name), _) if name != source.name => {
-            Err(DbError::unusable(&source.path, format!("was added as the source {name:?}")))
-        }
+        (Some(name), _) if name != source.name => Err(DbError::unusable(
+            &source.path,
+            format!("was added as the source {name:?}"),
+        )),
         (_, agent) => Ok(agent),
     }
 }
 
 pub(crate) fn restore_token(path: &Path) -> Result<Option<String>, DbError> {
-    meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN).map_err(|error| DbError::new(path, error))
+    meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN)
+        .map_err(|error| DbError::new(path, error))
 }
 
 /// The next rows. Those up to the id `backup_rows` are from the backup.
@@ -52,11 +54,14 @@ pub(crate) fn states_after(
     };
     let adopted = |row: &rusqlite::Row<'_>| {
         let read = read(row, Place::Outbox(row.get("id")?))?;
-        let (status, reason): (String, Option<String>) = (row.lossy("status")?, row.lossy("reason")?);
+        let (status, reason): (String, Option<String>) =
+            (row.lossy("status")?, row.lossy("reason")?);
         let says_removed = status == "CANCELLED"
             && reason::code(reason.as_deref()) == Some(ReasonCode::RowRemoved)
             && !read.message.recipient.is_empty();
-        if let Some(status) = Status::parse(&status).filter(|status| status.is_finished() && !says_removed) {
+        if let Some(status) =
+            Status::parse(&status).filter(|status| status.is_finished() && !says_removed)
+        {
             let revision = (status == Status::Error)
                 .then(|| notes::revision(&outbox, &read.message.dedup_key))
                 .transpose()?
@@ -66,12 +71,17 @@ pub(crate) fn states_after(
         }
         // The relay writes the revision before the status.
         let revision = notes::revision(&outbox, &read.message.dedup_key)?;
-        let state = if revision.as_ref().map_or(says_removed, |revision| revision.is_removal()) {
+        let state = if revision
+            .as_ref()
+            .map_or(says_removed, |revision| revision.is_removal())
+        {
             RowState::Removed
         } else {
             let problem = Holds::parse(read.initial.as_ref().and_then(InitialStatus::reason));
-            let holds =
-                Holds::parse(reason.as_deref()).without(ReasonCode::RowRemoved).with(&problem).to_string();
+            let holds = Holds::parse(reason.as_deref())
+                .without(ReasonCode::RowRemoved)
+                .with(&problem)
+                .to_string();
             RowState::Open {
                 is_ingested: revision.is_some() || status != "PENDING" && status != "PUBLISHING",
                 holds,
@@ -82,19 +92,29 @@ pub(crate) fn states_after(
     let sql = format!(
         "SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"
     );
-    let rows =
-        || outbox.prepare(&sql)?.query_map(params![id, limit], adopted)?.collect::<rusqlite::Result<_>>();
+    let rows = || {
+        outbox
+            .prepare(&sql)?
+            .query_map(params![id, limit], adopted)?
+            .collect::<rusqlite::Result<_>>()
+    };
     rows().map_err(|error| DbError::new(path, error))
 }
 
 /// The key conflicts that have been ingested, and have not ended.
 pub(crate) fn corrections(path: &Path) -> Result<Vec<AdoptedRow>, DbError> {
     let adopted = |notes::Correction { message, problem }| {
-        let conflict = ReasonCode::OtherContent.with("its dedup_key was already used with different content");
-        let holds = Holds::parse(Some(&conflict)).with(&Holds::parse(problem.as_deref())).to_string();
+        let conflict =
+            ReasonCode::OtherContent.with("its dedup_key was already used with different content");
+        let holds = Holds::parse(Some(&conflict))
+            .with(&Holds::parse(problem.as_deref()))
+            .to_string();
         AdoptedRow {
             message,
-            state: RowState::Open { is_ingested: true, holds },
+            state: RowState::Open {
+                is_ingested: true,
+                holds,
+            },
             is_from_backup: false,
             revision: None,
             keeps_first: false,
@@ -117,7 +137,11 @@ pub(crate) fn change_ids(path: &Path, ids: &[NewId]) -> Result<(), DbError> {
         return Ok(());
     }
     let outbox = OutboxFile::open(path, Use::Application)?;
-    let change = |NewId { dedup_key, from, to }: &NewId| {
+    let change = |NewId {
+                      dedup_key,
+                      from,
+                      to,
+                  }: &NewId| {
         outbox.execute(
             "UPDATE outbox SET message_id = ?3 WHERE dedup_key = ?1 AND message_id = ?2",
             params![dedup_key, from, to],
@@ -133,7 +157,11 @@ pub(crate) fn change_ids(path: &Path, ids: &[NewId]) -> Result<(), DbError> {
 }
 
 /// Up to `limit` cancel requests answered APPLIED or TOO_LATE, with `id > after`.
-pub(crate) fn answered_cancels(path: &Path, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError> {
+pub(crate) fn answered_cancels(
+    path: &Path,
+    after: i64,
+    limit: u32,
+) -> Result<Vec<AnsweredCancel>, DbError> {
     const SELECT: &str = "
         SELECT id, ifnull(request_id, '') AS request_id, dedup_key, message_id, answered_at_ms FROM outbox_request
          WHERE id > ?1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT ?2";
@@ -159,7 +187,8 @@ pub(crate) enum Position {
     AfterItsMessage,
 }
 
-/// Up to `limit` unanswered requests of a mirror, with `id > after`. A lost history may have applied any of them.
+/// Up to `limit` unanswered requests of a mirror, with `id > after`. A lost history may have
+/// applied any of them.
 pub(crate) fn requests_to_replay(
     path: &Path,
     position: Position,
@@ -167,9 +196,13 @@ pub(crate) fn requests_to_replay(
     limit: u32,
 ) -> Result<Vec<OutboxRequest>, DbError> {
     let mirror = OutboxFile::open(path, Use::Application)?;
-    let mut requests =
-        super::requests::unanswered_after(&mirror, after, position == Position::AfterItsMessage, limit)
-            .map_err(|error| DbError::new(path, error))?;
+    let mut requests = super::requests::unanswered_after(
+        &mirror,
+        after,
+        position == Position::AfterItsMessage,
+        limit,
+    )
+    .map_err(|error| DbError::new(path, error))?;
     for request in &mut requests {
         request.replay_at_ms = Some(time_of_log_row(&request.request_id));
     }
@@ -184,5 +217,8 @@ pub(crate) fn interim_owner(agent: &str) -> String {
 /// Makes `agent` the file's owner, so that no other agent can claim its rows.
 pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
     let outbox = OutboxFile::open(&source.path, Use::Application)?;
-    outbox.execute(BIND, [&source.name, agent]).map(drop).map_err(|error| DbError::new(&source.path, error))
+    outbox
+        .execute(BIND, [&source.name, agent])
+        .map(drop)
+        .map_err(|error| DbError::new(&source.path, error))
 }

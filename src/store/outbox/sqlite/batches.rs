@@ -43,7 +43,8 @@ pub(crate) fn members(
         .try_for_each(|member| member.map(&mut *visit))
 }
 
-/// Inserts the messages whose keys are new, in one transaction, and counts them. Skips the others, even if their content differs.
+/// Inserts the messages whose keys are new, in one transaction, and counts them. Skips the others,
+/// even if their content differs.
 pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<u32> {
     let transaction = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
     let mut inserted = 0;
@@ -112,7 +113,10 @@ pub(crate) fn rows(outbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Row
 }
 
 /// The message with this key, and whether the agent may not have ingested it yet.
-pub(crate) fn with_key(outbox: &Connection, key: &str) -> rusqlite::Result<Option<(Message, bool)>> {
+pub(crate) fn with_key(
+    outbox: &Connection,
+    key: &str,
+) -> rusqlite::Result<Option<(Message, bool)>> {
     outbox
         .prepare_cached(&format!(
             "SELECT id, message_id, {MESSAGE}, status IN ('PENDING', 'PUBLISHING') AS is_waiting FROM outbox WHERE dedup_key = ?1"

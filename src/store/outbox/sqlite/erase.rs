@@ -1,4 +1,5 @@
-//! Finds and wipes one customer's rows directly. The relay would wipe only the rows that the inbox knows, and only later.
+//! Finds and wipes one customer's rows directly. The relay would wipe only the rows that the inbox
+//! knows, and only later.
 
 use rusqlite::{OptionalExtension, TransactionBehavior, params};
 
@@ -32,7 +33,11 @@ impl Eraser {
     }
 
     pub(crate) fn find(&self, customer: &RecipientSearch) -> rusqlite::Result<Vec<CustomerRow>> {
-        Ok([self.scan(Place::Outbox, customer)?, self.scan(Place::Conflict, customer)?].concat())
+        Ok([
+            self.scan(Place::Outbox, customer)?,
+            self.scan(Place::Conflict, customer)?,
+        ]
+        .concat())
     }
 
     fn scan(
@@ -61,10 +66,17 @@ impl Eraser {
         Ok(found)
     }
 
-    /// Wipes `rows`. `erased` has each row's erased inbox message, if any; an unfinished row without one is skipped. Rows of
-    /// `outbox_conflict` are wiped instead of deleted, because the relay deletes them by id and SQLite could reuse a freed id.
-    pub(crate) fn wipe(&self, rows: &[CustomerRow], erased: &[Option<Record>]) -> rusqlite::Result<()> {
-        let tx = self.0.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    /// Wipes `rows`. `erased` has each row's erased inbox message, if any; an unfinished row
+    /// without one is skipped. Rows of `outbox_conflict` are wiped instead of deleted, because the
+    /// relay deletes them by id and SQLite could reuse a freed id.
+    pub(crate) fn wipe(
+        &self,
+        rows: &[CustomerRow],
+        erased: &[Option<Record>],
+    ) -> rusqlite::Result<()> {
+        let tx = self
+            .0
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
         tx.as_agent(|| self.wipe_rows(rows, erased))?;
         tx.commit()
     }
@@ -75,14 +87,21 @@ impl Eraser {
                 continue;
             }
             if let (Place::Outbox(id), Some(record)) = (row.place, record) {
-                let reason =
-                    reason_in_outbox(record.status, record.delivery.as_deref(), record.reason.as_deref());
+                let reason = reason_in_outbox(
+                    record.status,
+                    record.delivery.as_deref(),
+                    record.reason.as_deref(),
+                );
                 self.0.execute(
                     &format!("UPDATE outbox SET status = ?2, reason = ?3, message_id = ?4, updated_at_ms = ?5 WHERE id = ?1 AND {IS_OPEN}"),
                     params![id, record.status, reason, record.message.message_id, record.updated_at_ms],
                 )?;
             }
-            let table = if matches!(row.place, Place::Outbox(_)) { "outbox" } else { "outbox_conflict" };
+            let table = if matches!(row.place, Place::Outbox(_)) {
+                "outbox"
+            } else {
+                "outbox_conflict"
+            };
             self.0.execute(
                 &format!(
                     "UPDATE {table} SET recipient = '', payload = ?2, ordering_key = NULL WHERE id = ?1"
@@ -93,23 +112,32 @@ impl Eraser {
         Ok(())
     }
 
-    /// Whether the row still has the key and content that it was found with. The application may have changed it since.
+    /// Whether the row still has the key and content that it was found with. The application may
+    /// have changed it since.
     fn is_unchanged(&self, found: &CustomerRow) -> rusqlite::Result<bool> {
         let sql = format!("{} WHERE id = ?1", select(found.place));
-        let now = self.0.query_row(&sql, [found.place.id()], |row| read(row, found.place)).optional()?;
+        let now = self
+            .0
+            .query_row(&sql, [found.place.id()], |row| read(row, found.place))
+            .optional()?;
         Ok(now.is_some_and(|now| {
             now.message.dedup_key == found.message.dedup_key
                 && fingerprint::of(&now.message) == fingerprint::of(&found.message)
         }))
     }
 
-    /// Deletes the customer's key conflicts that the file keeps for `adopt`. Erase their messages in the inbox first.
+    /// Deletes the customer's key conflicts that the file keeps for `adopt`. Erase their messages
+    /// in the inbox first.
     pub(crate) fn delete_corrections(&self, customer: &RecipientSearch) -> rusqlite::Result<()> {
-        let mut all = notes::corrections(&self.0)?.into_iter().map(|correction| correction.message);
-        all.try_for_each(|message| match customer.matches(&message.recipient, &message.payload) {
-            true => notes::delete_correction(&self.0, &message.message_id),
-            false => Ok(()),
-        })
+        let mut all = notes::corrections(&self.0)?
+            .into_iter()
+            .map(|correction| correction.message);
+        all.try_for_each(
+            |message| match customer.matches(&message.recipient, &message.payload) {
+                true => notes::delete_correction(&self.0, &message.message_id),
+                false => Ok(()),
+            },
+        )
     }
 
     pub(crate) fn truncate_wal(&self) -> rusqlite::Result<()> {
@@ -119,7 +147,9 @@ impl Eraser {
 
 fn select(place: Place) -> String {
     match place {
-        Place::Outbox(_) => format!("SELECT id, message_id, {MESSAGE}, {IS_OPEN} AS is_open FROM outbox"),
+        Place::Outbox(_) => {
+            format!("SELECT id, message_id, {MESSAGE}, {IS_OPEN} AS is_open FROM outbox")
+        }
         Place::Conflict(_) => {
             format!("SELECT id, NULL AS message_id, {MESSAGE}, 1 AS is_open FROM outbox_conflict")
         }

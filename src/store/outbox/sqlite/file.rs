@@ -1,6 +1,8 @@
-//! A connection that runs SQL written for the table `outbox` on whatever that table is called in this file.
+//! A connection that runs SQL written for the table `outbox` on whatever that table is called in
+//! this file.
 //!
-//! It does not dereference to [`Connection`], so a statement cannot reach an application's own `outbox` by accident.
+//! It does not dereference to [`Connection`], so a statement cannot reach an application's own
+//! `outbox` by accident.
 
 use std::ops::Deref;
 use std::path::Path;
@@ -29,7 +31,12 @@ pub(crate) struct OutboxTransaction<'a> {
 
 impl OutboxFile {
     pub(crate) fn new(connection: Connection, table: TableName) -> Self {
-        Self { connection, table, is_mirror: false, side_files: None }
+        Self {
+            connection,
+            table,
+            is_mirror: false,
+            side_files: None,
+        }
     }
 
     /// Opens a file of any supported format version.
@@ -44,7 +51,9 @@ impl OutboxFile {
             }
             _ => {
                 let connection = db::open(path, purpose)?;
-                let table = TableName::find(&connection).map_err(failed)?.unwrap_or_default();
+                let table = TableName::find(&connection)
+                    .map_err(failed)?
+                    .unwrap_or_default();
                 Self::new(connection, table)
             }
         };
@@ -57,29 +66,40 @@ impl OutboxFile {
         self.is_mirror
     }
 
-    /// Whether its `-wal` or `-shm` was deleted or replaced. Other programs no longer see what this connection writes.
+    /// Whether its `-wal` or `-shm` was deleted or replaced. Other programs no longer see what this
+    /// connection writes.
     pub(crate) fn has_lost_side_files(&self) -> bool {
-        self.side_files.as_ref().is_some_and(|files| files.replaced().is_some())
+        self.side_files
+            .as_ref()
+            .is_some_and(|files| files.replaced().is_some())
     }
 
-    /// Runs `work` past the trigger `outbox_status`, which keeps applications from changing a claimed row's status. Needs a transaction.
+    /// Runs `work` past the trigger `outbox_status`, which keeps applications from changing a
+    /// claimed row's status. Needs a transaction.
     pub(crate) fn as_agent<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        self.prepare_cached("INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('writing', 1)")?
-            .execute([])?;
+        self.prepare_cached(
+            "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('writing', 1)",
+        )?
+        .execute([])?;
         let done = work()?;
-        self.prepare_cached("DELETE FROM outbox_meta WHERE key = 'writing'")?.execute([])?;
+        self.prepare_cached("DELETE FROM outbox_meta WHERE key = 'writing'")?
+            .execute([])?;
         Ok(done)
     }
 
     /// The format version. Fails if this program does not support it.
     pub(crate) fn version(&self) -> Result<u32> {
-        OUTBOX.version_of(&self.connection, &self.table).or_else(|error| {
-            if !db::is_about_the_file(&error) && !self.has_columns("outbox_meta", &["key", "value"])? {
-                return Ok(1); // the drift check reports the missing table or columns
-            }
-            db::skip_checkpoint_on_close(&self.connection);
-            Err(error)
-        })
+        OUTBOX
+            .version_of(&self.connection, &self.table)
+            .or_else(|error| {
+                if !db::is_about_the_file(&error)
+                    && !self.has_columns("outbox_meta", &["key", "value"])?
+                {
+                    return Ok(1); // the drift check reports the missing table or columns
+                }
+                db::skip_checkpoint_on_close(&self.connection);
+                Err(error)
+            })
     }
 
     pub(crate) fn try_make_durable(&mut self) -> Result<()> {
@@ -87,20 +107,25 @@ impl OutboxFile {
     }
 
     pub(crate) fn has_columns(&self, table: &str, names: &[&str]) -> Result<bool> {
-        let mut select = self.prepare("SELECT 1 FROM pragma_table_info(?1) WHERE lower(name) = ?2")?;
-        names.iter().try_fold(true, |all, name| Ok(all && select.exists([&*self.table.rename(table), name])?))
+        let mut select =
+            self.prepare("SELECT 1 FROM pragma_table_info(?1) WHERE lower(name) = ?2")?;
+        names.iter().try_fold(true, |all, name| {
+            Ok(all && select.exists([&*self.table.rename(table), name])?)
+        })
     }
 
     /// A number that changes with the schema, as long as this connection is open.
     pub(crate) fn schema_cookie(&self) -> Result<i64> {
-        self.prepare_cached("PRAGMA schema_version")?.query_row([], |row| row.get(0))
+        self.prepare_cached("PRAGMA schema_version")?
+            .query_row([], |row| row.get(0))
     }
 
     pub(crate) fn table(&self) -> &TableName {
         &self.table
     }
 
-    /// The raw connection, which substitutes no table names. For pragmas, and for SQL that already has the real names.
+    /// The raw connection, which substitutes no table names. For pragmas, and for SQL that already
+    /// has the real names.
     pub(crate) fn connection(&self) -> &Connection {
         &self.connection
     }
@@ -147,7 +172,9 @@ impl OutboxFile {
 
 impl Drop for OutboxFile {
     fn drop(&mut self) {
-        let Some(side_files) = &self.side_files else { return };
+        let Some(side_files) = &self.side_files else {
+            return;
+        };
         // An application cannot open a mirror without its side files, and may not create them.
         if !side_files.allow_checkpoint() || self.is_mirror && !side_files.has_lost_wal() {
             db::skip_checkpoint_on_close(&self.connection);

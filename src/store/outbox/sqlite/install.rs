@@ -21,8 +21,8 @@ pub(crate) struct Installed {
     pub(crate) drift: Drift,
 }
 
-/// Creates the tables if needed, and makes `agent` the owner of a new outbox. If `table` is `None`, an existing outbox keeps its name and a
-/// new one is called `outbox`.
+/// Creates the tables if needed, and makes `agent` the owner of a new outbox. If `table` is `None`,
+/// an existing outbox keeps its name and a new one is called `outbox`.
 pub(crate) fn install_as(
     path: &Path,
     source: &str,
@@ -40,13 +40,22 @@ pub(crate) fn install_as(
         ));
     }
     let file = OutboxFile::new(connection, table);
-    if file.has_columns(follow::TABLE, &["id"]).map_err(failed)? && !has_outbox(&file).map_err(failed)? {
-        return refused(format!("has the table {}. Add --follow to send from it", follow::TABLE));
+    if file.has_columns(follow::TABLE, &["id"]).map_err(failed)?
+        && !has_outbox(&file).map_err(failed)?
+    {
+        return refused(format!(
+            "has the table {}. Add --follow to send from it",
+            follow::TABLE
+        ));
     }
-    let tx = file.transaction_with_behavior(TransactionBehavior::Immediate).map_err(failed)?;
+    let tx = file
+        .transaction_with_behavior(TransactionBehavior::Immediate)
+        .map_err(failed)?;
     let installed = create_and_bind(&tx, source, agent).map_err(failed)?;
     if installed.owner.is_some()
-        && let Some(known) = meta(&tx, "name").map_err(failed)?.filter(|known| known != source)
+        && let Some(known) = meta(&tx, "name")
+            .map_err(failed)?
+            .filter(|known| known != source)
     {
         return refused(format!(
             "was previously added as the source {known:?}. Use that name again, because keys are deduplicated per source"
@@ -63,7 +72,11 @@ fn create_and_bind(file: &OutboxFile, source: &str, agent: &str) -> Result<Insta
     }
     file.version()?;
     let has_meta = file.has_columns("outbox_meta", &["key", "value"])?;
-    let mut owner = if has_meta { meta(file, "served_by")? } else { None };
+    let mut owner = if has_meta {
+        meta(file, "served_by")?
+    } else {
+        None
+    };
     // Claimed rows show that the file had an owner, which may have been another agent.
     let is_new = has_meta && owner.is_none() && migrate::claimed_keys(file)?.is_empty();
     if is_new {
@@ -78,19 +91,29 @@ fn create_and_bind(file: &OutboxFile, source: &str, agent: &str) -> Result<Insta
             [drift.version],
         )?;
     }
-    Ok(Installed { owner, is_new, table: file.table().clone(), drift })
+    Ok(Installed {
+        owner,
+        is_new,
+        table: file.table().clone(),
+        drift,
+    })
 }
 
-/// Whether the file has our tables, or what a schema tool has left of them, rather than an application's tables of the same name.
+/// Whether the file has our tables, or what a schema tool has left of them, rather than an
+/// application's tables of the same name.
 pub(super) fn has_outbox(file: &OutboxFile) -> Result<bool> {
     Ok(TableName::find(file.connection())?.is_some()
-        || file.has_columns("outbox", &["dedup_key", "kind", "recipient", "payload", "not_before_ms"])?
+        || file.has_columns(
+            "outbox",
+            &["dedup_key", "kind", "recipient", "payload", "not_before_ms"],
+        )?
         || file.has_columns("outbox_request", &["dedup_key", "action", "not_before_ms"])?)
 }
 
 pub(super) fn check_names_are_free(file: &OutboxFile) -> Result<()> {
     let mut is_used = file.prepare("SELECT 1 FROM sqlite_schema WHERE lower(name) = ?1")?;
-    for needed in shape::definitions(&shape::reference(file.table(), OUTBOX.migrations.latest())?)? {
+    for needed in shape::definitions(&shape::reference(file.table(), OUTBOX.migrations.latest())?)?
+    {
         let name = needed.object.name;
         if is_used.exists([&name])? {
             return Err(db::other(format!(

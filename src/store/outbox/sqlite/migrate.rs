@@ -52,7 +52,9 @@ impl Migration<'_> {
             let tx = file.transaction_with_behavior(TransactionBehavior::Immediate)?;
             // Another process may have changed the file before we had the lock.
             let (drift, statements) = self.plan(&tx)?;
-            tx.connection().execute_batch(&statements).map_err(explain)?;
+            tx.connection()
+                .execute_batch(&statements)
+                .map_err(explain)?;
             let left = Detector::default().inspect(&tx)?;
             if !left.is_empty() {
                 return Err(explain(db::other(left.to_string())));
@@ -67,7 +69,12 @@ impl Migration<'_> {
     fn with_file<T>(&self, work: impl FnOnce(&OutboxFile) -> Result<T>) -> Result<T, DbError> {
         let connection = db::open(self.path, Use::Application)?;
         TableName::find(&connection)
-            .and_then(|found| work(&OutboxFile::new(connection, found.unwrap_or_else(|| self.table.clone()))))
+            .and_then(|found| {
+                work(&OutboxFile::new(
+                    connection,
+                    found.unwrap_or_else(|| self.table.clone()),
+                ))
+            })
             .map_err(|error| DbError::new(self.path, error))
     }
 
@@ -87,13 +94,15 @@ impl Migration<'_> {
         Ok((drift, statements))
     }
 
-    /// Whether the numbered migrations would drop a column, index or trigger of the application. A repair keeps them.
+    /// Whether the numbered migrations would drop a column, index or trigger of the application. A
+    /// repair keeps them.
     fn would_drop_additions(&self, file: &OutboxFile, version: u32) -> Result<bool> {
         if self.source == OWN || version >= COLUMN_TYPES_VERSION {
             return Ok(false);
         }
         let ours = shape::of(&shape::reference(file.table(), version)?)?;
-        let recreated = ["outbox_conflict", "outbox_meta"].map(|name| file.table().rename(name).into_owned());
+        let recreated =
+            ["outbox_conflict", "outbox_meta"].map(|name| file.table().rename(name).into_owned());
         Ok(shape::of(file)?
             .keys()
             .any(|object| recreated.contains(&object.table) && !ours.contains_key(object)))
@@ -117,13 +126,16 @@ impl Migration<'_> {
         ))
     }
 
-    /// Whether the migration may make this agent the owner: the file has none, and the inbox knows every claimed key. Otherwise only
-    /// `adopt` may change the owner.
+    /// Whether the migration may make this agent the owner: the file has none, and the inbox knows
+    /// every claimed key. Otherwise only `adopt` may change the owner.
     fn may_claim(&self, file: &OutboxFile) -> Result<bool> {
-        if file.has_columns("outbox_meta", &["key", "value"])? && meta(file, "served_by")?.is_some() {
+        if file.has_columns("outbox_meta", &["key", "value"])? && meta(file, "served_by")?.is_some()
+        {
             return Ok(false);
         }
-        claimed_keys(file)?.iter().try_fold(true, |all, key| Ok(all && (self.is_known)(key)?))
+        claimed_keys(file)?
+            .iter()
+            .try_fold(true, |all, key| Ok(all && (self.is_known)(key)?))
     }
 }
 

@@ -1,7 +1,8 @@
 //! An outbox in SQLite: `outbox.db`, a mirror, or the same tables in an application's own file.
 //!
-//! The agent never changes the journal mode of an application's file, and keeps the file open only while the relay works in it. If a backup
-//! were copied over the file, a connection that had stayed open would corrupt the restored data.
+//! The agent never changes the journal mode of an application's file, and keeps the file open only
+//! while the relay works in it. If a backup were copied over the file, a connection that had stayed
+//! open would corrupt the restored data.
 
 pub mod adopt;
 pub(crate) mod batches;
@@ -50,8 +51,7 @@ use crate::model::message::LogPosition;
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::inbox::StatusChange;
 
-const BIND: &str =
-    "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('name', ?1), ('served_by', ?2), ('told', 0)";
+const BIND: &str = "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('name', ?1), ('served_by', ?2), ('told', 0)";
 
 /// A relay's connection to one SQLite outbox.
 pub struct SqliteOutbox {
@@ -61,9 +61,11 @@ pub struct SqliteOutbox {
     /// An application's file has rows in a log, which only a followed source reads.
     has_unread_log: bool,
     connection: Option<OutboxFile>,
-    /// Whether the WAL must still be rewritten, because an earlier sync may have failed. Only for our own files; see [`db::wal`].
+    /// Whether the WAL must still be rewritten, because an earlier sync may have failed. Only for
+    /// our own files; see [`db::wal`].
     wal_in_doubt: bool,
-    /// Detects that `outbox.db` was replaced while the agent runs. `None` for an application's file, which may be replaced.
+    /// Detects that `outbox.db` was replaced while the agent runs. `None` for an application's
+    /// file, which may be replaced.
     place: Option<FilePlace>,
     watch: Watch,
     detector: drift::Detector,
@@ -74,7 +76,8 @@ pub struct SqliteOutbox {
     opt_out_log: Option<LogPosition>,
     pace: Pace,
     retention_cursor: i64,
-    /// The ids of the cancel and reschedule requests that were last synced to disk. Reading them again needs no sync.
+    /// The ids of the cancel and reschedule requests that were last synced to disk. Reading them
+    /// again needs no sync.
     synced_requests: HashSet<String>,
 }
 
@@ -118,14 +121,20 @@ impl SqliteOutbox {
         self.connection = None;
     }
 
-    /// For a mirror: from now on, a commit to this file ends a wait. Call it before each read of the file.
+    /// For a mirror: from now on, a commit to this file ends a wait. Call it before each read of
+    /// the file.
     pub(crate) fn before_reading(&mut self, followed: &Path) {
         self.watch.before_reading(followed);
     }
 
-    /// Opens the file and checks its schema. A file that has drifted too far to be used stays closed.
+    /// Opens the file and checks its schema. A file that has drifted too far to be used stays
+    /// closed.
     fn connect(&mut self) -> Result<(), DbError> {
-        if self.connection.as_ref().is_some_and(|file| !file.has_lost_side_files()) {
+        if self
+            .connection
+            .as_ref()
+            .is_some_and(|file| !file.has_lost_side_files())
+        {
             return Ok(());
         }
         self.connection = None;
@@ -133,7 +142,14 @@ impl SqliteOutbox {
         let failed = |error| DbError::new(path, error);
         let in_place = self.place.as_ref().map_or(Ok(()), FilePlace::check);
         in_place.map_err(|why| DbError::unusable(path, why))?;
-        let file = OutboxFile::open(path, if self.is_ours() { Use::Own } else { Use::Application })?;
+        let file = OutboxFile::open(
+            path,
+            if self.is_ours() {
+                Use::Own
+            } else {
+                Use::Application
+            },
+        )?;
         let snapshot = file.snapshot().map_err(failed)?;
         self.schema_cookie = snapshot.schema_cookie().map_err(failed)?;
         self.drift = self.detector.inspect(&snapshot).map_err(failed)?;
@@ -165,7 +181,10 @@ impl SqliteOutbox {
     }
 
     /// Runs `work` on the open file, and closes the file after an error.
-    fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
+    fn with<T>(
+        &mut self,
+        work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
+    ) -> Result<T, DbError> {
         self.connect()?;
         self.with_connected(work)
     }
@@ -186,7 +205,8 @@ impl SqliteOutbox {
             done = connection.try_make_durable();
             self.wal_in_doubt = done.is_err();
         }
-        // If an application holds the lock, do the work now and rewrite the WAL later. No send depends on this file's durability.
+        // If an application holds the lock, do the work now and rewrite the WAL later. No send
+        // depends on this file's durability.
         let done = match done {
             Err(error) if !db::is_busy(&error) => Err(error),
             _ => work(connection),
@@ -215,7 +235,10 @@ impl Outbox for SqliteOutbox {
             let snapshot = file.snapshot()?;
             let is_plain =
                 snapshot.schema_cookie()? == schema_cookie && !requests::has_unanswered(&snapshot)?;
-            Ok((is_plain.then(|| look(&snapshot)).transpose()?, opt_out_log(&snapshot, own)))
+            Ok((
+                is_plain.then(|| look(&snapshot)).transpose()?,
+                opt_out_log(&snapshot, own),
+            ))
         })?;
         let has_same_opt_outs = std::mem::replace(&mut self.opt_out_log, log) == log;
         Ok(look.filter(|_| has_same_opt_outs))
@@ -233,7 +256,8 @@ impl Outbox for SqliteOutbox {
         std::thread::sleep(self.pace.pause(clock::mono()));
         let (rows, activity, has_news, work_began, commit_began) = self.with(|connection| {
             if is_ours {
-                // A status write-back needs no sync, because it is repeated if a power cut loses it.
+                // A status write-back needs no sync, because it is repeated if a power cut loses
+                // it.
                 connection.execute_batch(if limit > 0 {
                     "PRAGMA synchronous = FULL"
                 } else {
@@ -248,9 +272,15 @@ impl Outbox for SqliteOutbox {
             let version = tx.version()?;
             let activity = if is_mirror { 0 } else { activity(&tx, own)? };
             if !taken.is_empty() || !changes.is_empty() {
-                tx.as_agent(|| mark_published(&tx, taken).and_then(|()| write_changes(&tx, changes)))?;
+                tx.as_agent(|| {
+                    mark_published(&tx, taken).and_then(|()| write_changes(&tx, changes))
+                })?;
             }
-            let rows = if limit > 0 { claim::claim(&tx, version, limit)? } else { Vec::new() };
+            let rows = if limit > 0 {
+                claim::claim(&tx, version, limit)?
+            } else {
+                Vec::new()
+            };
             // Commits since the last look, whose hints are discarded with those of this commit.
             let has_news = limit == 0 && look(&tx)?.waiting > 0
                 || requests::has_unanswered(&tx)?
@@ -299,7 +329,8 @@ impl Outbox for SqliteOutbox {
     }
 
     fn drift(&mut self) -> Result<Drift, DbError> {
-        if self.connection.is_some() && self.with(OutboxFile::schema_cookie)? != self.schema_cookie {
+        if self.connection.is_some() && self.with(OutboxFile::schema_cookie)? != self.schema_cookie
+        {
             self.connection = None;
         }
         self.connect().map(|()| self.drift.clone())
@@ -330,17 +361,24 @@ fn look(file: &OutboxFile) -> rusqlite::Result<Look> {
                 + (SELECT count(*) FROM (SELECT 1 FROM outbox_conflict LIMIT 1000)) AS waiting",
     )?;
     statement.query_row([], |row| {
-        Ok(Look { last_change: row.get("told")?, waiting: row.get("waiting")?, permission: None })
+        Ok(Look {
+            last_change: row.get("told")?,
+            waiting: row.get("waiting")?,
+            permission: None,
+        })
     })
 }
 
 /// The end of the log. If it cannot be read, the next sync of the opt-outs reports why.
 fn opt_out_log(file: &OutboxFile, is_own: bool) -> Option<LogPosition> {
-    is_own.then(|| suppress::log::head(file.connection()).ok()).flatten().flatten()
+    is_own
+        .then(|| suppress::log::head(file.connection()).ok())
+        .flatten()
+        .flatten()
 }
 
-/// A number that changes when an application writes. In `outbox.db` only new messages and requests count, so that a changed opt-out
-/// slows no backlog.
+/// A number that changes when an application writes. In `outbox.db` only new messages and requests
+/// count, so that a changed opt-out slows no backlog.
 fn activity(file: &OutboxFile, is_own: bool) -> rusqlite::Result<i64> {
     let sql = match is_own {
         true => {
@@ -358,14 +396,18 @@ fn meta(connection: &OutboxFile, key: &str) -> rusqlite::Result<Option<String>> 
         .optional()
 }
 
-/// Makes the relay's connection checkpoint the WAL early. The relay writes most of the WAL, and otherwise an application's commit would
-/// have to run the checkpoint.
+/// Makes the relay's connection checkpoint the WAL early. The relay writes most of the WAL, and
+/// otherwise an application's commit would have to run the checkpoint.
 fn keep_wal_short(connection: &Connection) -> rusqlite::Result<()> {
     connection.query_row("PRAGMA wal_autocheckpoint = 500", [], |_| Ok(()))
 }
 
 /// Fails if the file was added under another name, or serves another agent.
-pub(super) fn check_owner(connection: &OutboxFile, source: &Source, agent: &str) -> Result<(), DbError> {
+pub(super) fn check_owner(
+    connection: &OutboxFile,
+    source: &Source,
+    agent: &str,
+) -> Result<(), DbError> {
     let (name, served_by) = meta(connection, "name")
         .and_then(|name| Ok((name, meta(connection, "served_by")?)))
         .map_err(|error| DbError::new(&source.path, error))?;
@@ -378,8 +420,7 @@ pub(super) fn check_owner(connection: &OutboxFile, source: &Source, agent: &str)
     }
     if served_by.as_deref() != Some(agent) {
         if served_by == Some(adopt::interim_owner(agent)) {
-            let what =
-                "is not adopted yet. Run `onceward adopt` again once the application's database is readable";
+            let what = "is not adopted yet. Run `onceward adopt` again once the application's database is readable";
             return Err(DbError::unusable(&source.path, what));
         }
         let other = served_by.as_deref().unwrap_or("nobody");
@@ -391,14 +432,18 @@ pub(super) fn check_owner(connection: &OutboxFile, source: &Source, agent: &str)
     Ok(())
 }
 
-/// Records the file's source name and owner. Resets the write-back cursor `told`, because each agent numbers its own changes.
+/// Records the file's source name and owner. Resets the write-back cursor `told`, because each
+/// agent numbers its own changes.
 pub fn bind(connection: &Connection, name: &str, agent: &str) -> rusqlite::Result<()> {
     connection.execute(BIND, [name, agent]).map(drop)
 }
 
 /// Tests that the file can be written and synced, without changing its content.
 pub fn prove(connection: &Connection) -> rusqlite::Result<()> {
-    connection.execute("UPDATE outbox_meta SET value = value WHERE key = 'schema'", [])?;
+    connection.execute(
+        "UPDATE outbox_meta SET value = value WHERE key = 'schema'",
+        [],
+    )?;
     put::force_sync_on_commit(connection)
 }
 

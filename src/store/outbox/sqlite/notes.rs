@@ -1,4 +1,5 @@
-//! What `adopt` needs to know about an outbox's messages, beyond their rows. It is in `outbox_meta`, which every format has.
+//! What `adopt` needs to know about an outbox's messages, beyond their rows. It is in
+//! `outbox_meta`, which every format has.
 //!
 //! - `revision:KEY` is the [`Revision`] of a row that the agent has changed.
 //! - `correction:ID` is a key conflict that has left `outbox_conflict`, until its message ends.
@@ -67,8 +68,13 @@ pub(super) struct Correction {
     pub(super) problem: Option<String>,
 }
 
-/// Keeps a row of `outbox_conflict` that the inbox has as `message_id`, unless that is the message of a row in `outbox`.
-pub(super) fn keep_correction(file: &OutboxFile, conflict: i64, message_id: &MessageId) -> Result<()> {
+/// Keeps a row of `outbox_conflict` that the inbox has as `message_id`, unless that is the message
+/// of a row in `outbox`.
+pub(super) fn keep_correction(
+    file: &OutboxFile,
+    conflict: i64,
+    message_id: &MessageId,
+) -> Result<()> {
     let found = file
         .prepare_cached(&format!(
             "SELECT NULL AS message_id, {MESSAGE} FROM outbox_conflict AS conflict WHERE id = ?1 AND recipient IS NOT ''
@@ -93,7 +99,11 @@ pub(super) fn keep_correction(file: &OutboxFile, conflict: i64, message_id: &Mes
         ..
     } = row.message;
     let (class, destination) = (class.as_str().to_owned(), destination.to_string());
-    let problem = row.initial.as_ref().and_then(InitialStatus::reason).map(str::to_owned);
+    let problem = row
+        .initial
+        .as_ref()
+        .and_then(InitialStatus::reason)
+        .map(str::to_owned);
     let stored = Stored {
         dedup_key,
         kind,
@@ -109,12 +119,18 @@ pub(super) fn keep_correction(file: &OutboxFile, conflict: i64, message_id: &Mes
         traceparent,
         problem,
     };
-    file.prepare_cached("INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('correction:' || ?1, ?2)")?
-        .execute(params![message_id, serde_json::json!(stored).to_string()])
-        .map(drop)
+    file.prepare_cached(
+        "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('correction:' || ?1, ?2)",
+    )?
+    .execute(params![message_id, serde_json::json!(stored).to_string()])
+    .map(drop)
 }
 
-pub(super) fn reschedule_correction(file: &OutboxFile, message_id: &str, not_before_ms: i64) -> Result<()> {
+pub(super) fn reschedule_correction(
+    file: &OutboxFile,
+    message_id: &str,
+    not_before_ms: i64,
+) -> Result<()> {
     file.prepare_cached(
         "UPDATE outbox_meta SET value = json_set(value, '$.not_before_ms', ?2) WHERE key = 'correction:' || ?1 AND json_valid(value)",
     )?
@@ -158,8 +174,11 @@ pub(super) fn corrections(file: &OutboxFile) -> Result<Vec<Correction>> {
             traceparent,
             problem,
         } = serde_json::from_str(&json).ok()?;
-        let (message_id, class, destination) =
-            (MessageId::new(id), Class::parse(&class)?, DestinationName::new(destination));
+        let (message_id, class, destination) = (
+            MessageId::new(id),
+            Class::parse(&class)?,
+            DestinationName::new(destination),
+        );
         let message = Message {
             message_id,
             dedup_key,

@@ -1,7 +1,8 @@
 //! Shares the write lock with applications while the relay works through a backlog.
 //!
-//! SQLite has no queue for this lock. A writer that finds it taken sleeps for 1 ms, then 2 ms, then longer. So while another program is
-//! writing, the relay holds the lock only briefly, and then leaves it free for long enough that the first retry succeeds.
+//! SQLite has no queue for this lock. A writer that finds it taken sleeps for 1 ms, then 2 ms, then
+//! longer. So while another program is writing, the relay holds the lock only briefly, and then
+//! leaves it free for long enough that the first retry succeeds.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,8 @@ const ACTIVE_FOR: Duration = Duration::from_secs(2);
 const SMALL_BATCH: u32 = 16;
 /// If a commit takes longer than this, a smaller batch would hardly shorten the transaction.
 const SLOW_COMMIT: Duration = Duration::from_millis(3);
-/// The shortest pause between transactions. It also leaves CPU time and disk bandwidth for the application's own sync.
+/// The shortest pause between transactions. It also leaves CPU time and disk bandwidth for the
+/// application's own sync.
 const PAUSE_MIN: Duration = Duration::from_millis(6);
 /// The longest pause between transactions, equal to the longest sleep of SQLite's busy handler.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
@@ -20,20 +22,23 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 pub(super) struct Pace {
     activity: Option<i64>,
     active_until: Option<Instant>,
-    /// How long the last commits waited for the disk. Only the shortest counts, because the others may have met a checkpoint.
+    /// How long the last commits waited for the disk. Only the shortest counts, because the others
+    /// may have met a checkpoint.
     commits: [Duration; 4],
     resume_at: Option<Instant>,
 }
 
 impl Pace {
-    /// Records that the file was reopened. Commits made while it was closed cannot be detected, so the application counts as active.
+    /// Records that the file was reopened. Commits made while it was closed cannot be detected, so
+    /// the application counts as active.
     pub(super) fn reconnected(&mut self, now: Instant) {
         if self.activity.take().is_some() {
             self.active_until = Some(now + ACTIVE_FOR);
         }
     }
 
-    /// Records a transaction of the relay. A change of `activity` means that an application has written.
+    /// Records a transaction of the relay. A change of `activity` means that an application has
+    /// written.
     pub(super) fn record(
         &mut self,
         activity: i64,
@@ -42,10 +47,15 @@ impl Pace {
         commit: Duration,
         now: Instant,
     ) {
-        if self.activity.replace(activity).is_some_and(|last| last != activity) {
+        if self
+            .activity
+            .replace(activity)
+            .is_some_and(|last| last != activity)
+        {
             self.active_until = Some(now + ACTIVE_FOR);
         }
-        // Writing a batch can take as long as preparing it. If that passed for a slow disk, one large batch would justify the next.
+        // Writing a batch can take as long as preparing it. If that passed for a slow disk, one
+        // large batch would justify the next.
         self.commits.rotate_right(1);
         self.commits[0] = commit.saturating_sub(work);
         let pauses = rows >= SMALL_BATCH as usize && self.has_active_writer(now);
@@ -57,7 +67,8 @@ impl Pace {
     }
 
     pub(super) fn pause(&self, now: Instant) -> Duration {
-        self.resume_at.map_or(Duration::ZERO, |at| at.saturating_duration_since(now))
+        self.resume_at
+            .map_or(Duration::ZERO, |at| at.saturating_duration_since(now))
     }
 
     fn has_active_writer(&self, now: Instant) -> bool {
@@ -87,7 +98,13 @@ mod tests {
             (7, 5, 32, 40, None, 40), // a slow disk
         ] {
             let now = start + Duration::from_secs(second);
-            pace.record(activity, rows, Duration::ZERO, Duration::from_millis(commit_ms), now);
+            pace.record(
+                activity,
+                rows,
+                Duration::ZERO,
+                Duration::from_millis(commit_ms),
+                now,
+            );
             assert_eq!(
                 (pace.batch_limit(now), pace.pause(now).as_millis()),
                 (limit, pause_ms),
@@ -100,7 +117,13 @@ mod tests {
     fn large_batches_do_not_pass_for_a_slow_disk() {
         let (mut pace, now) = (Pace::default(), Instant::now());
         for activity in 0..10 {
-            pace.record(activity, 256, Duration::from_millis(10), Duration::from_millis(8), now);
+            pace.record(
+                activity,
+                256,
+                Duration::from_millis(10),
+                Duration::from_millis(8),
+                now,
+            );
         }
         assert_eq!(pace.batch_limit(now), Some(SMALL_BATCH));
     }

@@ -1,4 +1,5 @@
-//! How far `outbox.db` or a mirror has come, so that a copy of it can be compared without reading its history.
+//! How far `outbox.db` or a mirror has come, so that a copy of it can be compared without reading
+//! its history.
 
 use rusqlite::{Connection, Result};
 
@@ -11,8 +12,9 @@ pub(crate) fn is_fresh(outbox: &Connection) -> Result<bool> {
     )
 }
 
-/// A text that changes with every row, request and opt-out, also while the agent is stopped. `outbox_meta` has the counter of the
-/// opt-outs, the batches, and the cursors of the write-back and of a mirror.
+/// A text that changes with every row, request and opt-out, also while the agent is stopped.
+/// `outbox_meta` has the counter of the opt-outs, the batches, and the cursors of the write-back
+/// and of a mirror.
 pub(crate) fn summary(outbox: &Connection) -> Result<String> {
     outbox.query_row(
         "SELECT json_array((SELECT max(id) FROM outbox), (SELECT max(id) FROM outbox_conflict), (SELECT max(id) FROM outbox_request),

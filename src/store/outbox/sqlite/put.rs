@@ -22,19 +22,26 @@ pub enum Inserted {
     Refused(String),
 }
 
-/// Inserts messages in one transaction, skipping invalid ones. All others are durable on return, including duplicates.
+/// Inserts messages in one transaction, skipping invalid ones. All others are durable on return,
+/// including duplicates.
 pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let done: Vec<_> =
-        messages.iter().map(|message| put_one(&tx, message)).collect::<rusqlite::Result<_>>()?;
-    if done.iter().any(|inserted| matches!(inserted, Inserted::Same(_) | Inserted::OtherContent(_))) {
+    let done: Vec<_> = messages
+        .iter()
+        .map(|message| put_one(&tx, message))
+        .collect::<rusqlite::Result<_>>()?;
+    if done
+        .iter()
+        .any(|inserted| matches!(inserted, Inserted::Same(_) | Inserted::OtherContent(_)))
+    {
         force_sync_on_commit(&tx)?;
     }
     tx.commit()?;
     Ok(done)
 }
 
-/// Inserts rows for messages that the inbox has already, under their ids. The relay then writes their results back.
+/// Inserts rows for messages that the inbox has already, under their ids. The relay then writes
+/// their results back.
 pub(crate) fn put_ingested(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<()> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
     for message in messages {
@@ -47,12 +54,19 @@ pub(crate) fn put_ingested(outbox: &mut Connection, messages: &[Message]) -> rus
 }
 
 /// Like [`put`], but rolls the transaction back.
-pub(crate) fn preview(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
+pub(crate) fn preview(
+    outbox: &mut Connection,
+    messages: &[Message],
+) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    messages.iter().map(|message| put_one(&tx, message)).collect()
+    messages
+        .iter()
+        .map(|message| put_one(&tx, message))
+        .collect()
 }
 
-/// The status of the message with this key, which must exist. An unfinished message is reported as PENDING.
+/// The status of the message with this key, which must exist. An unfinished message is reported as
+/// PENDING.
 pub(crate) fn status(outbox: &Connection, key: &str) -> rusqlite::Result<Status> {
     let status: String = outbox
         .prepare_cached("SELECT status FROM outbox WHERE dedup_key = ?1")?
@@ -73,9 +87,11 @@ pub(crate) fn first(outbox: &Connection, key: &str) -> rusqlite::Result<First> {
         )
 }
 
-/// Makes the commit sync the write-ahead log, and with it any rows that a producer committed without a sync.
+/// Makes the commit sync the write-ahead log, and with it any rows that a producer committed
+/// without a sync.
 ///
-/// SQLite syncs only if the transaction wrote a page. It skips an UPDATE that changes nothing, but setting `user_version` always writes.
+/// SQLite syncs only if the transaction wrote a page. It skips an UPDATE that changes nothing, but
+/// setting `user_version` always writes.
 pub(crate) fn force_sync_on_commit(tx: &Connection) -> rusqlite::Result<()> {
     let version: i32 = tx.pragma_query_value(None, "user_version", |row| row.get(0))?;
     tx.pragma_update(None, "user_version", version)
@@ -83,11 +99,16 @@ pub(crate) fn force_sync_on_commit(tx: &Connection) -> rusqlite::Result<()> {
 
 fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
     let first = tx
-        .prepare_cached("SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
+        .prepare_cached(
+            "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1",
+        )?
         .query_row([&message.dedup_key], |row| {
             let text = |column: &str| row.get_ref(column)?.as_str().map_err(Error::from);
             let (kind, recipient, payload) = (text("kind")?, text("recipient")?, text("payload")?);
-            Ok((row.get("message_id")?, fingerprint::of_parts(kind, recipient, payload)))
+            Ok((
+                row.get("message_id")?,
+                fingerprint::of_parts(kind, recipient, payload),
+            ))
         })
         .optional()?;
     if let Some((id, known)) = &first
@@ -120,7 +141,9 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
         .optional();
     match (inserted, first) {
         (Ok(Some(id)), _) => Ok(Inserted::New(id)),
-        (Ok(None), first) => Ok(Inserted::OtherContent(first.map(|(id, _)| id).unwrap_or_default())),
+        (Ok(None), first) => Ok(Inserted::OtherContent(
+            first.map(|(id, _)| id).unwrap_or_default(),
+        )),
         (Err(Error::SqliteFailure(_, Some(text))), _) if text.starts_with("onceward: ") => {
             Ok(Inserted::Refused(text["onceward: ".len()..].to_owned()))
         }

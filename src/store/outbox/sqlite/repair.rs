@@ -1,8 +1,9 @@
 //! Writes the SQL that turns a drifted SQLite outbox into the current schema.
 //!
-//! SQLite cannot alter a column or a constraint, so a table that needs such a change is copied, dropped and created again. It is never
-//! renamed, because SQLite would point the application's views and foreign keys at the new name. The application's own columns, indexes and
-//! triggers are kept.
+//! SQLite cannot alter a column or a constraint, so a table that needs such a change is copied,
+//! dropped and created again. It is never renamed, because SQLite would point the application's
+//! views and foreign keys at the new name. The application's own columns, indexes and triggers are
+//! kept.
 
 use rusqlite::Result;
 
@@ -23,9 +24,12 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
     for version in 1..=latest {
         ours.extend(shape::of(&shape::reference(file.table(), version)?)?);
     }
-    // Earlier formats have an untyped column in the meta table. It compares equal to BLOB, so `drift` does not list it.
+    // Earlier formats have an untyped column in the meta table. It compares equal to BLOB, so
+    // `drift` does not list it.
     let meta = file.table().rename("outbox_meta");
-    let is_meta_untyped = shape::columns(file, &meta)?.iter().any(|column| column.declared_type.is_empty());
+    let is_meta_untyped = shape::columns(file, &meta)?
+        .iter()
+        .any(|column| column.declared_type.is_empty());
     let needs_rebuild = |table: &str| {
         (is_meta_untyped && table == meta)
             || drift
@@ -33,18 +37,28 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
                 .any(|one| one.table == table && matches!(one.kind, Kind::Column | Kind::Unique))
     };
     let is_table = |one: &Definition| one.object.kind == Kind::Table;
-    let (tables, attached): (Vec<_>, Vec<_>) = shape::definitions(&fresh)?.into_iter().partition(is_table);
+    let (tables, attached): (Vec<_>, Vec<_>) =
+        shape::definitions(&fresh)?.into_iter().partition(is_table);
     let (old_tables, old_attached): (Vec<_>, Vec<_>) =
         shape::definitions(file)?.into_iter().partition(is_table);
 
-    // Recreate all of our triggers, because the order in which they run depends on the order of their creation.
+    // Recreate all of our triggers, because the order in which they run depends on the order of
+    // their creation.
     let mut script: Vec<String> = ours.keys().filter_map(drop_statement).collect();
-    // Rebuild the outbox table last, because that moves its duplicate rows to the conflict table, which must be ready by then.
-    for table in tables.iter().rev().filter(|table| needs_rebuild(&table.object.name)) {
+    // Rebuild the outbox table last, because that moves its duplicate rows to the conflict table,
+    // which must be ready by then.
+    for table in tables
+        .iter()
+        .rev()
+        .filter(|table| needs_rebuild(&table.object.name))
+    {
         match old_tables.iter().find(|old| old.object == table.object) {
-            Some(old) => {
-                script.extend(rebuild(file, old, table, &shape::columns(&fresh, &table.object.name)?)?)
-            }
+            Some(old) => script.extend(rebuild(
+                file,
+                old,
+                table,
+                &shape::columns(&fresh, &table.object.name)?,
+            )?),
             None => script.push(table.sql.clone()),
         }
     }
@@ -72,19 +86,34 @@ fn drop_statement(object: &Object) -> Option<String> {
     }
 }
 
-fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Column]) -> Result<Vec<String>> {
+fn rebuild(
+    file: &OutboxFile,
+    old: &Definition,
+    new: &Definition,
+    columns: &[Column],
+) -> Result<Vec<String>> {
     let table = &new.object.name;
     let old_columns = shape::columns(file, table)?;
     let has = |columns: &[Column], name: &str| columns.iter().any(|column| column.name == name);
-    if 2 * old_columns.iter().filter(|old| has(columns, &old.name)).count() <= old_columns.len() {
+    if 2 * old_columns
+        .iter()
+        .filter(|old| has(columns, &old.name))
+        .count()
+        <= old_columns.len()
+    {
         return Err(crate::store::db::other(format!(
             "the table {table} seems to belong to the application. Rename it, and try again"
         )));
     }
     let mut names: Vec<String> = columns.iter().map(|column| column.name.clone()).collect();
-    let mut values: Vec<String> =
-        columns.iter().map(|column| copied_value(column, has(&old_columns, &column.name))).collect();
-    for theirs in old_columns.iter().filter(|column| !has(columns, &column.name)) {
+    let mut values: Vec<String> = columns
+        .iter()
+        .map(|column| copied_value(column, has(&old_columns, &column.name)))
+        .collect();
+    for theirs in old_columns
+        .iter()
+        .filter(|column| !has(columns, &column.name))
+    {
         names.push(quote_identifier(&theirs.name));
         values.push(quote_identifier(&theirs.name));
     }
@@ -97,8 +126,11 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
     if *table == file.table().to_string() {
         script.extend(separate_duplicates(table));
         if !has(&old_columns, "message_id") {
-            // The column `message_id` was lost. Make the relay ingest these rows again, which writes their ids back.
-            script.push(format!("UPDATE {COPY} SET status = 'PUBLISHING' WHERE status = 'PUBLISHED'"));
+            // The column `message_id` was lost. Make the relay ingest these rows again, which
+            // writes their ids back.
+            script.push(format!(
+                "UPDATE {COPY} SET status = 'PUBLISHING' WHERE status = 'PUBLISHED'"
+            ));
         }
     }
     if columns.iter().any(Column::is_rowid) {
@@ -109,7 +141,8 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
             "INSERT INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY id IS NULL, rowid"
         ));
     } else {
-        // Only the meta table has no `id` column. If a key occurs twice in it, the value in the later row is kept.
+        // Only the meta table has no `id` column. If a key occurs twice in it, the value in the
+        // later row is kept.
         script.push(format!(
             "INSERT OR REPLACE INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY rowid"
         ));
@@ -118,10 +151,15 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
     Ok(script)
 }
 
-/// The SQL expression that copies a column. A missing required value gets the default, or else empty text, which parks the message.
+/// The SQL expression that copies a column. A missing required value gets the default, or else
+/// empty text, which parks the message.
 fn copied_value(column: &Column, exists: bool) -> String {
     let name = &column.name;
-    let default = column.default.as_deref().unwrap_or(if column.is_required { "''" } else { "NULL" });
+    let default =
+        column
+            .default
+            .as_deref()
+            .unwrap_or(if column.is_required { "''" } else { "NULL" });
     match (exists, column.is_required) {
         (false, _) => format!("{default} AS {name}"),
         (true, true) => format!("ifnull({name}, {default}) AS {name}"),
@@ -133,7 +171,9 @@ fn copied_value(column: &Column, exists: bool) -> String {
 fn with_their_columns(new: &Definition, old: &Definition, columns: &[Column]) -> String {
     let is_theirs = |item: &&[sql_text::Token]| match sql_text::words(item)[..] {
         [] | ["primary", "key", ..] | ["constraint", _, "primary", ..] => false,
-        [name, ..] => columns.iter().all(|column| column.name != name.trim_matches('\'')),
+        [name, ..] => columns
+            .iter()
+            .all(|column| column.name != name.trim_matches('\'')),
     };
     let theirs: String = sql_text::list_items(&sql_text::tokens(&old.sql))
         .into_iter()
@@ -144,8 +184,9 @@ fn with_their_columns(new: &Definition, old: &Definition, columns: &[Column]) ->
     format!("{list}{theirs}{end}")
 }
 
-/// The SQL that makes the keys unique. The first claimed row, or else the first row, keeps its key. Finished duplicates get a key suffix.
-/// Unfinished ones move to the conflict table. The agent then ignores them if their content is the same, and otherwise makes them HELD.
+/// The SQL that makes the keys unique. The first claimed row, or else the first row, keeps its key.
+/// Finished duplicates get a key suffix. Unfinished ones move to the conflict table. The agent then
+/// ignores them if their content is the same, and otherwise makes them HELD.
 fn separate_duplicates(table: &str) -> [String; 3] {
     let is_duplicate = format!(
         "rowid IN (SELECT at FROM (
@@ -163,17 +204,25 @@ fn separate_duplicates(table: &str) -> [String; 3] {
     ]
 }
 
-/// The SQL that corrects the status, creation time and message id of new rows inserted while the column defaults were wrong. A vendor must
-/// never see one id for two messages.
+/// The SQL that corrects the status, creation time and message id of new rows inserted while the
+/// column defaults were wrong. A vendor must never see one id for two messages.
 fn restore_defaults(file: &OutboxFile, fresh: &OutboxFile) -> Result<[String; 4]> {
     let table = file.table().to_string();
     let default = |file, name: &str| -> Result<String> {
-        let column = shape::columns(file, &table)?.into_iter().find(|column| column.name == name);
-        Ok(column.and_then(|column| column.default).unwrap_or_else(|| "NULL".into()))
+        let column = shape::columns(file, &table)?
+            .into_iter()
+            .find(|column| column.name == name);
+        Ok(column
+            .and_then(|column| column.default)
+            .unwrap_or_else(|| "NULL".into()))
     };
-    let (new_id, now_ms) = (default(fresh, "message_id")?, default(fresh, "created_at_ms")?);
-    let constant_id =
-        Some(default(file, "message_id")?).filter(|id| id.starts_with('\'')).unwrap_or_else(|| "''".into());
+    let (new_id, now_ms) = (
+        default(fresh, "message_id")?,
+        default(fresh, "created_at_ms")?,
+    );
+    let constant_id = Some(default(file, "message_id")?)
+        .filter(|id| id.starts_with('\''))
+        .unwrap_or_else(|| "''".into());
     let needs_id = format!(
         "status = 'PENDING' AND (length(message_id) NOT BETWEEN 1 AND 32 OR message_id GLOB '*[^!-~]*' OR message_id = {constant_id}
      OR message_id IN (SELECT message_id FROM {table} GROUP BY message_id HAVING count(*) > 1))"

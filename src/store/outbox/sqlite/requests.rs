@@ -6,7 +6,9 @@ use super::put::force_sync_on_commit;
 use super::{OutboxFile, SqliteOutbox, key, meta, notes};
 use crate::base::clock::wall_ms;
 use crate::store::db::{self, DbError, Lossy};
-use crate::store::inbox::actions::requests::{Answer, Content, OutboxRequest, RequestedAction, Revised};
+use crate::store::inbox::actions::requests::{
+    Answer, Content, OutboxRequest, RequestedAction, Revised,
+};
 use crate::store::outbox::requests::{RequestTable, Selection, time_of_log_row};
 
 const SELECT: &str = "
@@ -25,20 +27,29 @@ const ASSIGN_IDS: &str = "
 impl RequestTable for SqliteOutbox {
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError> {
         let requests = self.with(|file| select(file, selection))?;
-        if requests.iter().all(|request| self.synced_requests.contains(&request.request_id)) {
+        if requests
+            .iter()
+            .all(|request| self.synced_requests.contains(&request.request_id))
+        {
             return Ok(requests);
         }
         // Sync first, so that a power cut cannot undo a request after the agent has acted on it.
         let requests = self.in_synced_transaction(|tx| {
             force_sync_on_commit(tx.connection())?;
             let requests = select(tx, selection)?;
-            if requests.iter().all(|request| !request.request_id.is_empty()) {
+            if requests
+                .iter()
+                .all(|request| !request.request_id.is_empty())
+            {
                 return Ok(requests);
             }
             tx.execute(ASSIGN_IDS, [])?;
             select(tx, selection)
         })?;
-        self.synced_requests = requests.iter().map(|request| request.request_id.clone()).collect();
+        self.synced_requests = requests
+            .iter()
+            .map(|request| request.request_id.clone())
+            .collect();
         Ok(requests)
     }
 
@@ -61,7 +72,10 @@ impl RequestTable for SqliteOutbox {
             // Reading first avoids taking the write lock for nothing.
             Ok(has_table(file)?
                 && file.prepare(OLD)?.exists([before_ms])?
-                && file.execute(&format!("DELETE FROM outbox_request WHERE id IN ({OLD})"), [before_ms])? > 0)
+                && file.execute(
+                    &format!("DELETE FROM outbox_request WHERE id IN ({OLD})"),
+                    [before_ms],
+                )? > 0)
         })
     }
 }
@@ -87,16 +101,25 @@ impl SqliteOutbox {
     }
 }
 
-/// Whether the file has our table `outbox_request`. An unmigrated file may have an unrelated table of this name.
+/// Whether the file has our table `outbox_request`. An unmigrated file may have an unrelated table
+/// of this name.
 pub(super) fn has_table(file: &OutboxFile) -> rusqlite::Result<bool> {
-    file.prepare_cached("SELECT 1 FROM pragma_table_info('outbox_request') WHERE name = 'answered_at_ms'")?
-        .exists([])
+    file.prepare_cached(
+        "SELECT 1 FROM pragma_table_info('outbox_request') WHERE name = 'answered_at_ms'",
+    )?
+    .exists([])
 }
 
 pub(super) fn has_unanswered(file: &OutboxFile) -> rusqlite::Result<bool> {
     file.prepare_cached("SELECT answered_at_ms FROM outbox_request WHERE result IS NULL")
         .and_then(|mut statement| statement.exists([]))
-        .or_else(|error| if db::is_busy(&error) || has_table(file)? { Err(error) } else { Ok(false) })
+        .or_else(|error| {
+            if db::is_busy(&error) || has_table(file)? {
+                Err(error)
+            } else {
+                Ok(false)
+            }
+        })
 }
 
 fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<OutboxRequest>> {
@@ -104,12 +127,14 @@ fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<O
         return Ok(Vec::new());
     }
     let (keys, value): (_, rusqlite::types::Value) = match selection {
-        Selection::Oldest(limit) => {
-            ("SELECT dedup_key FROM outbox_request WHERE result IS NULL ORDER BY id LIMIT ?1", limit.into())
-        }
-        Selection::Keys(keys) => {
-            ("SELECT value FROM json_each(?1)", serde_json::Value::from(keys).to_string().into())
-        }
+        Selection::Oldest(limit) => (
+            "SELECT dedup_key FROM outbox_request WHERE result IS NULL ORDER BY id LIMIT ?1",
+            limit.into(),
+        ),
+        Selection::Keys(keys) => (
+            "SELECT value FROM json_each(?1)",
+            serde_json::Value::from(keys).to_string().into(),
+        ),
     };
     // `+id` keeps SQLite from scanning the whole table in id order to avoid a sort.
     file.prepare_cached(&format!("{SELECT} AND dedup_key IN ({keys}) ORDER BY +id"))?
@@ -117,20 +142,26 @@ fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<O
         .collect()
 }
 
-/// The next unanswered requests. `had_message` selects them by whether their key had a row when they were made.
+/// The next unanswered requests. `had_message` selects them by whether their key had a row when
+/// they were made.
 pub(super) fn unanswered_after(
     file: &OutboxFile,
     after: i64,
     had_message: bool,
     limit: u32,
 ) -> rusqlite::Result<Vec<OutboxRequest>> {
-    file.prepare(&format!("{SELECT} AND id > ?1 AND (message_id IS NOT NULL) = ?2 ORDER BY id LIMIT ?3"))?
-        .query_map(params![after, had_message, limit], |row| read(file, row))?
-        .collect()
+    file.prepare(&format!(
+        "{SELECT} AND id > ?1 AND (message_id IS NOT NULL) = ?2 ORDER BY id LIMIT ?3"
+    ))?
+    .query_map(params![after, had_message, limit], |row| read(file, row))?
+    .collect()
 }
 
 fn read(file: &OutboxFile, row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
-    let text = |column: &str| row.lossy::<Option<String>>(column).map(Option::unwrap_or_default);
+    let text = |column: &str| {
+        row.lossy::<Option<String>>(column)
+            .map(Option::unwrap_or_default)
+    };
     let request_id = text("request_id")?;
     let is_replay = file.is_mirror() && !text("reason")?.is_empty();
     Ok(OutboxRequest {
@@ -145,8 +176,15 @@ fn read(file: &OutboxFile, row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
 }
 
 fn revise(tx: &OutboxFile, revised: &Revised) -> rusqlite::Result<()> {
-    let Revised { dedup_key, message_id, revision, not_before_ms, cancel_reason, updated_at_ms, content } =
-        revised;
+    let Revised {
+        dedup_key,
+        message_id,
+        revision,
+        not_before_ms,
+        cancel_reason,
+        updated_at_ms,
+        content,
+    } = revised;
     if revision.has_changed_row() {
         notes::set_revision(tx, dedup_key, message_id, revision)?;
     }
@@ -160,9 +198,16 @@ fn revise(tx: &OutboxFile, revised: &Revised) -> rusqlite::Result<()> {
         .query_map(params![dedup_key, message_id, not_before_ms, content.is_some()], |row| Ok((row.get("id")?, row.get("status")?)))?
         .collect::<rusqlite::Result<_>>()?;
     for (id, status) in outdated {
-        // In every format version, a trigger refuses to change a claimed row's send time. So make the row PENDING within this transaction.
-        tx.prepare_cached("UPDATE outbox SET status = 'PENDING' WHERE id = ?1")?.execute([id])?;
-        if let Some(Content { class, payload, expires_at_ms }) = content {
+        // In every format version, a trigger refuses to change a claimed row's send time. So make
+        // the row PENDING within this transaction.
+        tx.prepare_cached("UPDATE outbox SET status = 'PENDING' WHERE id = ?1")?
+            .execute([id])?;
+        if let Some(Content {
+            class,
+            payload,
+            expires_at_ms,
+        }) = content
+        {
             tx.prepare_cached("UPDATE outbox SET class = ?2, payload = ?3, expires_at_ms = ?4 WHERE id = ?1 AND recipient <> ''")?
                 .execute(params![id, class, payload, expires_at_ms])?;
         }

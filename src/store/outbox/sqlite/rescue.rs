@@ -1,4 +1,5 @@
-//! Takes back what was committed to a deleted WAL of `outbox.db`, from the copy that [`guard`] has made.
+//! Takes back what was committed to a deleted WAL of `outbox.db`, from the copy that [`guard`] has
+//! made.
 
 use std::path::Path;
 
@@ -8,7 +9,8 @@ use super::MESSAGE;
 use crate::store::db::{self, DbError, Use, guard};
 use crate::store::outbox::suppress;
 
-/// Adds the copy's opt-outs, and its messages and requests that were not ingested. The inbox has the others. Can be repeated.
+/// Adds the copy's opt-outs, and its messages and requests that were not ingested. The inbox has
+/// the others. Can be repeated.
 pub(crate) fn merge(outbox: &mut Connection, path: &Path) -> Result<(), DbError> {
     let rescued = guard::rescued_path(path);
     if !rescued.exists() {
@@ -27,12 +29,15 @@ pub(crate) fn merge(outbox: &mut Connection, path: &Path) -> Result<(), DbError>
         .and_then(|_| merge_rows(outbox, &rescued))
         .map_err(|error| unusable(&error))?;
     drop(copy);
-    log::warn!("{}: merged the commits that its deleted WAL had", path.display());
+    log::warn!(
+        "{}: merged the commits that its deleted WAL had",
+        path.display()
+    );
     std::fs::remove_file(&rescued).map_err(|error| unusable(&error))
 }
 
-/// The triggers ignore a message that is known, and make other content under its key a conflict. A reschedule yields to one
-/// that was made through the new WAL.
+/// The triggers ignore a message that is known, and make other content under its key a conflict. A
+/// reschedule yields to one that was made through the new WAL.
 fn merge_rows(outbox: &Connection, rescued: &Path) -> rusqlite::Result<()> {
     outbox.execute("ATTACH ?1 AS rescued", [rescued.to_string_lossy()])?;
     outbox.execute_batch(&format!(

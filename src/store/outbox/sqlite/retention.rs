@@ -9,8 +9,7 @@ impl SqliteOutbox {
         before_ms: i64,
         is_retained: &dyn Fn(&str) -> bool,
     ) -> Result<bool, DbError> {
-        const PAGE: &str =
-            "SELECT id, message_id, status, updated_at_ms FROM outbox WHERE id > ?1 ORDER BY id LIMIT 10000";
+        const PAGE: &str = "SELECT id, message_id, status, updated_at_ms FROM outbox WHERE id > ?1 ORDER BY id LIMIT 10000";
         let after = self.retention_cursor;
         if after == 0 && self.with(notes::delete_old_revisions)? {
             return Ok(true);

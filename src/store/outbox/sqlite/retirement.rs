@@ -1,4 +1,5 @@
-//! Makes the `outbox.db` of a retired server refuse every change, so that no message, cancellation or opt-out is accepted and left behind.
+//! Makes the `outbox.db` of a retired server refuse every change, so that no message, cancellation
+//! or opt-out is accepted and left behind.
 
 use rusqlite::Connection;
 
@@ -7,7 +8,13 @@ const CHANGES: [&str; 3] = ["INSERT", "UPDATE", "DELETE"];
 
 fn triggers() -> impl Iterator<Item = (String, &'static str, &'static str)> {
     TABLES.into_iter().flat_map(|table| {
-        CHANGES.map(|change| (format!("retired_{table}_{}", change.to_lowercase()), table, change))
+        CHANGES.map(|change| {
+            (
+                format!("retired_{table}_{}", change.to_lowercase()),
+                table,
+                change,
+            )
+        })
     })
 }
 
@@ -24,5 +31,6 @@ pub(crate) fn impose(outbox: &mut Connection) -> rusqlite::Result<()> {
 }
 
 pub(crate) fn lift(outbox: &Connection) -> rusqlite::Result<()> {
-    triggers().try_for_each(|(name, ..)| outbox.execute_batch(&format!("DROP TRIGGER IF EXISTS {name}")))
+    triggers()
+        .try_for_each(|(name, ..)| outbox.execute_batch(&format!("DROP TRIGGER IF EXISTS {name}")))
 }

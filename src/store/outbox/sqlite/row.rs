@@ -17,23 +17,33 @@ pub(in crate::store::outbox) const MESSAGE: &str =
     "dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
                        expires_at_ms, traceparent, created_at_ms";
 
-/// A value of the wrong type, from corruption or a manual edit, parks the message instead of failing the read.
+/// A value of the wrong type, from corruption or a manual edit, parks the message instead of
+/// failing the read.
 pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     let row = db::NamedRow::new(row)?;
     let unreadable = std::cell::Cell::new(None);
     let note = |name: &str, problem: &str| unreadable.set(Some(FieldError::new(name, problem)));
     let text = |name: &str| {
-        row.get::<Option<String>>(name).inspect_err(|_| note(name, "is not readable text")).ok()?
+        row.get::<Option<String>>(name)
+            .inspect_err(|_| note(name, "is not readable text"))
+            .ok()?
     };
     let number = |name: &str| {
-        row.get::<Option<i64>>(name).inspect_err(|_| note(name, "is not a whole number")).ok()?
+        row.get::<Option<i64>>(name)
+            .inspect_err(|_| note(name, "is not a whole number"))
+            .ok()?
     };
-    let message_id = text("message_id").map_or_else(crate::store::inbox::new_message_id, MessageId::new);
+    let message_id =
+        text("message_id").map_or_else(crate::store::inbox::new_message_id, MessageId::new);
     let raw_key = row.get_ref("dedup_key")?;
     let key = key::read(raw_key).unwrap_or_else(|| message_id.to_string());
     let raw = RawRow {
         message_id,
-        dedup_key: if raw_key.as_str().is_ok() { Key::Text(key) } else { Key::Encoded(key) },
+        dedup_key: if raw_key.as_str().is_ok() {
+            Key::Text(key)
+        } else {
+            Key::Encoded(key)
+        },
         kind: text("kind"),
         recipient: text("recipient"),
         payload: text("payload"),
@@ -48,17 +58,31 @@ pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
         unreadable: unreadable.take(),
     };
     let ParsedRow { message, damage } = raw.parse();
-    Ok(Row { place, message, initial: damage.map(InitialStatus::Park) })
+    Ok(Row {
+        place,
+        message,
+        initial: damage.map(InitialStatus::Park),
+    })
 }
 
-/// Like [`read`], for a new row of a mirror. Its `reason` has the holds and the fault that were found when it was copied.
+/// Like [`read`], for a new row of a mirror. Its `reason` has the holds and the fault that were
+/// found when it was copied.
 pub(super) fn read_copied(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     let read = read(row, place)?;
-    let Some(stored) = row.lossy::<Option<String>>("reason")? else { return Ok(read) };
-    let holds = damage::carry_over(&stored, read.initial.as_ref().and_then(InitialStatus::reason));
+    let Some(stored) = row.lossy::<Option<String>>("reason")? else {
+        return Ok(read);
+    };
+    let holds = damage::carry_over(
+        &stored,
+        read.initial.as_ref().and_then(InitialStatus::reason),
+    );
     let is_held = Holds::parse(Some(&holds)).status() == Status::Held;
     Ok(Row {
-        initial: Some(if is_held { InitialStatus::Hold(holds) } else { InitialStatus::Park(holds) }),
+        initial: Some(if is_held {
+            InitialStatus::Hold(holds)
+        } else {
+            InitialStatus::Park(holds)
+        }),
         ..read
     })
 }

@@ -1,4 +1,5 @@
-//! Describes the outbox tables of a SQLite database. The expected schema is described by the same code, from a database in memory.
+//! Describes the outbox tables of a SQLite database. The expected schema is described by the same
+//! code, from a database in memory.
 
 use onceward_client::TableName;
 use rusqlite::{Connection, Result};
@@ -33,7 +34,8 @@ pub(super) fn reference(table: &TableName, version: u32) -> Result<OutboxFile> {
     Ok(file)
 }
 
-/// The outbox's tables, indexes and triggers, in creation order. Includes the application's tables whose names begin like ours.
+/// The outbox's tables, indexes and triggers, in creation order. Includes the application's tables
+/// whose names begin like ours.
 pub(super) fn definitions(file: &OutboxFile) -> Result<Vec<Definition>> {
     file.prepare(
         "SELECT type, lower(tbl_name) AS owner, lower(name) AS name, sql FROM sqlite_schema
@@ -73,7 +75,10 @@ pub(super) fn of(file: &OutboxFile) -> Result<Shape> {
         let definition = match object.kind {
             Kind::Table => {
                 for column in columns(file, table)? {
-                    shape.insert(Object::new(Kind::Column, table, &column.name), column.definition());
+                    shape.insert(
+                        Object::new(Kind::Column, table, &column.name),
+                        column.definition(),
+                    );
                 }
                 for key in unique_keys(file, table)? {
                     shape.insert(Object::new(Kind::Unique, table, &key), String::new());
@@ -82,7 +87,9 @@ pub(super) fn of(file: &OutboxFile) -> Result<Shape> {
             }
             Kind::Index => [" (", " )", " asc", &format!(" {table} .")]
                 .iter()
-                .fold(sql_text::normalize(&sql), |text, noise| text.replace(noise, "")),
+                .fold(sql_text::normalize(&sql), |text, noise| {
+                    text.replace(noise, "")
+                }),
             _ => sql_text::normalize(&sql).replace(" for each row", ""),
         };
         shape.insert(object, definition);
@@ -90,8 +97,8 @@ pub(super) fn of(file: &OutboxFile) -> Result<Shape> {
     Ok(shape)
 }
 
-/// The columns of each UNIQUE constraint or index. Omits partial indexes, and those with a collation other than BINARY: NOCASE, for
-/// example, would treat distinct keys as equal.
+/// The columns of each UNIQUE constraint or index. Omits partial indexes, and those with a
+/// collation other than BINARY: NOCASE, for example, would treat distinct keys as equal.
 fn unique_keys(file: &OutboxFile, table: &str) -> Result<Vec<String>> {
     file.prepare_cached(
         "SELECT group_concat(lower(ifnull(part.name, '?'))) FROM pragma_index_list(?1) AS list, pragma_index_xinfo(list.name) AS part
@@ -102,7 +109,8 @@ fn unique_keys(file: &OutboxFile, table: &str) -> Result<Vec<String>> {
 }
 
 impl Column {
-    /// Whether the column is an `INTEGER PRIMARY KEY`, the only declaration for which SQLite assigns the value.
+    /// Whether the column is an `INTEGER PRIMARY KEY`, the only declaration for which SQLite
+    /// assigns the value.
     pub(super) fn is_rowid(&self) -> bool {
         self.is_primary_key && self.declared_type == "integer"
     }
@@ -113,12 +121,19 @@ impl Column {
         }
         let default = sql_text::normalize(self.default.as_deref().unwrap_or("NULL"));
         let default = default.trim_matches(['(', ')', ' ']);
-        let default =
-            default.trim_matches('\'').parse::<i64>().map_or(default.to_owned(), |number| number.to_string());
-        format!("{} {} {default}", self.affinity(), self.is_required || self.is_primary_key)
+        let default = default
+            .trim_matches('\'')
+            .parse::<i64>()
+            .map_or(default.to_owned(), |number| number.to_string());
+        format!(
+            "{} {} {default}",
+            self.affinity(),
+            self.is_required || self.is_primary_key
+        )
     }
 
-    /// The column's type affinity. INTEGER and NUMERIC count as one affinity, because they store values in the same way.
+    /// The column's type affinity. INTEGER and NUMERIC count as one affinity, because they store
+    /// values in the same way.
     fn affinity(&self) -> &'static str {
         let has = |parts: &[&str]| parts.iter().any(|part| self.declared_type.contains(part));
         if has(&["char", "clob", "text"]) {

@@ -15,11 +15,17 @@ impl Files {
     fn new() -> Self {
         let dir = tempfile::tempdir().expect("a folder");
         let (outbox, inbox) = (dir.path().join("outbox.db"), dir.path().join("inbox.db"));
-        let connection =
-            db::create(&outbox, &[db::schema("outbox"), db::schema("opt-outs")].concat()).expect("created");
+        let connection = db::create(
+            &outbox,
+            &[db::schema("outbox"), db::schema("opt-outs")].concat(),
+        )
+        .expect("created");
         bind(&connection, OWN, AGENT).expect("bound");
         db::create(&inbox, db::schema("inbox")).expect("created");
-        let source = Source { name: OWN.into(), path: outbox };
+        let source = Source {
+            name: OWN.into(),
+            path: outbox,
+        };
         Self {
             outbox: SqliteOutbox::new(source, AGENT, Waker::new().expect("a waker")),
             inbox: Inbox::open(&inbox).expect("opened"),
@@ -35,8 +41,9 @@ impl Files {
 
     fn row(&self) -> (String, String) {
         let connection = Connection::open(&self.outbox.source.path).expect("opened");
-        let row = connection
-            .query_row("SELECT status, message_id FROM outbox", [], |row| Ok((row.get(0)?, row.get(1)?)));
+        let row = connection.query_row("SELECT status, message_id FROM outbox", [], |row| {
+            Ok((row.get(0)?, row.get(1)?))
+        });
         row.expect("one row")
     }
 
@@ -49,12 +56,25 @@ impl Files {
         changes.extend(inbox::changes_after(&reader, OWN, look.last_change, 10).expect("read"));
         let rows = self
             .outbox
-            .exchange(&taken, &changes, &Wanted { most: 10, ..Wanted::default() })
+            .exchange(
+                &taken,
+                &changes,
+                &Wanted {
+                    most: 10,
+                    ..Wanted::default()
+                },
+            )
             .expect("written");
         self.write(|turn| {
             let taken = rows.iter().map(|row| {
-                let arrival = Arrival { message: row.message.clone(), initial: InitialStatus::Wait };
-                Ok(Taken { place: row.place, message_id: turn.take_over(OWN, &arrival)? })
+                let arrival = Arrival {
+                    message: row.message.clone(),
+                    initial: InitialStatus::Wait,
+                };
+                Ok(Taken {
+                    place: row.place,
+                    message_id: turn.take_over(OWN, &arrival)?,
+                })
             });
             taken.collect::<rusqlite::Result<Vec<_>>>()
         })
@@ -71,9 +91,14 @@ impl Files {
 
     fn end(&mut self, from: &str, to: &str) {
         use crate::model::lifecycle::Status;
-        let (from, to) = (Status::parse(from).expect("known"), Status::parse(to).expect("known"));
+        let (from, to) = (
+            Status::parse(from).expect("known"),
+            Status::parse(to).expect("known"),
+        );
         self.write(|turn| {
-            let id = turn.query_row("SELECT id FROM inbox WHERE status = ?1", [from], |row| row.get(0))?;
+            let id = turn.query_row("SELECT id FROM inbox WHERE status = ?1", [from], |row| {
+                row.get(0)
+            })?;
             turn.move_on(id, from, to, None)
         });
     }
@@ -90,9 +115,14 @@ const OLD_COPY: &str = "DELETE FROM outbox; UPDATE outbox_meta SET value = 0 WHE
 fn tables_that_an_application_has_made_belong_to_the_first_agent_that_serves_them() {
     let dir = tempfile::tempdir().expect("a folder");
     let path = dir.path().join("shop.db");
-    Connection::open(&path).and_then(|app| app.execute_batch(db::schema("outbox"))).expect("made");
+    Connection::open(&path)
+        .and_then(|app| app.execute_batch(db::schema("outbox")))
+        .expect("made");
     for agent in [AGENT, "agent-2"] {
-        assert_eq!(crate::outbox::sqlite::install(&path, "shop", agent).expect("installed"), AGENT);
+        assert_eq!(
+            crate::outbox::sqlite::install(&path, "shop", agent).expect("installed"),
+            AGENT
+        );
     }
 }
 

@@ -1,5 +1,5 @@
-//! Unused input on its way to the inbox. A mirror notes it in the commit that copies the row, and a command notes it in `outbox.db`
-//! while no agent runs.
+//! Unused input on its way to the inbox. A mirror notes it in the commit that copies the row, and a
+//! command notes it in `outbox.db` while no agent runs.
 
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
@@ -25,25 +25,39 @@ pub(crate) struct Notes {
 }
 
 pub(crate) fn add(outbox: &Connection, note: &Note) -> Result<()> {
-    let key = format!("unused:{:016}:{}", note.input.at_ms, fingerprint::random::<8>());
+    let key = format!(
+        "unused:{:016}:{}",
+        note.input.at_ms,
+        fingerprint::random::<8>()
+    );
     outbox
         .prepare_cached("INSERT INTO outbox_meta (key, value) VALUES (?1, ?2)")?
         .execute([key, serde_json::json!(note).to_string()])?;
 
-    let oldest =
-        format!("SELECT key FROM outbox_meta WHERE {IS_NOTE} ORDER BY key DESC LIMIT 1 OFFSET {KEPT_MAX}");
-    outbox.prepare_cached(&format!("DELETE FROM outbox_meta WHERE key = ({oldest})"))?.execute([]).map(drop)
+    let oldest = format!(
+        "SELECT key FROM outbox_meta WHERE {IS_NOTE} ORDER BY key DESC LIMIT 1 OFFSET {KEPT_MAX}"
+    );
+    outbox
+        .prepare_cached(&format!("DELETE FROM outbox_meta WHERE key = ({oldest})"))?
+        .execute([])
+        .map(drop)
 }
 
 impl Notes {
     pub(crate) fn read(outbox: &Connection) -> Result<Self> {
-        let mut found = Self { notes: Vec::new(), keys: Vec::new() };
-        let mut select = outbox
-            .prepare_cached(&format!("SELECT key, value FROM outbox_meta WHERE {IS_NOTE} ORDER BY key"))?;
+        let mut found = Self {
+            notes: Vec::new(),
+            keys: Vec::new(),
+        };
+        let mut select = outbox.prepare_cached(&format!(
+            "SELECT key, value FROM outbox_meta WHERE {IS_NOTE} ORDER BY key"
+        ))?;
         let mut rows = select.query([])?;
         while let Some(row) = rows.next()? {
             found.keys.push(row.lossy("key")?);
-            found.notes.extend(serde_json::from_str(&row.lossy::<String>("value")?).ok());
+            found
+                .notes
+                .extend(serde_json::from_str(&row.lossy::<String>("value")?).ok());
         }
         Ok(found)
     }
@@ -55,7 +69,10 @@ impl Notes {
     pub(crate) fn delete(self, outbox: &Connection) -> Result<()> {
         let keys = serde_json::Value::from(self.keys).to_string();
         outbox
-            .execute("DELETE FROM outbox_meta WHERE key IN (SELECT value FROM json_each(?1))", [keys])
+            .execute(
+                "DELETE FROM outbox_meta WHERE key IN (SELECT value FROM json_each(?1))",
+                [keys],
+            )
             .map(drop)
     }
 }

@@ -15,8 +15,9 @@ use crate::store::outbox::{Place, Row};
 /// How many rows at the front of the queue may be in the inbox without being marked PUBLISHED.
 const CLAIMED_MAX: u32 = 512;
 
-/// The number of rows that wait to be ingested, and the creation time of the oldest one in UTC milliseconds. A claimed row is left out if
-/// `is_taken` returns true for its key, which means that the inbox already has the message.
+/// The number of rows that wait to be ingested, and the creation time of the oldest one in UTC
+/// milliseconds. A claimed row is left out if `is_taken` returns true for its key, which means that
+/// the inbox already has the message.
 pub fn count(
     path: &Path,
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
@@ -35,7 +36,8 @@ pub fn count(
         ))?;
         let mut rows = front.query([CLAIMED_MAX])?;
         while let Some(row) = rows.next()? {
-            if row.get("is_claimed")? && is_taken(&key::read(row.get_ref("dedup_key")?).unwrap_or_default())?
+            if row.get("is_claimed")?
+                && is_taken(&key::read(row.get_ref("dedup_key")?).unwrap_or_default())?
             {
                 count -= 1;
             } else if oldest_ms.is_none() {
@@ -46,7 +48,8 @@ pub fn count(
     })
 }
 
-/// SQL that selects the ids of the oldest and of the most urgent waiting rows. `+id` keeps SQLite from scanning finished rows.
+/// SQL that selects the ids of the oldest and of the most urgent waiting rows. `+id` keeps SQLite
+/// from scanning finished rows.
 fn front_of_queue(version: u32) -> String {
     let first = |order| {
         format!(
@@ -60,7 +63,8 @@ fn front_of_queue(version: u32) -> String {
     }
 }
 
-/// The matching rows with an id below `before`, newest first. Numbers without a country code belong to `region`.
+/// The matching rows with an id below `before`, newest first. Numbers without a country code belong
+/// to `region`.
 pub(crate) fn list_before(
     region: Region,
     path: &Path,
@@ -68,7 +72,9 @@ pub(crate) fn list_before(
     before: i64,
     limit: u32,
 ) -> Result<Vec<Row>, DbError> {
-    with_file(path, |outbox| matching(outbox, region, filter, before, limit))
+    with_file(path, |outbox| {
+        matching(outbox, region, filter, before, limit)
+    })
 }
 
 fn matching(
@@ -86,13 +92,20 @@ fn matching(
     }
     filter.prepare(outbox.connection(), region)?;
     // The plus signs keep SQLite from reading every finished row in the order of `id`.
-    find(outbox, &format!("AND +id < ?2 {conditions} ORDER BY +id DESC LIMIT ?1"), values)
+    find(
+        outbox,
+        &format!("AND +id < ?2 {conditions} ORDER BY +id DESC LIMIT ?1"),
+        values,
+    )
 }
 
 /// The waiting row with this message id or key.
 pub fn named(path: &Path, name: &str) -> Result<Option<Row>, DbError> {
     let sql = "AND (message_id = ?1 OR dedup_key = ?1) ORDER BY message_id = ?1 DESC LIMIT 1";
-    Ok(with_file(path, |outbox| find(outbox, sql, vec![name.to_owned().into()]))?.pop())
+    Ok(with_file(path, |outbox| {
+        find(outbox, sql, vec![name.to_owned().into()])
+    })?
+    .pop())
 }
 
 fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<Vec<Row>> {
@@ -104,7 +117,10 @@ fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<
         .collect()
 }
 
-fn with_file<T>(path: &Path, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
+fn with_file<T>(
+    path: &Path,
+    work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
+) -> Result<T, DbError> {
     // Read-write, so that SQLite can roll back the journal of a crashed application.
     let outbox = OutboxFile::open(path, Use::Application)?;
     work(&outbox).map_err(|error| DbError::new(path, error))
@@ -122,8 +138,11 @@ pub struct OutboxPage {
 pub fn page(path: &Path, after: i64, limit: u32) -> Result<OutboxPage, DbError> {
     with_file(path, |outbox| {
         let snapshot = outbox.snapshot()?;
-        let last_change =
-            snapshot.query_row("SELECT value FROM outbox_meta WHERE key = 'told'", [], |row| row.get(0))?;
+        let last_change = snapshot.query_row(
+            "SELECT value FROM outbox_meta WHERE key = 'told'",
+            [],
+            |row| row.get(0),
+        )?;
         let rows = snapshot
             .prepare(
                 "SELECT id, dedup_key, message_id, status FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2",

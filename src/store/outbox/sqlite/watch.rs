@@ -1,10 +1,10 @@
 //! Detects an application's commits without polling.
 //!
-//! In WAL mode, an inotify event (a *hint*) arrives shortly before the commit is visible. So after a hint, the relay queries the outbox
-//! (*looks*) several times, with backoff.
+//! In WAL mode, an inotify event (a *hint*) arrives shortly before the commit is visible. So after
+//! a hint, the relay queries the outbox (*looks*) several times, with backoff.
 //!
-//! Other events in the folder must not end a wait. When the relay closes a WAL database that no other program has open, SQLite deletes
-//! `-wal` and `-shm`, so each round would cause the next.
+//! Other events in the folder must not end a wait. When the relay closes a WAL database that no
+//! other program has open, SQLite deletes `-wal` and `-shm`, so each round would cause the next.
 
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
@@ -16,19 +16,26 @@ use rustix::fs::inotify;
 use crate::store::db;
 use crate::store::outbox::waker::Waker;
 
-/// Bounds of the pause between a hint and the first look. Within them, the pause adapts to how long commits take to become visible.
+/// Bounds of the pause between a hint and the first look. Within them, the pause adapts to how long
+/// commits take to become visible.
 const FIRST_PAUSE: (Duration, Duration) = (Duration::from_micros(100), Duration::from_millis(1));
-/// The pause between the relay's own commit and its next look. That look is needed because the relay discards the inotify events of its
-/// commit, and may have discarded another program's events with them.
+/// The pause between the relay's own commit and its next look. That look is needed because the
+/// relay discards the inotify events of its commit, and may have discarded another program's events
+/// with them.
 const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(200);
 
 /// Room for [`EVENTS_PER_READ`] events, even with the longest file names.
 const EVENT_BUFFER_BYTES: usize = 4096;
 const EVENTS_PER_READ: usize = 14;
 
-/// The next, longer pause after a look that found nothing. `None` after more than a second in total, when regular polling takes over.
+/// The next, longer pause after a look that found nothing. `None` after more than a second in
+/// total, when regular polling takes over.
 fn next_pause(pause: Duration) -> Option<Duration> {
-    let next = if pause < Duration::from_millis(8) { pause * 4 } else { pause * 3 / 2 };
+    let next = if pause < Duration::from_millis(8) {
+        pause * 4
+    } else {
+        pause * 3 / 2
+    };
     (next < Duration::from_millis(600)).then_some(next)
 }
 
@@ -53,7 +60,8 @@ pub(super) struct Watch {
     first_pause: Duration,
     /// Whether the last wait ended with a hint, so that this look is the first after it.
     is_first_look: bool,
-    /// The last wait has just shown that no event is queued. One that has arrived since ends the next wait.
+    /// The last wait has just shown that no event is queued. One that has arrived since ends the
+    /// next wait.
     was_quiet: bool,
     /// The file is a followed one, so none of its events is the relay's own.
     is_followed: bool,
@@ -61,7 +69,11 @@ pub(super) struct Watch {
 
 impl Watch {
     pub(super) fn new(path: &Path, waker: Waker) -> Self {
-        let name = path.file_name().unwrap_or_default().as_encoded_bytes().to_vec();
+        let name = path
+            .file_name()
+            .unwrap_or_default()
+            .as_encoded_bytes()
+            .to_vec();
         Self {
             path: path.to_owned(),
             name,
@@ -82,7 +94,8 @@ impl Watch {
         std::mem::replace(&mut self.place, place) != place
     }
 
-    /// Starts watching if necessary. If a hint has arrived, schedules one more look, because that write may not be visible yet.
+    /// Starts watching if necessary. If a hint has arrived, schedules one more look, because that
+    /// write may not be visible yet.
     pub(super) fn before_look(&mut self) {
         if self.events.is_none() {
             self.events = self.watch_folder().ok();
@@ -95,10 +108,14 @@ impl Watch {
     /// Like [`Self::before_look`], for a followed file, which replaces the watched one.
     pub(super) fn before_reading(&mut self, followed: &Path) {
         if self.path != followed {
-            *self = Self { is_followed: true, ..Self::new(followed, self.waker.clone()) };
+            *self = Self {
+                is_followed: true,
+                ..Self::new(followed, self.waker.clone())
+            };
         }
         self.before_look();
-        // Without a WAL, this read waits for a commit that has begun. Each further one could make a writer wait.
+        // Without a WAL, this read waits for a commit that has begun. Each further one could make a
+        // writer wait.
         if !db::beside(followed, "-wal").exists() {
             self.next_look = None;
         }
@@ -120,16 +137,23 @@ impl Watch {
             self.next_look = Some(PAUSE_AFTER_COMMIT);
         }
         if found_rows {
-            // Adjust the pause so that, over time, about four in five first looks after a hint find the new rows.
+            // Adjust the pause so that, over time, about four in five first looks after a hint find
+            // the new rows.
             let factor = if self.is_first_look { 0.97 } else { 1.12 };
-            self.first_pause = self.first_pause.mul_f32(factor).clamp(FIRST_PAUSE.0, FIRST_PAUSE.1);
+            self.first_pause = self
+                .first_pause
+                .mul_f32(factor)
+                .clamp(FIRST_PAUSE.0, FIRST_PAUSE.1);
         }
     }
 
     fn watch_folder(&self) -> rustix::io::Result<OwnedFd> {
         let events = inotify::init(inotify::CreateFlags::CLOEXEC | inotify::CreateFlags::NONBLOCK)?;
-        // A commit either writes to the `-wal` file, or writes to the database and then deletes the `-journal` file.
-        let kinds = inotify::WatchFlags::MODIFY | inotify::WatchFlags::DELETE | inotify::WatchFlags::MOVED_TO;
+        // A commit either writes to the `-wal` file, or writes to the database and then deletes the
+        // `-journal` file.
+        let kinds = inotify::WatchFlags::MODIFY
+            | inotify::WatchFlags::DELETE
+            | inotify::WatchFlags::MOVED_TO;
         inotify::add_watch(&events, self.path.parent().unwrap_or(Path::new(".")), kinds)?;
         Ok(events)
     }
@@ -153,13 +177,22 @@ impl Watch {
     fn wait_until(&mut self, deadline: Instant) -> Ending {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let timeout = Timespec { tv_sec: left.as_secs() as i64, tv_nsec: i64::from(left.subsec_nanos()) };
+            let timeout = Timespec {
+                tv_sec: left.as_secs() as i64,
+                tv_nsec: i64::from(left.subsec_nanos()),
+            };
 
             let mut fds = vec![PollFd::new(self.waker.fd(), PollFlags::IN)];
-            fds.extend(self.events.as_ref().map(|events| PollFd::new(events, PollFlags::IN)));
+            fds.extend(
+                self.events
+                    .as_ref()
+                    .map(|events| PollFd::new(events, PollFlags::IN)),
+            );
             let _ = poll(&mut fds, Some(&timeout));
             let is_woken = !fds[0].revents().is_empty();
-            let has_events = fds.get(1).is_some_and(|events| !events.revents().is_empty());
+            let has_events = fds
+                .get(1)
+                .is_some_and(|events| !events.revents().is_empty());
 
             if is_woken {
                 self.waker.drain();
@@ -180,7 +213,9 @@ impl Watch {
 
     /// Reads the folder's events; true if one was about our database.
     fn has_hint(&self) -> bool {
-        let Some(events) = &self.events else { return false };
+        let Some(events) = &self.events else {
+            return false;
+        };
         let mut buffer = [std::mem::MaybeUninit::uninit(); EVENT_BUFFER_BYTES];
         let mut reader = inotify::Reader::new(events, &mut buffer);
 
@@ -245,11 +280,15 @@ mod tests {
         for first in [FIRST_PAUSE.0, Duration::from_micros(490), FIRST_PAUSE.1] {
             for sync in (20..=1_000).map(Duration::from_millis) {
                 let mut elapsed = Duration::ZERO;
-                let is_seen = std::iter::successors(Some(first), |pause| next_pause(*pause)).any(|pause| {
-                    elapsed += pause;
-                    elapsed >= sync
-                });
-                assert!(is_seen && elapsed - sync <= 2 * sync, "{sync:?} after {elapsed:?}");
+                let is_seen =
+                    std::iter::successors(Some(first), |pause| next_pause(*pause)).any(|pause| {
+                        elapsed += pause;
+                        elapsed >= sync
+                    });
+                assert!(
+                    is_seen && elapsed - sync <= 2 * sync,
+                    "{sync:?} after {elapsed:?}"
+                );
             }
         }
     }

@@ -7,13 +7,17 @@ use crate::base::clock::wall_ms;
 use crate::store::inbox::StatusChange;
 use crate::store::outbox::{Place, Taken};
 
-/// Writes statuses back, and advances the cursor. Skips rows that are not ingested yet: after a restore of the application's file, they may
-/// be other events under a reused key.
+/// Writes statuses back, and advances the cursor. Skips rows that are not ingested yet: after a
+/// restore of the application's file, they may be other events under a reused key.
 pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqlite::Result<()> {
-    let Some(last) = changes.last() else { return Ok(()) };
-    let mut update =
-        tx.prepare_cached("UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1")?;
-    // Run this after the status update, because a trigger refuses to change the content of an unfinished row.
+    let Some(last) = changes.last() else {
+        return Ok(());
+    };
+    let mut update = tx.prepare_cached(
+        "UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1",
+    )?;
+    // Run this after the status update, because a trigger refuses to change the content of an
+    // unfinished row.
     let mut wipe = tx.prepare_cached(
         "UPDATE outbox SET recipient = '', payload = ?2, ordering_key = NULL WHERE id = ?1",
     )?;
@@ -23,7 +27,13 @@ pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqli
     )?;
     for one in changes {
         let is_plain = one.fingerprint.is_none() && key::is_verbatim(&one.dedup_key);
-        let values = params![one.dedup_key, one.message_id, one.status.in_outbox(), one.reason, one.at_ms];
+        let values = params![
+            one.dedup_key,
+            one.message_id,
+            one.status.in_outbox(),
+            one.reason,
+            one.at_ms
+        ];
         if is_plain && update_by_key.execute(values)? > 0 {
             continue;
         }
@@ -42,7 +52,8 @@ pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqli
     Ok(())
 }
 
-/// The reason of a mirror's new row is replaced by that of its message, which may be an earlier one with the same key.
+/// The reason of a mirror's new row is replaced by that of its message, which may be an earlier one
+/// with the same key.
 pub(super) fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Result<()> {
     let now_ms = wall_ms();
     for Taken { place, message_id } in taken {

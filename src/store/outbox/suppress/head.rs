@@ -1,4 +1,5 @@
-//! Detects changes of `suppress`. The check runs before every vendor request, so it is one short read on a connection that stays open.
+//! Detects changes of `suppress`. The check runs before every vendor request, so it is one short
+//! read on a connection that stays open.
 
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
@@ -44,13 +45,19 @@ impl HeadReader {
         if schema == self.checked_schema || log::is_installed(outbox)? {
             self.checked_schema = schema;
             if let Some(position) = log::head(outbox)? {
-                return Ok(Head { position, has_log: true });
+                return Ok(Head {
+                    position,
+                    has_log: true,
+                });
             }
         }
         // Without a log, any commit may have changed the list.
         let commits: i64 = outbox.query_row("PRAGMA data_version", [], |row| row.get(0))?;
         Ok(Head {
-            position: LogPosition { seq: -1, token: self.hasher.hash_one(commits).cast_signed() },
+            position: LogPosition {
+                seq: -1,
+                token: self.hasher.hash_one(commits).cast_signed(),
+            },
             has_log: false,
         })
     }

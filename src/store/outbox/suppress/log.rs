@@ -1,7 +1,8 @@
 //! `suppress_log`: every change of `suppress`, written by triggers in the same transaction.
 //!
-//! The inbox's opt-out index has a cursor: the number and random token of the last entry that it applied. If the log has that entry, all
-//! later ones are newer than the index. If not, one of the two files was restored, and the log's removals are not trusted.
+//! The inbox's opt-out index has a cursor: the number and random token of the last entry that it
+//! applied. If the log has that entry, all later ones are newer than the index. If not, one of the
+//! two files was restored, and the log's removals are not trusted.
 
 use std::time::Duration;
 
@@ -16,12 +17,14 @@ use crate::store::inbox::opt_outs::{Change, Entry, OptOutRow};
 
 pub(crate) struct Batch {
     pub changes: Vec<Change>,
-    /// The position of the last entry read. `None` if the log has a gap, so that `suppress` and the index must be merged.
+    /// The position of the last entry read. `None` if the log has a gap, so that `suppress` and the
+    /// index must be merged.
     pub cursor: Option<LogPosition>,
     pub has_more: bool,
 }
 
-/// Whether the log and its triggers exist. False in an unmigrated file, and after a program has recreated `suppress` without them.
+/// Whether the log and its triggers exist. False in an unmigrated file, and after a program has
+/// recreated `suppress` without them.
 pub(crate) fn is_installed(outbox: &Connection) -> rusqlite::Result<bool> {
     outbox
         .prepare_cached(
@@ -31,7 +34,8 @@ pub(crate) fn is_installed(outbox: &Connection) -> rusqlite::Result<bool> {
         .query_row([], |row| row.get(0))
 }
 
-/// Installs the log by migrating `outbox.db` or repairing its triggers. Fails at once if the file is locked.
+/// Installs the log by migrating `outbox.db` or repairing its triggers. Fails at once if the file
+/// is locked.
 pub(crate) fn install(outbox: &mut Connection) -> rusqlite::Result<()> {
     outbox.busy_timeout(Duration::ZERO)?;
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
@@ -46,22 +50,39 @@ pub(crate) fn head(outbox: &Connection) -> rusqlite::Result<Option<LogPosition>>
         .optional()
 }
 
-pub(crate) fn read(outbox: &Connection, cursor: LogPosition, regions: &[Region]) -> rusqlite::Result<Batch> {
-    let mut select = outbox.prepare_cached("SELECT * FROM suppress_log WHERE seq >= ?1 ORDER BY seq")?;
+pub(crate) fn read(
+    outbox: &Connection,
+    cursor: LogPosition,
+    regions: &[Region],
+) -> rusqlite::Result<Batch> {
+    let mut select =
+        outbox.prepare_cached("SELECT * FROM suppress_log WHERE seq >= ?1 ORDER BY seq")?;
     let mut rows = select.query([cursor.seq])?;
     let first = rows.next()?.map(position).transpose()?;
-    let mut batch =
-        Batch { changes: Vec::new(), cursor: first.filter(|first| *first == cursor), has_more: false };
+    let mut batch = Batch {
+        changes: Vec::new(),
+        cursor: first.filter(|first| *first == cursor),
+        has_more: false,
+    };
     while let Some(previous) = batch.cursor
         && !batch.has_more
         && let Some(row) = rows.next()?
     {
         batch.cursor = Some(position(row)?).filter(|next| next.seq == previous.seq + 1);
-        let (action, row) = (row.lossy::<Option<String>>("action")?, OptOutRow::read(row)?);
+        let (action, row) = (
+            row.lossy::<Option<String>>("action")?,
+            OptOutRow::read(row)?,
+        );
         match action.as_deref() {
             Some("ADD") => batch.changes.push(Change::Add(Entry::new(row, regions))),
-            Some("DELETE") => batch.changes.push(Change::Remove { row, is_audited: false }),
-            Some("REMOVE") => batch.changes.push(Change::Remove { row, is_audited: true }),
+            Some("DELETE") => batch.changes.push(Change::Remove {
+                row,
+                is_audited: false,
+            }),
+            Some("REMOVE") => batch.changes.push(Change::Remove {
+                row,
+                is_audited: true,
+            }),
             _ => batch.cursor = None,
         }
         batch.has_more = batch.changes.len() >= BATCH as usize;
@@ -69,7 +90,8 @@ pub(crate) fn read(outbox: &Connection, cursor: LogPosition, regions: &[Region])
     Ok(batch)
 }
 
-/// Marks the last `count` removals as already in the audit log. Call it in the transaction that made them.
+/// Marks the last `count` removals as already in the audit log. Call it in the transaction that
+/// made them.
 pub(crate) fn mark_audited(outbox: &Connection, count: usize) -> rusqlite::Result<()> {
     let sql = "UPDATE suppress_log SET action = 'REMOVE' WHERE action = 'DELETE' AND seq > (SELECT max(seq) FROM suppress_log) - ?1";
     if is_installed(outbox)? {
@@ -78,8 +100,9 @@ pub(crate) fn mark_audited(outbox: &Connection, count: usize) -> rusqlite::Resul
     Ok(())
 }
 
-/// Deletes a limited number of the entries before `cursor`; the inbox's index has already applied them. The entry at `cursor` loses its
-/// action, recipient and note, but keeps its number and token, so that the index can still continue from it.
+/// Deletes a limited number of the entries before `cursor`; the inbox's index has already applied
+/// them. The entry at `cursor` loses its action, recipient and note, but keeps its number and
+/// token, so that the index can still continue from it.
 pub(crate) fn trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result<()> {
     let limit = 25 * BATCH;
     outbox.execute(
@@ -103,5 +126,8 @@ pub(crate) fn needs_trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::
 }
 
 fn position(row: &rusqlite::Row<'_>) -> rusqlite::Result<LogPosition> {
-    Ok(LogPosition { seq: row.get("seq")?, token: row.lossy("token")? })
+    Ok(LogPosition {
+        seq: row.get("seq")?,
+        token: row.lossy("token")?,
+    })
 }

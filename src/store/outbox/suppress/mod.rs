@@ -33,8 +33,21 @@ pub struct Listed {
 }
 
 impl Listed {
-    fn new(OptOutRow { id, identity, note, at_ms }: OptOutRow) -> Self {
-        Self { id, recipient: identity.recipient.lossy().into(), covers: identity.scope(), note, at_ms }
+    fn new(
+        OptOutRow {
+            id,
+            identity,
+            note,
+            at_ms,
+        }: OptOutRow,
+    ) -> Self {
+        Self {
+            id,
+            recipient: identity.recipient.lossy().into(),
+            covers: identity.scope(),
+            note,
+            at_ms,
+        }
     }
 }
 
@@ -46,17 +59,29 @@ pub fn list(
     limit: u32,
 ) -> rusqlite::Result<Vec<Listed>> {
     if let Some(text) = recipient {
-        return Ok(newest(&Matches::of_recipients(outbox, None, Region::KOREA, &[text])?, before, limit));
+        return Ok(newest(
+            &Matches::of_recipients(outbox, None, Region::KOREA, &[text])?,
+            before,
+            limit,
+        ));
     }
     let mut select =
         outbox.prepare_cached("SELECT * FROM suppress WHERE id < ?1 ORDER BY id DESC LIMIT ?2")?;
-    select.query_map([before, limit.into()], |row| OptOutRow::read(row).map(Listed::new))?.collect()
+    select
+        .query_map([before, limit.into()], |row| {
+            OptOutRow::read(row).map(Listed::new)
+        })?
+        .collect()
 }
 
 /// One page of search results, ordered like [`list`].
 pub(crate) fn newest(matches: &Matches, before: i64, limit: u32) -> Vec<Listed> {
-    let mut rows: Vec<Listed> =
-        matches.rows().filter(|row| row.id < before).cloned().map(Listed::new).collect();
+    let mut rows: Vec<Listed> = matches
+        .rows()
+        .filter(|row| row.id < before)
+        .cloned()
+        .map(Listed::new)
+        .collect();
     rows.sort_by_key(|row| std::cmp::Reverse(row.id));
     rows.truncate(limit as usize);
     rows

@@ -18,13 +18,18 @@ pub(crate) fn insert(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<b
 }
 
 pub(crate) fn exists(outbox: &Connection, identity: &Identity) -> rusqlite::Result<bool> {
-    let sql = "SELECT 1 FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";
+    let sql =
+        "SELECT 1 FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";
     outbox.prepare_cached(sql)?.exists(identity.params(&[]))
 }
 
-/// Deletes a row unless it is newer than `until_ms`, and returns whether it did. Either time may be in whole seconds. If that is too coarse
-/// to tell which time is later, the row is kept.
-pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) -> rusqlite::Result<bool> {
+/// Deletes a row unless it is newer than `until_ms`, and returns whether it did. Either time may be
+/// in whole seconds. If that is too coarse to tell which time is later, the row is kept.
+pub(crate) fn delete(
+    outbox: &Connection,
+    identity: &Identity,
+    until_ms: i64,
+) -> rusqlite::Result<bool> {
     const SECONDS_BELOW: i64 = 100_000_000_000;
     let (until_seconds, until_ms) = match until_ms {
         ..SECONDS_BELOW => (until_ms, until_ms.saturating_mul(1000)),
@@ -38,11 +43,18 @@ pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) ->
     Ok(delete.execute(identity.params(times))? > 0)
 }
 
-/// Sets the time of an opt-out. A removal that arrives from a shared outbox does not lift an opt-out whose time is later than its own.
-pub(crate) fn set_time(outbox: &Connection, identity: &Identity, at_ms: i64) -> rusqlite::Result<()> {
-    let sql =
-        "UPDATE suppress SET at_ms = ?5 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";
-    outbox.prepare_cached(sql)?.execute(identity.params(&[&at_ms])).map(drop)
+/// Sets the time of an opt-out. A removal that arrives from a shared outbox does not lift an
+/// opt-out whose time is later than its own.
+pub(crate) fn set_time(
+    outbox: &Connection,
+    identity: &Identity,
+    at_ms: i64,
+) -> rusqlite::Result<()> {
+    let sql = "UPDATE suppress SET at_ms = ?5 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";
+    outbox
+        .prepare_cached(sql)?
+        .execute(identity.params(&[&at_ms]))
+        .map(drop)
 }
 
 /// All rows, page by page. No read transaction stays open between pages.
@@ -50,7 +62,9 @@ pub(crate) fn pages(outbox: &Connection) -> impl Iterator<Item = rusqlite::Resul
     let read = |first: i64| -> rusqlite::Result<Vec<OptOutRow>> {
         let mut select =
             outbox.prepare_cached("SELECT * FROM suppress WHERE id >= ?1 ORDER BY id LIMIT ?2")?;
-        select.query_map([first, BATCH.into()], OptOutRow::read)?.collect()
+        select
+            .query_map([first, BATCH.into()], OptOutRow::read)?
+            .collect()
     };
     let mut next = Some(i64::MIN);
     std::iter::from_fn(move || {
@@ -62,7 +76,8 @@ pub(crate) fn pages(outbox: &Connection) -> impl Iterator<Item = rusqlite::Resul
     })
 }
 
-/// Adds missing rows, and gives existing ones the later of both times. Returns the number of added rows.
+/// Adds missing rows, and gives existing ones the later of both times. Returns the number of added
+/// rows.
 pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result<usize> {
     let mut is_current = outbox.prepare_cached(
         "SELECT 1 FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4) AND at_ms >= ?5",
@@ -73,13 +88,17 @@ pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result
             continue;
         }
         if tx.is_none() {
-            tx = Some(Transaction::new_unchecked(outbox, TransactionBehavior::Immediate)?);
+            tx = Some(Transaction::new_unchecked(
+                outbox,
+                TransactionBehavior::Immediate,
+            )?);
         }
         match insert(outbox, row) {
             Ok(true) => added += 1,
             Ok(false) => set_time(outbox, &row.identity, row.at_ms)?,
             // Skip a row that violates the constraints, so that the other rows are still merged.
-            Err(error) if error.sqlite_error_code() == Some(rusqlite::ErrorCode::ConstraintViolation) => {}
+            Err(error)
+                if error.sqlite_error_code() == Some(rusqlite::ErrorCode::ConstraintViolation) => {}
             Err(error) => return Err(error),
         }
     }
@@ -100,15 +119,25 @@ pub(crate) fn merge_index(outbox: &Connection, inbox: &Connection) -> rusqlite::
 
 /// The values that the `region` setting has had, apart from the default.
 pub(crate) fn regions(outbox: &Connection) -> rusqlite::Result<Vec<Region>> {
-    let mut select = outbox.prepare_cached("SELECT value FROM outbox_meta WHERE key GLOB 'region *'")?;
-    select.query_map([], |row| Ok(row.lossy::<String>(0)?.parse().unwrap_or_default()))?.collect()
+    let mut select =
+        outbox.prepare_cached("SELECT value FROM outbox_meta WHERE key GLOB 'region *'")?;
+    select
+        .query_map([], |row| {
+            Ok(row.lossy::<String>(0)?.parse().unwrap_or_default())
+        })?
+        .collect()
 }
 
 pub(crate) fn remember_regions(outbox: &Connection, all: &[Region]) -> rusqlite::Result<()> {
     let known = regions(outbox)?;
-    for region in all.iter().filter(|region| **region != Region::KOREA && !known.contains(region)) {
-        outbox
-            .execute("INSERT OR IGNORE INTO outbox_meta VALUES ('region ' || ?1, ?1)", [region.as_str()])?;
+    for region in all
+        .iter()
+        .filter(|region| **region != Region::KOREA && !known.contains(region))
+    {
+        outbox.execute(
+            "INSERT OR IGNORE INTO outbox_meta VALUES ('region ' || ?1, ?1)",
+            [region.as_str()],
+        )?;
     }
     Ok(())
 }
@@ -138,7 +167,11 @@ mod tests {
             outbox.execute_batch(TABLE).expect("created");
             let row = OptOutRow::new("01000000001", &OptOut::default(), None, opt_out);
             insert(&outbox, &row).expect("inserted");
-            assert_eq!(delete(&outbox, &row.identity, removal), Ok(is_lifted), "{opt_out} {removal}");
+            assert_eq!(
+                delete(&outbox, &row.identity, removal),
+                Ok(is_lifted),
+                "{opt_out} {removal}"
+            );
         }
     }
 }

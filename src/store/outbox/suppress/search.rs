@@ -1,5 +1,6 @@
-//! Finds the opt-outs of given recipients in the inbox's index, and in the log entries that the index lacks. A search writes nothing, so it
-//! works while the agent is stopped. If a file is unmigrated or restored, it scans `suppress` instead.
+//! Finds the opt-outs of given recipients in the inbox's index, and in the log entries that the
+//! index lacks. A search writes nothing, so it works while the agent is stopped. If a file is
+//! unmigrated or restored, it scans `suppress` instead.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -13,7 +14,8 @@ use crate::store::inbox::opt_outs as index;
 use crate::store::inbox::opt_outs::alias::Salts;
 use crate::store::inbox::opt_outs::{Change, Entry, Identity, OptOutRow};
 
-/// The opt-outs that match the searched keys. A key is a normalized form of a recipient; see [`recipient::keys`].
+/// The opt-outs that match the searched keys. A key is a normalized form of a recipient; see
+/// [`recipient::keys`].
 pub(crate) struct Matches {
     by_key: HashMap<String, BTreeMap<Identity, Entry>>,
     salts: Salts,
@@ -21,7 +23,8 @@ pub(crate) struct Matches {
     regions: Vec<Region>,
 }
 
-/// The regions in which to interpret stored phone numbers: `current` first, then all that either file has been used with.
+/// The regions in which to interpret stored phone numbers: `current` first, then all that either
+/// file has been used with.
 pub(crate) fn regions(
     outbox: &Connection,
     inbox: Option<&Connection>,
@@ -48,7 +51,9 @@ impl Matches {
             outbox,
             inbox,
             region,
-            recipients.iter().flat_map(|text| recipient::keys(text.as_ref(), region)),
+            recipients
+                .iter()
+                .flat_map(|text| recipient::keys(text.as_ref(), region)),
         )
     }
 
@@ -61,7 +66,12 @@ impl Matches {
         let salts = Salts::in_suppress(outbox)?;
         let keys = salts.expand(keys.into_iter().collect());
         let by_key = keys.into_iter().map(|key| (key, BTreeMap::new())).collect();
-        let mut matches = Self { by_key, salts, region, regions: regions(outbox, inbox, region)? };
+        let mut matches = Self {
+            by_key,
+            salts,
+            region,
+            regions: regions(outbox, inbox, region)?,
+        };
         let is_complete = match inbox {
             _ if matches.by_key.is_empty() => true,
             Some(inbox) if index::has_index(inbox)? => matches.read_index(outbox, inbox)?,
@@ -75,15 +85,21 @@ impl Matches {
         Ok(matches)
     }
 
-    /// Collects the matches from the index and from the later log entries. Returns false if the log does not continue from the index.
+    /// Collects the matches from the index and from the later log entries. Returns false if the log
+    /// does not continue from the index.
     fn read_index(&mut self, outbox: &Connection, inbox: &Connection) -> rusqlite::Result<bool> {
         // The inbox's snapshot is taken first, so that its cursor is never ahead of the log.
-        let (inbox, outbox) = (inbox.unchecked_transaction()?, outbox.unchecked_transaction()?);
+        let (inbox, outbox) = (
+            inbox.unchecked_transaction()?,
+            outbox.unchecked_transaction()?,
+        );
         let mut cursor = index::cursor(&inbox)?;
         let has_log = log::is_installed(&outbox)?;
         for (key, entries) in &mut self.by_key {
             entries.extend(
-                index::with_key(&inbox, key)?.into_iter().map(|entry| (entry.row.identity.clone(), entry)),
+                index::with_key(&inbox, key)?
+                    .into_iter()
+                    .map(|entry| (entry.row.identity.clone(), entry)),
             );
         }
         while has_log && let Some(position) = cursor {
@@ -110,8 +126,13 @@ impl Matches {
     fn insert(&mut self, entry: &Entry) {
         for key in &entry.keys {
             if let Some(entries) = self.by_key.get_mut(key) {
-                let known = entries.entry(entry.row.identity.clone()).or_insert_with(|| entry.clone());
-                known.row = OptOutRow { at_ms: known.row.at_ms.max(entry.row.at_ms), ..entry.row.clone() };
+                let known = entries
+                    .entry(entry.row.identity.clone())
+                    .or_insert_with(|| entry.clone());
+                known.row = OptOutRow {
+                    at_ms: known.row.at_ms.max(entry.row.at_ms),
+                    ..entry.row.clone()
+                };
             }
         }
     }
@@ -119,7 +140,9 @@ impl Matches {
     fn remove(&mut self, row: OptOutRow) {
         let Entry { row, keys, .. } = Entry::new(row, &self.regions);
         for key in keys {
-            self.by_key.entry(key).and_modify(|entries| drop(entries.remove(&row.identity)));
+            self.by_key
+                .entry(key)
+                .and_modify(|entries| drop(entries.remove(&row.identity)));
         }
     }
 
@@ -135,27 +158,44 @@ impl Matches {
     }
 
     pub(crate) fn rows(&self) -> impl Iterator<Item = &OptOutRow> {
-        self.by_key.values().flatten().collect::<BTreeMap<_, _>>().into_values().map(|entry| &entry.row)
+        self.by_key
+            .values()
+            .flatten()
+            .collect::<BTreeMap<_, _>>()
+            .into_values()
+            .map(|entry| &entry.row)
     }
 
-    /// The opt-outs of exactly this recipient and scope, in any spelling. Excludes rows that may belong to somebody else.
+    /// The opt-outs of exactly this recipient and scope, in any spelling. Excludes rows that may
+    /// belong to somebody else.
     pub(crate) fn exact(&self, text: &str, scope: &OptOut) -> Vec<OptOutRow> {
         let keys = recipient::keys(text, self.region);
         let is_same_recipient = |entry: &Entry| {
             let written = entry.row.identity.recipient.lossy();
-            let is_shared = || Recipient::parse(&written, self.region) == Err(RecipientError::SeveralNumbers);
+            let is_shared =
+                || Recipient::parse(&written, self.region) == Err(RecipientError::SeveralNumbers);
             written == text
                 || (entry.keys.first() == keys.first() && !is_shared())
-                || (self.region == Region::KOREA && number::canonical(&written) == number::canonical(text))
+                || (self.region == Region::KOREA
+                    && number::canonical(&written) == number::canonical(text))
         };
-        let candidates: BTreeMap<_, _> =
-            keys.iter().filter_map(|key| self.by_key.get(key)).flatten().collect();
-        let is_exact = |entry: &&Entry| entry.row.identity.scope().is_same(scope) && is_same_recipient(entry);
-        candidates.into_values().filter(is_exact).map(|entry| entry.row.clone()).collect()
+        let candidates: BTreeMap<_, _> = keys
+            .iter()
+            .filter_map(|key| self.by_key.get(key))
+            .flatten()
+            .collect();
+        let is_exact =
+            |entry: &&Entry| entry.row.identity.scope().is_same(scope) && is_same_recipient(entry);
+        candidates
+            .into_values()
+            .filter(is_exact)
+            .map(|entry| entry.row.clone())
+            .collect()
     }
 
-    /// Deletes the [`Self::exact`] matches of a recipient that are not newer than `until_ms`, and returns them. This includes opt-outs that
-    /// are stored under an alias, the salted hash that replaces an erased recipient.
+    /// Deletes the [`Self::exact`] matches of a recipient that are not newer than `until_ms`, and
+    /// returns them. This includes opt-outs that are stored under an alias, the salted hash that
+    /// replaces an erased recipient.
     pub(crate) fn delete(
         &mut self,
         outbox: &Connection,
@@ -166,7 +206,12 @@ impl Matches {
         let mut deleted = Vec::new();
         let mut found = self.exact(text, scope);
         if let Some(key) = recipient::keys(text, self.region).first() {
-            found.extend(self.salts.aliases(key).iter().flat_map(|alias| self.exact(alias, scope)));
+            found.extend(
+                self.salts
+                    .aliases(key)
+                    .iter()
+                    .flat_map(|alias| self.exact(alias, scope)),
+            );
         }
         for row in found {
             if rows::delete(outbox, &row.identity, until_ms)? {

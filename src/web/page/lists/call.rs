@@ -1,4 +1,5 @@
-//! What to tell a customer whose reminder is out of date, and the way to send a listed row's text by hand.
+//! What to tell a customer whose reminder is out of date, and the way to send a listed row's text
+//! by hand.
 
 use minijinja::context;
 use minijinja::value::Value;
@@ -14,9 +15,13 @@ use crate::web::page::Visit;
 const BOOKINGS_SHOWN: usize = 20;
 
 impl Visit<'_> {
-    /// What the reminder said, and what its list now has for that number. `None` for any other message.
+    /// What the reminder said, and what its list now has for that number. `None` for any other
+    /// message.
     pub(in crate::web::page) fn call(&self, message: &Summary) -> Result<Option<Value>, Refusal> {
-        let Some((told, at)) = message.sheet_row.as_ref().and_then(|row| Some((row, row.appointment()?)))
+        let Some((told, at)) = message
+            .sheet_row
+            .as_ref()
+            .and_then(|row| Some((row, row.appointment()?)))
         else {
             return Ok(None);
         };
@@ -28,31 +33,47 @@ impl Visit<'_> {
             let at = row.appointment().filter(|at| self.words.is_ahead(*at))?;
             Some(context! { name => row.name.as_deref(), time => self.words.booked(at), unsent })
         };
-        let listed = listed.iter().filter_map(|one| booking(&one.row, one.text.as_ref().and(Some(&one.key))));
-        let bookings = listed.chain(others.iter().filter_map(|row| booking(row, None))).take(BOOKINGS_SHOWN);
+        let listed = listed
+            .iter()
+            .filter_map(|one| booking(&one.row, one.text.as_ref().and(Some(&one.key))));
+        let bookings = listed
+            .chain(others.iter().filter_map(|row| booking(row, None)))
+            .take(BOOKINGS_SHOWN);
 
         Ok(Some(context! {
             name => told.name.as_deref(), time => self.words.booked(at), is_gone => told.number.is_none(), bookings => Vec::from_iter(bookings),
         }))
     }
 
-    /// Fills the form for one message. Its id is the row's, so the same text cannot be sent twice from here.
+    /// Fills the form for one message. Its id is the row's, so the same text cannot be sent twice
+    /// from here.
     pub(super) fn listed_message(&self, key: &str) -> Result<Option<SingleMessage>, Refusal> {
         let message = self.field("id").unwrap_or_default().to_owned();
-        let story = Show { message, source: None, reveal: true }.answer(self.operator, &self.login.who)?;
-        let listed =
-            left_out::with_prefix(&*self.operator.read()?, sheet_rows::number_of(&story.message.dedup_key))?;
+        let story = Show {
+            message,
+            source: None,
+            reveal: true,
+        }
+        .answer(self.operator, &self.login.who)?;
+        let listed = left_out::with_prefix(
+            &*self.operator.read()?,
+            sheet_rows::number_of(&story.message.dedup_key),
+        )?;
 
-        let row = listed.into_iter().find(|one| one.key == key && one.text.is_some());
-        Ok(row.zip(story.details.recipient).map(|(row, number)| SingleMessage {
-            form_id: row.key,
-            number,
-            template: None,
-            text: row.text,
-            values: Default::default(),
-            at: None,
-            advertising: story.message.class == Class::Advertising.as_str(),
-            destination: Some(story.message.destination),
-        }))
+        let row = listed
+            .into_iter()
+            .find(|one| one.key == key && one.text.is_some());
+        Ok(row
+            .zip(story.details.recipient)
+            .map(|(row, number)| SingleMessage {
+                form_id: row.key,
+                number,
+                template: None,
+                text: row.text,
+                values: Default::default(),
+                at: None,
+                advertising: story.message.class == Class::Advertising.as_str(),
+                destination: Some(story.message.destination),
+            }))
     }
 }

@@ -1,4 +1,5 @@
-//! The form for one message, its preview and the confirmation. It needs the right to send to a list.
+//! The form for one message, its preview and the confirmation. It needs the right to send to a
+//! list.
 
 use minijinja::context;
 use minijinja::value::{Serde, Value};
@@ -16,7 +17,10 @@ impl Visit<'_> {
     pub(in crate::web::page) fn ask_for_message(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
         Ok(self.message_form(
-            &SingleMessage { form_id: fingerprint::random::<16>(), ..self.single_message() },
+            &SingleMessage {
+                form_id: fingerprint::random::<16>(),
+                ..self.single_message()
+            },
             context! {},
         ))
     }
@@ -24,9 +28,10 @@ impl Visit<'_> {
     pub(in crate::web::page) fn send_message(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
         if let Some(key) = self.field("listed") {
-            return self
-                .listed_message(key)?
-                .map_or_else(|| self.nothing(), |form| Ok(self.message_form(&form, context! {})));
+            return self.listed_message(key)?.map_or_else(
+                || self.nothing(),
+                |form| Ok(self.message_form(&form, context! {})),
+            );
         }
 
         let message = self.single_message();
@@ -51,7 +56,10 @@ impl Visit<'_> {
         };
         Ok(answer.unwrap_or_else(|error| {
             let (kind, error) = self.list_error(error);
-            Answer { status: kind.codes().1, ..self.message_form(&message, context! { error }) }
+            Answer {
+                status: kind.codes().1,
+                ..self.message_form(&message, context! { error })
+            }
         }))
     }
 
@@ -74,7 +82,13 @@ impl Visit<'_> {
     }
 
     fn message_form(&self, form: &SingleMessage, findings: Value) -> Answer {
-        let (variables, offers) = (form.variables(self.operator), self.offers(SingleMessage::KIND));
-        self.render("lists/compose.html", context! { form => Serde(form), variables, offers, ..findings })
+        let (variables, offers) = (
+            form.variables(self.operator),
+            self.offers(SingleMessage::KIND),
+        );
+        self.render(
+            "lists/compose.html",
+            context! { form => Serde(form), variables, offers, ..findings },
+        )
     }
 }

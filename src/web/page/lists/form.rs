@@ -27,13 +27,23 @@ impl Visit<'_> {
     }
 
     pub(super) fn file_form(&self, error: Option<String>) -> Result<Answer, Refusal> {
-        let batches = ListBatches {}.answer(self.operator, &self.login.who)?.batches;
-        let again = self.field("batch").filter(|name| self.options_of(name).is_some());
+        let batches = ListBatches {}
+            .answer(self.operator, &self.login.who)?
+            .batches;
+        let again = self
+            .field("batch")
+            .filter(|name| self.options_of(name).is_some());
         let again = again.or_else(|| self.field("start")?.strip_prefix(AGAIN));
-        let names = Vec::from_iter(batches.into_iter().take(BATCHES_OFFERED).map(|batch| batch.name));
+        let names = Vec::from_iter(
+            batches
+                .into_iter()
+                .take(BATCHES_OFFERED)
+                .map(|batch| batch.name),
+        );
         let options = names.iter().filter_map(|name| self.options_of(name));
-        let mut models =
-            Vec::from_iter(options.filter(|options| options.text.is_some() || options.template.is_some()));
+        let mut models = Vec::from_iter(
+            options.filter(|options| options.text.is_some() || options.template.is_some()),
+        );
         // Reminders come every week, and a notice only once.
         models.sort_by_key(|options| options.at_columns.is_empty());
         let models = Vec::from_iter(models.into_iter().map(|options| options.batch));
@@ -41,18 +51,36 @@ impl Visit<'_> {
     }
 
     fn options_of(&self, batch: &str) -> Option<ListOptions> {
-        ShowBatch { name: batch.to_owned() }.options(self.operator).ok()
+        ShowBatch {
+            name: batch.to_owned(),
+        }
+        .options(self.operator)
+        .ok()
     }
 
-    /// The second screen, with an earlier batch's options as far as they fit the file, and otherwise with proposals.
+    /// The second screen, with an earlier batch's options as far as they fit the file, and
+    /// otherwise with proposals.
     pub(super) fn propose(&self, file: &Upload<'_>, start: &str) -> Result<Answer, ListError> {
         let is_decided = start.starts_with(AGAIN) || self.field("separate").is_some();
-        let matching = if is_decided { None } else { Survey::matching_list(self.operator, &file.bytes)? };
-        let again = matching.as_deref().or(start.strip_prefix(AGAIN)).and_then(|name| self.options_of(name));
-        let like = start.strip_prefix(LIKE).and_then(|name| self.options_of(name));
+        let matching = if is_decided {
+            None
+        } else {
+            Survey::matching_list(self.operator, &file.bytes)?
+        };
+        let again = matching
+            .as_deref()
+            .or(start.strip_prefix(AGAIN))
+            .and_then(|name| self.options_of(name));
+        let like = start
+            .strip_prefix(LIKE)
+            .and_then(|name| self.options_of(name));
         let (is_again, is_first) = (again.is_some(), again.is_none() && like.is_none());
-        let model = again.as_ref().or(like.as_ref()).map(|options| ShowBatch { name: options.batch.clone() });
-        let seen = model.map(|batch| batch.seen_values(self.operator)).transpose()?;
+        let model = again.as_ref().or(like.as_ref()).map(|options| ShowBatch {
+            name: options.batch.clone(),
+        });
+        let seen = model
+            .map(|batch| batch.seen_values(self.operator))
+            .transpose()?;
 
         let mut form = again.unwrap_or_else(|| ListOptions {
             batch: self.unused_name(&file.name),
@@ -67,30 +95,50 @@ impl Visit<'_> {
         if !is_again {
             form.key_columns.retain(|name| has(name));
             form.ignored.retain(|name| has(name));
-            form.conditions
-                .retain(|text| survey.columns.iter().any(|column| statuses::is_about(text, &column.name)));
+            form.conditions.retain(|text| {
+                survey
+                    .columns
+                    .iter()
+                    .any(|column| statuses::is_about(text, &column.name))
+            });
         }
         if is_first || !form.at_columns.is_empty() {
-            form.at_columns = survey.time_columns.as_ref().unwrap_or(&survey.proposed_time_columns).clone();
+            form.at_columns = survey
+                .time_columns
+                .as_ref()
+                .unwrap_or(&survey.proposed_time_columns)
+                .clone();
         }
         if is_first && !form.at_columns.is_empty() {
             (form.before, form.at) = (Some("1d".to_owned()), Some("10:00".to_owned()));
         }
-        form.conditions.extend(statuses::propose(&form, &survey, seen.as_ref()));
-        (form.column, form.sheet) =
-            (survey.phone_column, Some(survey.sheet).filter(|_| survey.sheets.len() > 1));
-        self.columns_form(&form, file, None, context! { instead => matching.map(|_| start) })
+        form.conditions
+            .extend(statuses::propose(&form, &survey, seen.as_ref()));
+        (form.column, form.sheet) = (
+            survey.phone_column,
+            Some(survey.sheet).filter(|_| survey.sheets.len() > 1),
+        );
+        self.columns_form(
+            &form,
+            file,
+            None,
+            context! { instead => matching.map(|_| start) },
+        )
     }
 
     /// A file that is exported each week may always have the same name.
     fn unused_name(&self, file_name: &str) -> String {
         let stem = BatchName::like(file_name);
-        let stem = stem.as_ref().map_or(self.words.say("list", "명단"), BatchName::as_str);
+        let stem = stem
+            .as_ref()
+            .map_or(self.words.say("list", "명단"), BatchName::as_str);
         let dated = format!("{stem}-{}", self.words.time(self.words.now_ms, "%m-%d"));
         let mut names = [stem.to_owned(), dated.clone()]
             .into_iter()
             .chain((2..100).map(|count| format!("{dated}-{count}")));
-        names.find(|name| self.options_of(name).is_none()).unwrap_or_default()
+        names
+            .find(|name| self.options_of(name).is_none())
+            .unwrap_or_default()
     }
 
     /// Without `problems`, it looks for them.
@@ -105,15 +153,25 @@ impl Visit<'_> {
             Some(problems) => problems,
             None => self.find_problems(form, file)?,
         };
-        let survey =
-            form.survey(self.operator, &file.bytes, &problems.iter().map(|problem| problem.row).collect())?;
+        let survey = form.survey(
+            self.operator,
+            &file.bytes,
+            &problems.iter().map(|problem| problem.row).collect(),
+        )?;
         let questions = statuses::questions(form, &survey);
         let (mut conditions, mut ignored) = (form.conditions.clone(), form.ignored.clone());
-        conditions.retain(|text| !questions.iter().any(|question| statuses::is_about(text, question.name)));
+        conditions.retain(|text| {
+            !questions
+                .iter()
+                .any(|question| statuses::is_about(text, question.name))
+        });
         ignored.retain(|name| !questions.iter().any(|question| question.name == name));
 
-        let time_of_day =
-            form.at.as_deref().and_then(time::time_of_day).map(|time| time.strftime("%H:%M").to_string());
+        let time_of_day = form
+            .at
+            .as_deref()
+            .and_then(time::time_of_day)
+            .map(|time| time.strftime("%H:%M").to_string());
         let values = context! {
             form => Serde(form), offers => self.offers(DEFAULT_KIND), file_name => file.name.as_str(), fields => Serde(file.fields()),
             table => self.table(&survey, &problems), survey => Serde(&survey), questions => Serde(&questions), invalid, rows => self.row_remarks(&problems),
@@ -125,12 +183,18 @@ impl Visit<'_> {
     }
 
     /// A corrected file can have a status that its form did not show.
-    pub(super) fn has_new_status(&self, form: &ListOptions, file: &Upload<'_>) -> Result<bool, ListError> {
+    pub(super) fn has_new_status(
+        &self,
+        form: &ListOptions,
+        file: &Upload<'_>,
+    ) -> Result<bool, ListError> {
         if self.field("picked").is_none() || self.chosen_file().is_none() {
             return Ok(false);
         }
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
-        Ok(statuses::questions(form, &survey).iter().any(statuses::Question::is_open))
+        Ok(statuses::questions(form, &survey)
+            .iter()
+            .any(statuses::Question::is_open))
     }
 
     /// The invalid rows, as far as they can be told before the form is complete.
@@ -139,18 +203,35 @@ impl Visit<'_> {
         form: &ListOptions,
         file: &Upload<'_>,
     ) -> Result<(u32, Vec<RowRemark>), ListError> {
-        let mut trial = ListOptions { is_trial: true, ..form.clone() };
+        let mut trial = ListOptions {
+            is_trial: true,
+            ..form.clone()
+        };
         if trial.template.is_none() {
             trial.text.get_or_insert_with(|| "-".to_owned());
         }
-        let columns = form.survey(self.operator, &file.bytes, &BTreeSet::new())?.columns;
-        let is_open = |name: &String| form.conditions.iter().all(|condition| !condition.starts_with(name));
+        let columns = form
+            .survey(self.operator, &file.bytes, &BTreeSet::new())?
+            .columns;
+        let is_open = |name: &String| {
+            form.conditions
+                .iter()
+                .all(|condition| !condition.starts_with(name))
+        };
         trial.ignored.extend(
-            columns.into_iter().filter(|column| column.is_consent).map(|column| column.name).filter(is_open),
+            columns
+                .into_iter()
+                .filter(|column| column.is_consent)
+                .map(|column| column.name)
+                .filter(is_open),
         );
-        trial.destination = trial.destination.or_else(|| self.text_destinations().next().cloned());
+        trial.destination = trial
+            .destination
+            .or_else(|| self.text_destinations().next().cloned());
         let report = trial.upload(self.operator, &file.bytes, None, &self.login.who);
-        Ok(report.map(|report| (report.invalid, report.problems)).unwrap_or_default())
+        Ok(report
+            .map(|report| (report.invalid, report.problems))
+            .unwrap_or_default())
     }
 
     fn table(&self, survey: &Survey, problems: &[RowRemark]) -> Vec<Value> {
@@ -192,7 +273,8 @@ impl Visit<'_> {
             is_trial: false,
             // The preview posts the ticks as conditions.
             has_picked_values: self.field("picked") == Some("all")
-                || field("picked").is_some() && conditions.iter().all(|condition| condition.contains("!=")),
+                || field("picked").is_some()
+                    && conditions.iter().all(|condition| condition.contains("!=")),
             ignored: self.lines("ignored"),
             key_columns: self.lines("key_column"),
             column: field("column"),
@@ -209,8 +291,8 @@ impl Visit<'_> {
             if self.field("at_columns").is_none() {
                 (options.at_columns, options.before) = (Vec::new(), None);
             } else {
-                options.at =
-                    field("time_of_day").filter(|_| options.before.is_some() && options.takes_time_of_day());
+                options.at = field("time_of_day")
+                    .filter(|_| options.before.is_some() && options.takes_time_of_day());
             }
         }
         options

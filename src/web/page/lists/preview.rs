@@ -1,4 +1,5 @@
-//! The preview of a list. It speaks of customers and appointments, and folds away whatever needs no decision.
+//! The preview of a list. It speaks of customers and appointments, and folds away whatever needs no
+//! decision.
 
 use jiff::civil::{Date, DateTime};
 use minijinja::context;
@@ -16,21 +17,45 @@ const WARNINGS_OF_LEFT_OUT_ROWS: [&str; 3] = ["HIDDEN_ROWS", "STRUCK_ROWS", "IN_
 const HARMLESS_ROWS: [&str; 3] = ["NOT_A_CUSTOMER", "FREE_SLOT", "REPEATED"];
 
 impl Visit<'_> {
-    pub(super) fn preview(&self, file: &Upload<'_>, form: &ListOptions, report: &ListReport) -> Answer {
+    pub(super) fn preview(
+        &self,
+        file: &Upload<'_>,
+        form: &ListOptions,
+        report: &ListReport,
+    ) -> Answer {
         let day = |(day, count): (&String, &u32)| {
             let hour = |ms| self.words.time(ms, "%H:%M");
-            let hours = report.hours.get(day).map(|(first, last)| (hour(*first), hour(*last)));
-            let hours =
-                hours.map(|(first, last)| if first == last { first } else { format!("{first}–{last}") });
-            (day.parse::<Date>().map_or(day.clone(), |date| self.words.weekday_and_date(date)), hours, *count)
+            let hours = report
+                .hours
+                .get(day)
+                .map(|(first, last)| (hour(*first), hour(*last)));
+            let hours = hours.map(|(first, last)| {
+                if first == last {
+                    first
+                } else {
+                    format!("{first}–{last}")
+                }
+            });
+            (
+                day.parse::<Date>()
+                    .map_or(day.clone(), |date| self.words.weekday_and_date(date)),
+                hours,
+                *count,
+            )
         };
 
-        let lines = report.update.as_ref().map(|update| update.lines()).unwrap_or_default();
+        let lines = report
+            .update
+            .as_ref()
+            .map(|update| update.lines())
+            .unwrap_or_default();
         let rows = report.left_out.iter().chain(&report.unreminded);
         let (mut unsent, others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
         let described = Vec::from_iter(lines.iter().map(|line| self.line(line, &mut unsent)));
-        let warnings =
-            report.warnings.iter().filter(|one| !WARNINGS_OF_LEFT_OUT_ROWS.contains(&one.code.as_str()));
+        let warnings = report
+            .warnings
+            .iter()
+            .filter(|one| !WARNINGS_OF_LEFT_OUT_ROWS.contains(&one.code.as_str()));
 
         let values = context! {
             report => Serde(report),
@@ -53,8 +78,12 @@ impl Visit<'_> {
 
     /// Whether the row's customer may expect a message.
     fn is_missed(&self, row: &RowRemark) -> bool {
-        let at = row.appointment.as_deref().and_then(|at| at.parse::<DateTime>().ok());
-        !HARMLESS_ROWS.contains(&row.remark.code.as_str()) && at.is_none_or(|at| self.words.is_ahead(at))
+        let at = row
+            .appointment
+            .as_deref()
+            .and_then(|at| at.parse::<DateTime>().ok());
+        !HARMLESS_ROWS.contains(&row.remark.code.as_str())
+            && at.is_none_or(|at| self.words.is_ahead(at))
     }
 
     /// Takes the line's row out of `unsent`, so that a customer is shown once.
@@ -63,10 +92,14 @@ impl Visit<'_> {
         let is_its = |remark: &&RowRemark| match row.number {
             Some(number) => remark.row == number,
             None => {
-                row.name.is_some() && (&remark.name, &remark.appointment) == (&row.name, &row.appointment)
+                row.name.is_some()
+                    && (&remark.name, &remark.appointment) == (&row.name, &row.appointment)
             }
         };
-        let why = unsent.iter().position(is_its).map(|index| self.remark(&unsent.remove(index).remark));
+        let why = unsent
+            .iter()
+            .position(is_its)
+            .map(|index| self.remark(&unsent.remove(index).remark));
 
         let time = |row: Option<&SheetRow>| Some(self.words.booked(row?.appointment()?));
         let old_name = line
@@ -81,13 +114,15 @@ impl Visit<'_> {
     }
 
     /// Rows with the same remark are listed together.
-    pub(super) fn row_remarks<'r>(&self, rows: impl IntoIterator<Item = &'r RowRemark>) -> Vec<Value> {
+    pub(super) fn row_remarks<'r>(
+        &self,
+        rows: impl IntoIterator<Item = &'r RowRemark>,
+    ) -> Vec<Value> {
         let mut groups: Vec<Vec<&RowRemark>> = Vec::new();
         for row in rows {
-            match groups
-                .iter_mut()
-                .find(|group| (&group[0].column, &group[0].remark.text) == (&row.column, &row.remark.text))
-            {
+            match groups.iter_mut().find(|group| {
+                (&group[0].column, &group[0].remark.text) == (&row.column, &row.remark.text)
+            }) {
                 Some(group) => group.push(row),
                 None => groups.push(vec![row]),
             }

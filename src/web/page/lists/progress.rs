@@ -17,7 +17,9 @@ impl Visit<'_> {
     pub(in crate::web::page) fn batches(&self) -> Result<Answer, Refusal> {
         match (self.field("batch"), self.field("do")) {
             (None, _) => {
-                let batches = ListBatches {}.answer(self.operator, &self.login.who)?.batches;
+                let batches = ListBatches {}
+                    .answer(self.operator, &self.login.who)?
+                    .batches;
                 Ok(self.render("lists/batches.html", context! { batches => Serde(batches) }))
             }
             (Some(batch), None) => self.progress(batch),
@@ -26,30 +28,48 @@ impl Visit<'_> {
     }
 
     pub(in crate::web::page) fn change_batch(&self) -> Result<Answer, Refusal> {
-        let Some(batch) = self.field("batch") else { return self.nothing() };
+        let Some(batch) = self.field("batch") else {
+            return self.nothing();
+        };
         let change = self.batch_change(batch)?;
         let changed = change.answer(self.operator, &self.login.who)?;
         let remaining = self.stoppable(batch, change.action)?;
-        let mark = if remaining + changed.left > 0 { "&partly=1" } else { "" };
+        let mark = if remaining + changed.left > 0 {
+            "&partly=1"
+        } else {
+            ""
+        };
         Ok(redirect(&format!("{}{mark}", address(batch))))
     }
 
     fn ask_about_batch(&self, batch: &str, action: &str) -> Result<Answer, Refusal> {
         let change = self.batch_change(batch)?;
         let facts = if change.action == Action::Release {
-            let plan = Change { dry_run: true, ..change }.answer(self.operator, &self.login.who)?;
-            // A release must not cover a message that is held after the question, for example by a limit.
+            let plan = Change {
+                dry_run: true,
+                ..change
+            }
+            .answer(self.operator, &self.login.who)?;
+            // A release must not cover a message that is held after the question, for example by a
+            // limit.
             let fields = vec![("as_of", plan.as_of.unwrap_or(0))];
             context! { fields, count => plan.changed, is_futile => plan.changed + plan.still_held == 0, may_repeat => plan.may_repeat }
         } else {
             context! { count => self.stoppable(batch, change.action)? }
         };
-        Ok(self.render("lists/change.html", context! { batch, action, back => address(batch), ..facts }))
+        Ok(self.render(
+            "lists/change.html",
+            context! { batch, action, back => address(batch), ..facts },
+        ))
     }
 
     /// The messages on all servers that an action is meant to stop.
     fn stoppable(&self, batch: &str, action: Action) -> Result<u32, Refusal> {
-        let counts = ShowBatch { name: batch.to_owned() }.answer(self.operator, &self.login.who)?.counts;
+        let counts = ShowBatch {
+            name: batch.to_owned(),
+        }
+        .answer(self.operator, &self.login.who)?
+        .counts;
         Ok(match action {
             Action::Hold => counts.waiting,
             Action::Cancel => counts.waiting + counts.held,
@@ -58,31 +78,43 @@ impl Visit<'_> {
     }
 
     fn progress(&self, batch: &str) -> Result<Answer, Refusal> {
-        let first: u32 = self.field("after").and_then(|after| after.parse().ok()).unwrap_or(0);
+        let first: u32 = self
+            .field("after")
+            .and_then(|after| after.parse().ok())
+            .unwrap_or(0);
         let end = first.saturating_add(ROWS_PER_PAGE);
-        let (progress, rows) = match (ShowBatch { name: batch.to_owned() })
-            .with_rows(self.operator, first..end)
+        let (progress, rows) = match (ShowBatch {
+            name: batch.to_owned(),
+        })
+        .with_rows(self.operator, first..end)
         {
             Err(refusal) if refusal.kind == Kind::NotFound => {
-                let text = self.words.say("There is no list with this name.", "이 이름의 명단이 없습니다.");
+                let text = self.words.say(
+                    "There is no list with this name.",
+                    "이 이름의 명단이 없습니다.",
+                );
                 return Ok(self.refused(refusal.kind, text));
             }
             found => found?,
         };
-        let filter = Filter { key: Some(BatchName::pattern(batch)?), ..Filter::default() };
+        let filter = Filter {
+            key: Some(BatchName::pattern(batch)?),
+            ..Filter::default()
+        };
         let mut reasons = BTreeMap::<String, u32>::new();
         for (reason, count) in &progress.failures {
             *reasons.entry(self.words.reason(Some(reason))).or_default() += count;
         }
         let states = Status::ALL.into_iter().filter_map(|status| {
-            let (count, (icon, name)) =
-                (*progress.states.get(status.as_str())?, self.words.state(status, None));
+            let (count, (icon, name)) = (
+                *progress.states.get(status.as_str())?,
+                self.words.state(status, None),
+            );
             Some(context! { count, icon, name, status => status.as_str() })
         });
-        let left_out = progress
-            .left_out
-            .iter()
-            .map(|one| context! { why => self.remark(&one.remark), ..Value::from(Serde(&one.row)) });
+        let left_out = progress.left_out.iter().map(
+            |one| context! { why => self.remark(&one.remark), ..Value::from(Serde(&one.row)) },
+        );
         let values = context! {
             left_out => Vec::from_iter(left_out),
             states => Vec::from_iter(states),
@@ -103,7 +135,10 @@ impl Visit<'_> {
     fn batch_row(&self, one: &BatchRow) -> Value {
         let (icon, state) = self.words.state(one.status, one.delivery);
         let is_scheduled = one.status == Status::Pending && one.not_before_ms > self.words.now_ms;
-        let reason = one.reason.as_deref().map(|reason| self.words.reason(Some(reason)));
+        let reason = one
+            .reason
+            .as_deref()
+            .map(|reason| self.words.reason(Some(reason)));
         let detail = reason.or_else(|| is_scheduled.then(|| self.words.day_at(one.not_before_ms)));
         context! { key => one.dedup_key.as_str(), icon, state, detail, ..Value::from(Serde(&one.row)) }
     }
@@ -116,8 +151,16 @@ impl Visit<'_> {
             _ => return Err(self.unconfirmed()),
         };
         let as_of = self.field("as_of").and_then(|as_of| as_of.parse().ok());
-        let filter = Filter { key: Some(BatchName::pattern(batch)?), as_of, ..Filter::default() };
-        Ok(Change { action, all: Some(filter), ..Change::default() })
+        let filter = Filter {
+            key: Some(BatchName::pattern(batch)?),
+            as_of,
+            ..Filter::default()
+        };
+        Ok(Change {
+            action,
+            all: Some(filter),
+            ..Change::default()
+        })
     }
 }
 

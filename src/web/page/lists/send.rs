@@ -13,22 +13,35 @@ use crate::web::page::{Visit, redirect, url_encode};
 impl Visit<'_> {
     pub(in crate::web::page) fn send_list(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
-        let answer = self.upload().map_err(ListError::from).and_then(|file| match self.field("start") {
-            Some(start) => self.propose(&file, start),
-            None if self.field("edit").is_some() => {
-                self.columns_form(&self.list_options(), &file, None, context! {})
-            }
-            None => self.check_list(&file).or_else(|error| self.refuse_list(&file, error)),
-        });
+        let answer =
+            self.upload()
+                .map_err(ListError::from)
+                .and_then(|file| match self.field("start") {
+                    Some(start) => self.propose(&file, start),
+                    None if self.field("edit").is_some() => {
+                        self.columns_form(&self.list_options(), &file, None, context! {})
+                    }
+                    None => self
+                        .check_list(&file)
+                        .or_else(|error| self.refuse_list(&file, error)),
+                });
         answer.or_else(|error| {
             let (kind, error) = self.list_error(error);
-            Ok(Answer { status: kind.codes().1, ..self.file_form(Some(error))? })
+            Ok(Answer {
+                status: kind.codes().1,
+                ..self.file_form(Some(error))?
+            })
         })
     }
 
     fn check_list(&self, file: &Upload<'_>) -> Result<Answer, ListError> {
         let upload = |form: &ListOptions| {
-            form.upload(self.operator, &file.bytes, self.field("confirm"), &self.login.who)
+            form.upload(
+                self.operator,
+                &file.bytes,
+                self.field("confirm"),
+                &self.login.who,
+            )
         };
         let mut form = self.list_options();
         if self.has_new_status(&form, file)? {
@@ -53,8 +66,16 @@ impl Visit<'_> {
             );
         }
         // The customers to call must be seen, and the preview may not have had them all.
-        if report.queued.is_some() && report.update.as_ref().is_none_or(|update| update.to_call == 0) {
-            return Ok(redirect(&format!("/batches?batch={}", url_encode(&report.batch))));
+        if report.queued.is_some()
+            && report
+                .update
+                .as_ref()
+                .is_none_or(|update| update.to_call == 0)
+        {
+            return Ok(redirect(&format!(
+                "/batches?batch={}",
+                url_encode(&report.batch)
+            )));
         }
         Ok(self.preview(file, &form, &report))
     }
@@ -71,8 +92,10 @@ impl Visit<'_> {
     /// The templates and destinations that a form offers.
     pub(super) fn offers(&self, kind: &str) -> Value {
         let settings = &self.operator.settings;
-        let templates =
-            settings.templates.iter().map(|template| (&template.name, template.variable_names().join(", ")));
+        let templates = settings
+            .templates
+            .iter()
+            .map(|template| (&template.name, template.variable_names().join(", ")));
         context! {
             templates => Serde(Vec::from_iter(templates)),
             destinations => Serde(Vec::from_iter(self.text_destinations())),
@@ -90,7 +113,11 @@ impl Visit<'_> {
     }
 
     pub(super) fn full_time(&self, time_ms: i64) -> String {
-        self.words.time(time_ms, self.words.say("%a %-d %b %Y, %H:%M", "%Y년 %-m월 %-d일 %H:%M"))
+        self.words.time(
+            time_ms,
+            self.words
+                .say("%a %-d %b %Y, %H:%M", "%Y년 %-m월 %-d일 %H:%M"),
+        )
     }
 
     fn refuse_list(&self, file: &Upload<'_>, error: ListError) -> Result<Answer, ListError> {

@@ -1,5 +1,6 @@
-//! Asks which values of a column to send. The answers are conditions: `COLUMN=VALUE` for a ticked status, and `COLUMN!=VALUE` for any
-//! value without a tick. So a status that appears later has neither, is not sent, and is asked about.
+//! Asks which values of a column to send. The answers are conditions: `COLUMN=VALUE` for a ticked
+//! status, and `COLUMN!=VALUE` for any value without a tick. So a status that appears later has
+//! neither, is not sent, and is asked about.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +30,9 @@ struct Choice<'a> {
 
 impl Question<'_> {
     pub(super) fn is_open(&self) -> bool {
-        self.is_status && !self.is_consent && self.choices.iter().any(|choice| choice.is_sent.is_none())
+        self.is_status
+            && !self.is_consent
+            && self.choices.iter().any(|choice| choice.is_sent.is_none())
     }
 }
 
@@ -39,13 +42,22 @@ pub(super) fn is_about(condition: &str, column: &str) -> bool {
 
 /// By folded value.
 fn answers<'a>(form: &'a ListOptions, column: &Column) -> BTreeMap<String, Condition<'a>> {
-    let own = form.conditions.iter().filter(|text| is_about(text, &column.name));
-    own.filter_map(|text| Condition::parse(text).ok()).map(|one| (fold(one.value), one)).collect()
+    let own = form
+        .conditions
+        .iter()
+        .filter(|text| is_about(text, &column.name));
+    own.filter_map(|text| Condition::parse(text).ok())
+        .map(|one| (fold(one.value), one))
+        .collect()
 }
 
 pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Question<'a>> {
     let mut all = Vec::new();
-    for column in survey.columns.iter().filter(|column| !column.values.is_empty() || column.is_consent) {
+    for column in survey
+        .columns
+        .iter()
+        .filter(|column| !column.values.is_empty() || column.is_consent)
+    {
         let answers = answers(form, column);
         let has_wanted = answers.values().any(|answer| answer.is_wanted);
         let is_ignored = form.ignored.contains(&column.name);
@@ -55,19 +67,36 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
         }
 
         let is_status = column.is_consent || column.topic == Topic::Status || has_wanted;
-        let in_file = column.values.iter().map(|one| (one.value.as_str(), one.rows));
+        let in_file = column
+            .values
+            .iter()
+            .map(|one| (one.value.as_str(), one.rows));
         let mut choices: Vec<Choice<'_>> = Vec::new();
         // An earlier answer still counts, although no row has the value now.
         for (value, rows) in in_file.chain(answers.values().map(|answer| (answer.value, 0))) {
-            if let Some(same) = choices.iter_mut().find(|choice| fold(choice.value) == fold(value)) {
+            if let Some(same) = choices
+                .iter_mut()
+                .find(|choice| fold(choice.value) == fold(value))
+            {
                 same.rows += rows;
             } else if can_be_a_condition(value) {
-                let is_sent =
-                    answers.get(&fold(value)).map(|answer| answer.is_wanted).or((!is_status).then_some(true));
-                choices.push(Choice { value, rows, is_sent });
+                let is_sent = answers
+                    .get(&fold(value))
+                    .map(|answer| answer.is_wanted)
+                    .or((!is_status).then_some(true));
+                choices.push(Choice {
+                    value,
+                    rows,
+                    is_sent,
+                });
             }
         }
-        all.push(Question { name: &column.name, is_consent: column.is_consent, is_status, choices });
+        all.push(Question {
+            name: &column.name,
+            is_consent: column.is_consent,
+            is_status,
+            choices,
+        });
     }
     all
 }
@@ -76,19 +105,31 @@ fn can_be_a_condition(value: &str) -> bool {
     !value.contains(['=', '＝', '\n', '\r'])
 }
 
-/// Proposes ticks for each status that has none: the values that an earlier list has sent, or else the usual one.
-pub(super) fn propose(form: &ListOptions, survey: &Survey, seen: Option<&SeenValues>) -> Vec<String> {
+/// Proposes ticks for each status that has none: the values that an earlier list has sent, or else
+/// the usual one.
+pub(super) fn propose(
+    form: &ListOptions,
+    survey: &Survey,
+    seen: Option<&SeenValues>,
+) -> Vec<String> {
     let mut conditions = Vec::new();
-    for column in survey.columns.iter().filter(|column| !form.ignored.contains(&column.name)) {
+    for column in survey
+        .columns
+        .iter()
+        .filter(|column| !form.ignored.contains(&column.name))
+    {
         let (name, answers) = (&column.name, answers(form, column));
         let values = || column.values.iter().map(|one| &one.value);
         let seen = seen.filter(|seen| seen.count(name) > 0);
-        let has_begun_to_vary =
-            seen.is_some_and(|seen| seen.count(name) == 1 && values().any(|value| !seen.has(name, value)));
+        let has_begun_to_vary = seen.is_some_and(|seen| {
+            seen.count(name) == 1 && values().any(|value| !seen.has(name, value))
+        });
         let is_status = match column.topic {
             _ if column.is_consent => !answers.is_empty(),
             Topic::Status => true,
-            Topic::Unknown => has_begun_to_vary || values().any(|value| is_void(value) || is_booked(value)),
+            Topic::Unknown => {
+                has_begun_to_vary || values().any(|value| is_void(value) || is_booked(value))
+            }
             Topic::Notes | Topic::Detail => false,
         };
         if !is_status || answers.values().any(|answer| answer.is_wanted) {
@@ -101,7 +142,8 @@ pub(super) fn propose(form: &ListOptions, survey: &Survey, seen: Option<&SeenVal
             None if form.at_columns.is_empty() => !is_void(value),
             None => column.usual_value.as_ref() == Some(*value),
         };
-        let open = values().filter(|value| can_be_a_condition(value) && !answers.contains_key(&fold(value)));
+        let open = values()
+            .filter(|value| can_be_a_condition(value) && !answers.contains_key(&fold(value)));
         conditions.extend(open.filter(is_sent).map(|value| format!("{name}={value}")));
     }
     conditions
@@ -114,10 +156,14 @@ impl Visit<'_> {
             ["sends", "statuses", "consents", "ignored"].map(|name| self.lines(name));
         let mut conditions = Vec::new();
         for choice in self.lines("asked") {
-            let Ok(Condition { column, value, .. }) = Condition::parse(&choice) else { continue };
+            let Ok(Condition { column, value, .. }) = Condition::parse(&choice) else {
+                continue;
+            };
             let is_in = |columns: &[String]| columns.iter().any(|name| name == column);
             // Without an answer about consent, the upload asks for one.
-            if is_in(&ignored) || is_in(&consents) && !ticked.iter().any(|other| is_about(other, column)) {
+            if is_in(&ignored)
+                || is_in(&consents) && !ticked.iter().any(|other| is_about(other, column))
+            {
                 continue;
             }
 

@@ -13,25 +13,41 @@ impl Visit<'_> {
         Ok(self.render("erase.html", context! {}))
     }
 
-    /// The number travels only in form bodies, so it stays out of the browser's history and a proxy's log.
+    /// The number travels only in form bodies, so it stays out of the browser's history and a
+    /// proxy's log.
     pub(in crate::web::page) fn erase(&self) -> Result<Answer, Refusal> {
         let number = self.field("number").unwrap_or_default();
-        let request = Erase { to: number.to_owned(), confirm: self.is_confirmed() };
-        let Erased { erased, messages, cancelled, complete, leftovers } =
-            match request.answer(self.operator, &self.login.who) {
-                Err(refusal) if refusal.kind == Kind::BadData => return Err(self.invalid_number()),
-                Err(refusal) if refusal.kind == Kind::Conflict && self.words.ko => {
-                    let text = "데이터 복원이 끝나지 않아 삭제할 수 없습니다. 서버 담당자에게 알려 주세요.";
-                    return Ok(self.refused(refusal.kind, text));
-                }
-                erased => erased?,
-            };
+        let request = Erase {
+            to: number.to_owned(),
+            confirm: self.is_confirmed(),
+        };
+        let Erased {
+            erased,
+            messages,
+            cancelled,
+            complete,
+            leftovers,
+        } = match request.answer(self.operator, &self.login.who) {
+            Err(refusal) if refusal.kind == Kind::BadData => return Err(self.invalid_number()),
+            Err(refusal) if refusal.kind == Kind::Conflict && self.words.ko => {
+                let text =
+                    "데이터 복원이 끝나지 않아 삭제할 수 없습니다. 서버 담당자에게 알려 주세요.";
+                return Ok(self.refused(refusal.kind, text));
+            }
+            erased => erased?,
+        };
         let leftovers = leftovers.iter().map(|leftover| {
-            let text = if self.words.ko { korean(leftover) } else { leftover.text.clone() };
+            let text = if self.words.ko {
+                korean(leftover)
+            } else {
+                leftover.text.clone()
+            };
             context! { text, is_urgent => leftover.code.needs_repeat() }
         });
-        let (leftovers, fields) =
-            (Vec::from_iter(leftovers), vec![("number", number.to_owned()), ("confirm", "yes".into())]);
+        let (leftovers, fields) = (
+            Vec::from_iter(leftovers),
+            vec![("number", number.to_owned()), ("confirm", "yes".into())],
+        );
         Ok(self.render(
             "erase.html",
             context! { number, erased, messages, cancelled, complete, leftovers, fields },

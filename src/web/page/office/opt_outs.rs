@@ -17,9 +17,15 @@ const OPTIONS: [&str; 4] = ["column", "where", "class", "note"];
 
 impl Visit<'_> {
     pub(in crate::web::page) fn opt_outs(&self) -> Result<Answer, Refusal> {
-        let (number, after) =
-            (self.field("number"), self.field("after").and_then(|after| after.parse().ok()));
-        let request = ListOptOuts { recipient: number.map(Into::into), after, ..ListOptOuts::default() };
+        let (number, after) = (
+            self.field("number"),
+            self.field("after").and_then(|after| after.parse().ok()),
+        );
+        let request = ListOptOuts {
+            recipient: number.map(Into::into),
+            after,
+            ..ListOptOuts::default()
+        };
         let page = request.answer(self.operator, &self.login.who)?;
         // A typing error must not read as "has not opted out".
         if page.opt_outs.is_empty() && number.is_some_and(|number| !self.is_whole(number)) {
@@ -29,11 +35,17 @@ impl Visit<'_> {
             .opt_outs
             .iter()
             .map(|one| context! { since => self.words.time(one.at_ms, "%F"), entry => Serde(one) });
-        Ok(self.render("opt_outs.html", context! { number, rows => Vec::from_iter(rows), next => page.next }))
+        Ok(self.render(
+            "opt_outs.html",
+            context! { number, rows => Vec::from_iter(rows), next => page.next },
+        ))
     }
 
     pub(in crate::web::page) fn opt_out_form(&self, multipart: bool) -> Result<Answer, Refusal> {
-        Ok(self.render("opt_out_form.html", context! { multipart, number => self.field("number") }))
+        Ok(self.render(
+            "opt_out_form.html",
+            context! { multipart, number => self.field("number") },
+        ))
     }
 
     pub(in crate::web::page) fn add_opt_out(&self) -> Result<Answer, Refusal> {
@@ -41,8 +53,9 @@ impl Visit<'_> {
             .field("number")
             .filter(|number| self.is_whole(number))
             .ok_or_else(|| self.invalid_number())?;
-        let done =
-            self.opt_out_request(vec![number.to_owned()], false).answer(self.operator, &self.login.who)?;
+        let done = self
+            .opt_out_request(vec![number.to_owned()], false)
+            .answer(self.operator, &self.login.who)?;
         if !done.bad.is_empty() {
             return Err(self.invalid_number());
         }
@@ -59,7 +72,10 @@ impl Visit<'_> {
             .map(|name| name.trim().into())
             .collect();
         let settings = &self.operator.settings;
-        let accepts_ids = settings.destinations.iter().any(|one| one.capabilities().any_recipient);
+        let accepts_ids = settings
+            .destinations
+            .iter()
+            .any(|one| one.capabilities().any_recipient);
         let conditions = self.lines("where");
         let options = Options {
             region: settings.agent.region,
@@ -82,13 +98,22 @@ impl Visit<'_> {
                 Finding::Skipped => {}
             }
         }
-        let done = self.opt_out_request(recipients, dry_run).answer(self.operator, &self.login.who)?;
-        problems
-            .extend(done.bad.iter().map(|(index, reason)| self.rejected_opt_out(&places[*index], reason)));
+        let done = self
+            .opt_out_request(recipients, dry_run)
+            .answer(self.operator, &self.login.who)?;
+        problems.extend(
+            done.bad
+                .iter()
+                .map(|(index, reason)| self.rejected_opt_out(&places[*index], reason)),
+        );
         let rejected = problems.len();
         problems.truncate(ROWS_SHOWN);
         let mut fields = if dry_run { file.fields() } else { Vec::new() };
-        fields.extend(OPTIONS.into_iter().filter_map(|name| Some((name, self.field(name)?.to_owned()))));
+        fields.extend(
+            OPTIONS
+                .into_iter()
+                .filter_map(|name| Some((name, self.field(name)?.to_owned()))),
+        );
         fields.push(("confirm", "yes".into()));
         let doubts = Vec::from_iter(list.warnings().iter().map(|warning| self.remark(warning)));
         let has_unread = list.has_unread_numbers();
@@ -106,14 +131,25 @@ impl Visit<'_> {
     }
 
     fn opt_out_request(&self, recipients: Vec<String>, dry_run: bool) -> ImportOptOuts {
-        let covers = Covers { class: self.field("class").unwrap_or_default().into(), ..Covers::default() };
-        ImportOptOuts { recipients, covers, note: self.field("note").map(Into::into), dry_run }
+        let covers = Covers {
+            class: self.field("class").unwrap_or_default().into(),
+            ..Covers::default()
+        };
+        ImportOptOuts {
+            recipients,
+            covers,
+            note: self.field("note").map(Into::into),
+            dry_run,
+        }
     }
 
     fn rejected_opt_out(&self, place: &str, reason: &str) -> String {
         match captures!(r"^(.*)row (\d+)(?:, column (\w+))?$", place).filter(|_| self.words.ko) {
             Some(parts) => {
-                let column = parts.get(3).map(|column| format!(" {}열", column.as_str())).unwrap_or_default();
+                let column = parts
+                    .get(3)
+                    .map(|column| format!(" {}열", column.as_str()))
+                    .unwrap_or_default();
                 format!(
                     "{}{}행{column}: 전화번호 열에 온전한 번호가 있는지 확인해 주세요.",
                     parts[1].replacen("sheet", "시트", 1),
@@ -132,12 +168,24 @@ impl Visit<'_> {
                 "전화번호 열이 여러 개입니다. 읽을 열을 입력해 주세요."
             ),
             ListError::InvalidCondition(_) => {
-                say!(self.words, "{error}", "조건을 ‘열=값’이나 ‘열!=값’처럼 적어 주세요.")
+                say!(
+                    self.words,
+                    "{error}",
+                    "조건을 ‘열=값’이나 ‘열!=값’처럼 적어 주세요."
+                )
             }
             ListError::SplitNumber(_) => {
-                say!(self.words, "{error}", "번호가 여러 칸에 나뉘어 있습니다. 한 열로 합쳐 주세요.")
+                say!(
+                    self.words,
+                    "{error}",
+                    "번호가 여러 칸에 나뉘어 있습니다. 한 열로 합쳐 주세요."
+                )
             }
-            _ => say!(self.words, "{error}", "전화번호를 찾지 못했습니다. 파일과 열 제목을 확인해 주세요."),
+            _ => say!(
+                self.words,
+                "{error}",
+                "전화번호를 찾지 못했습니다. 파일과 열 제목을 확인해 주세요."
+            ),
         };
         Refusal::new(Kind::Usage, text)
     }

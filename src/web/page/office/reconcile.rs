@@ -10,7 +10,12 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Refusal, Request, SettleFromList};
 use crate::web::page::Visit;
 
-const OPTIONS: [&str; 4] = ["assume_sent", "result_column", "sent_values", "failed_values"];
+const OPTIONS: [&str; 4] = [
+    "assume_sent",
+    "result_column",
+    "sent_values",
+    "failed_values",
+];
 const UNUSABLE_KO: &str = "이 파일은 사용할 수 없습니다. 발송 업체에서 내려받은 xlsx 또는 CSV 발송 내역인지, 결과 열 제목이 맞는지 확인해 주세요.";
 
 impl Visit<'_> {
@@ -20,8 +25,13 @@ impl Visit<'_> {
 
     pub(in crate::web::page) fn reconcile(&self) -> Result<Answer, Refusal> {
         let file = self.upload()?;
-        let values =
-            |name| self.field(name).into_iter().flat_map(|text| text.split(',')).map(Into::into).collect();
+        let values = |name| {
+            self.field(name)
+                .into_iter()
+                .flat_map(|text| text.split(','))
+                .map(Into::into)
+                .collect()
+        };
         let request = SettleFromList {
             file: FileBytes(file.bytes.to_vec()),
             dry_run: !self.is_confirmed(),
@@ -31,22 +41,32 @@ impl Visit<'_> {
             assume_sent: self.field("assume_sent").is_some(),
             note: None,
         };
-        let mut done =
-            request.answer(self.operator, &self.login.who).map_err(|refusal| match refusal.kind {
+        let mut done = request
+            .answer(self.operator, &self.login.who)
+            .map_err(|refusal| match refusal.kind {
                 Kind::BadData if self.words.ko => Refusal::new(Kind::Usage, UNUSABLE_KO),
                 _ => refusal,
             })?;
         let mut fields = Vec::new();
         if done.dry_run {
             fields = file.fields();
-            fields.extend(OPTIONS.into_iter().filter_map(|name| Some((name, self.field(name)?.to_owned()))));
+            fields.extend(
+                OPTIONS
+                    .into_iter()
+                    .filter_map(|name| Some((name, self.field(name)?.to_owned()))),
+            );
             fields.push(("confirm", "yes".into()));
         }
-        let [sent, failed, unclear, proposed] =
-            [Finding::Sent, Finding::Failed, Finding::Unclear, Finding::Proposed]
-                .map(|finding| done.count(finding));
+        let [sent, failed, unclear, proposed] = [
+            Finding::Sent,
+            Finding::Failed,
+            Finding::Unclear,
+            Finding::Proposed,
+        ]
+        .map(|finding| done.count(finding));
         let more = done.matches.len().saturating_sub(ROWS_SHOWN);
-        done.matches.sort_by_key(|one| matches!(one.finding, Finding::Sent | Finding::Failed));
+        done.matches
+            .sort_by_key(|one| matches!(one.finding, Finding::Sent | Finding::Failed));
         done.matches.truncate(ROWS_SHOWN);
         Ok(self.render(
             "reconcile.html",

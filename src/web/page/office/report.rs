@@ -18,8 +18,10 @@ const CHART_DAYS: i32 = 30;
 impl Visit<'_> {
     pub(in crate::web::page) fn report(&self) -> Result<Answer, Refusal> {
         let (words, batch) = (self.words, self.field("batch"));
-        let request =
-            MonthlyReport { month: self.field("month").map(Into::into), batch: batch.map(Into::into) };
+        let request = MonthlyReport {
+            month: self.field("month").map(Into::into),
+            batch: batch.map(Into::into),
+        };
         let usage = request.answer(self.operator, &self.login.who)?;
         let sheet = Spreadsheet::new(&self.operator.settings, self.language());
         if self.field("format") == Some("csv") {
@@ -33,14 +35,22 @@ impl Visit<'_> {
             context! { heading, rows => Vec::from_iter(rows) }
         };
         let tables = vec![
-            table(words.say("By destination and type", "채널·유형별"), &|group| {
-                format!("{} · {}", group.destination, group.message_type)
+            table(
+                words.say("By destination and type", "채널·유형별"),
+                &|group| format!("{} · {}", group.destination, group.message_type),
+            ),
+            table(words.say("By kind", "종류별"), &|group| {
+                words.kind_name(&group.kind).to_owned()
             }),
-            table(words.say("By kind", "종류별"), &|group| words.kind_name(&group.kind).to_owned()),
             table(words.say("By day", "일별"), &|group| group.day.clone()),
         ];
         let first = request.first_day(&words.zone)?;
-        let month = |offset: i32| first.saturating_add(offset.months()).strftime("%Y-%m").to_string();
+        let month = |offset: i32| {
+            first
+                .saturating_add(offset.months())
+                .strftime("%Y-%m")
+                .to_string()
+        };
         let period = first.strftime(words.say("%B %Y", "%Y년 %-m월")).to_string();
         let next = Some(month(1)).filter(|next| *next <= words.time(words.now_ms, "%Y-%m"));
         let (sent, caveats) = (usage.total.sent, sheet.caveats(&usage));
@@ -54,10 +64,17 @@ impl Visit<'_> {
     pub(in crate::web::page) fn chart(&self) -> Result<Value, Refusal> {
         let (words, reader) = (self.words, self.operator.read()?);
         let today = clock::local(words.now_ms, &words.zone).date();
-        let dates: Vec<_> = (1 - CHART_DAYS..=0).map(|offset| today.saturating_add(offset.days())).collect();
-        let counts =
-            dates.iter().map(|date| sent_on(&reader, &date.to_string())).collect::<Result<Vec<_>, _>>()?;
-        let (peak, total) = (counts.iter().copied().max().unwrap_or(0), counts.iter().sum::<u32>());
+        let dates: Vec<_> = (1 - CHART_DAYS..=0)
+            .map(|offset| today.saturating_add(offset.days()))
+            .collect();
+        let counts = dates
+            .iter()
+            .map(|date| sent_on(&reader, &date.to_string()))
+            .collect::<Result<Vec<_>, _>>()?;
+        let (peak, total) = (
+            counts.iter().copied().max().unwrap_or(0),
+            counts.iter().sum::<u32>(),
+        );
         let days = dates.iter().zip(counts).map(|(date, sent)| {
             let percent = (100 * u64::from(sent)).div_ceil(peak.max(1).into()).max(2);
             context! { label => words.date(*date), sent, percent }

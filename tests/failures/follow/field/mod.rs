@@ -16,14 +16,20 @@ impl Shop {
     }
 
     fn unused(&self) -> String {
-        self.rows("inbox", "SELECT dedup_key, field FROM unused_input ORDER BY 1")
+        self.rows(
+            "inbox",
+            "SELECT dedup_key, field FROM unused_input ORDER BY 1",
+        )
     }
 }
 
 fn with_route(option: &str) -> World {
     let world = World::new();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    world.write("onceward.toml", &settings.replace("[[route]]", &format!("[[route]]\n{option}")));
+    world.write(
+        "onceward.toml",
+        &settings.replace("[[route]]", &format!("[[route]]\n{option}")),
+    );
     world
 }
 
@@ -39,17 +45,36 @@ fn values_with_one_meaning_are_read_and_the_others_parked() {
     ] {
         shop.sql(sql);
     }
-    shop.sql(&insert("bytes", &[("payload", r#"CAST('{"a": 1}' AS BLOB)"#), ("class", "'transactional'")]));
-    shop.sql(&insert("local", &[("not_before_ms", "datetime('now', '+1 day')")]));
+    shop.sql(&insert(
+        "bytes",
+        &[
+            ("payload", r#"CAST('{"a": 1}' AS BLOB)"#),
+            ("class", "'transactional'"),
+        ],
+    ));
+    shop.sql(&insert(
+        "local",
+        &[("not_before_ms", "datetime('now', '+1 day')")],
+    ));
     shop.sql(&insert(
         "seconds",
-        &[("created_at_ms", "unixepoch()"), ("not_before_ms", "unixepoch('now', '+7 days')")],
+        &[
+            ("created_at_ms", "unixepoch()"),
+            ("not_before_ms", "unixepoch('now', '+7 days')"),
+        ],
     ));
 
-    shop.expect("ORDER:=SENT ORDER:=SENT VISIT:=SENT VISIT:=SENT bytes=SENT local=PARKED seconds=PENDING");
-    assert!(shop.reason("local").contains("not_before_ms") && shop.reason("local").contains("offset"));
+    shop.expect(
+        "ORDER:=SENT ORDER:=SENT VISIT:=SENT VISIT:=SENT bytes=SENT local=PARKED seconds=PENDING",
+    );
+    assert!(
+        shop.reason("local").contains("not_before_ms") && shop.reason("local").contains("offset")
+    );
     assert_eq!(
-        shop.rows("inbox", "SELECT payload FROM inbox WHERE dedup_key = 'ORDER:2'"),
+        shop.rows(
+            "inbox",
+            "SELECT payload FROM inbox WHERE dedup_key = 'ORDER:2'"
+        ),
         r#"{"text":"a"}"#
     );
     assert_eq!(
@@ -91,13 +116,28 @@ fn pitfalls_are_named_and_stop_nothing() {
         )
     };
     let cases = [
-        (include_str!("table-class.sql").to_owned(), "If it means class,"),
-        (standard.replace("  expires_at_ms", "expiresAt"), "If it means expires_at_ms,"),
-        (include_str!("table-seconds.sql").to_owned(), "created_at_ms in row 1 that is in seconds"),
-        (format!("{standard}{}", include_str!("unique.sql")), "unique index \"one_key\""),
+        (
+            include_str!("table-class.sql").to_owned(),
+            "If it means class,",
+        ),
+        (
+            standard.replace("  expires_at_ms", "expiresAt"),
+            "If it means expires_at_ms,",
+        ),
+        (
+            include_str!("table-seconds.sql").to_owned(),
+            "created_at_ms in row 1 that is in seconds",
+        ),
+        (
+            format!("{standard}{}", include_str!("unique.sql")),
+            "unique index \"one_key\"",
+        ),
         (with_default("CURRENT_TIMESTAMP"), "so messages are PARKED"),
         (with_default("1700000000000"), "is not the current time"),
-        (with_default("(unixepoch('now', '+9 hours') * 1000)"), "in the future"),
+        (
+            with_default("(unixepoch('now', '+9 hours') * 1000)"),
+            "in the future",
+        ),
     ];
     side_by_side(cases, |(sql, warning)| {
         let (shop, added) = Shop::with_own_table(World::new(), &sql);
@@ -106,46 +146,62 @@ fn pitfalls_are_named_and_stop_nothing() {
     });
 
     let harmless = "CREATE UNIQUE INDEX one ON onceward_log (dedup_key) WHERE action IS NULL; ALTER TABLE onceward_log ADD send_at;";
-    let (_, added) = Shop::with_own_table(World::new(), &format!("{standard}{harmless}{}", insert("a", &[])));
+    let (_, added) = Shop::with_own_table(
+        World::new(),
+        &format!("{standard}{harmless}{}", insert("a", &[])),
+    );
     assert!(!added.contains("shop.db has"), "{added}");
 }
 
 #[test]
 fn a_repeat_that_differs_is_reported_unless_its_route_keeps_the_first() {
     let reported = "VISIT:41|not_before_ms\nVISIT:42|not_before_ms\nb|payload";
-    side_by_side([("", reported), ("on_conflict = 'keep_first'", "b|payload")], |(option, expected)| {
-        let shop = Shop::new(with_route(option), "WAL");
-        shop.add(0, &[]);
-        let _agent = shop.start();
-        shop.sql(include_str!("booked-again.sql"));
-        shop.sql(include_str!("moved.sql"));
+    side_by_side(
+        [("", reported), ("on_conflict = 'keep_first'", "b|payload")],
+        |(option, expected)| {
+            let shop = Shop::new(with_route(option), "WAL");
+            shop.add(0, &[]);
+            let _agent = shop.start();
+            shop.sql(include_str!("booked-again.sql"));
+            shop.sql(include_str!("moved.sql"));
 
-        let [first, second] = [1, 2].map(|days| (shop.now_ms() + days * DAY_MS).to_string());
-        let book = |key, time: &str| insert(key, &[("not_before_ms", time)]);
-        shop.sql(
-            &[
-                book("a", &first),
-                insert("a", &[("action", "'reschedule'"), ("not_before_ms", &second)]),
-                book("a", &second),
-                book("a", &first),
-            ]
-            .concat(),
-        );
-        shop.sql(
-            &[
-                book("b", &first),
-                insert("b", &[("action", "'reschedule'"), ("not_before_ms", &second), ("payload", "'[1]'")]),
-            ]
-            .concat(),
-        );
-        shop.order("last");
+            let [first, second] = [1, 2].map(|days| (shop.now_ms() + days * DAY_MS).to_string());
+            let book = |key, time: &str| insert(key, &[("not_before_ms", time)]);
+            shop.sql(
+                &[
+                    book("a", &first),
+                    insert(
+                        "a",
+                        &[("action", "'reschedule'"), ("not_before_ms", &second)],
+                    ),
+                    book("a", &second),
+                    book("a", &first),
+                ]
+                .concat(),
+            );
+            shop.sql(
+                &[
+                    book("b", &first),
+                    insert(
+                        "b",
+                        &[
+                            ("action", "'reschedule'"),
+                            ("not_before_ms", &second),
+                            ("payload", "'[1]'"),
+                        ],
+                    ),
+                ]
+                .concat(),
+            );
+            shop.order("last");
 
-        shop.expect("VISIT:=CANCELLED VISIT:=SENT a=PENDING b=PENDING last=SENT");
-        assert_eq!(shop.unused(), expected);
-        assert!(shop.exits(0, &["status"]).contains("source shop"));
-        shop.exits(0, &["handled", "b"]);
-        assert!(!shop.unused().contains("b|"));
-    });
+            shop.expect("VISIT:=CANCELLED VISIT:=SENT a=PENDING b=PENDING last=SENT");
+            assert_eq!(shop.unused(), expected);
+            assert!(shop.exits(0, &["status"]).contains("source shop"));
+            shop.exits(0, &["handled", "b"]);
+            assert!(!shop.unused().contains("b|"));
+        },
+    );
 }
 
 #[test]
@@ -156,12 +212,20 @@ fn an_invalid_cancel_holds_its_message_at_once() {
     shop.schedule("a", DAY_MS);
     shop.has("a=PENDING");
 
-    shop.sql(&format!("BEGIN IMMEDIATE; {} {} {} COMMIT", invalid("a"), insert("b", &[]), invalid("b")));
+    shop.sql(&format!(
+        "BEGIN IMMEDIATE; {} {} {} COMMIT",
+        invalid("a"),
+        insert("b", &[]),
+        invalid("b")
+    ));
     shop.expect("a=HELD b=HELD invalid-row:=PARKED invalid-row:=PARKED");
     shop.exits(0, &["release", "a", "b"]);
     shop.skip(Duration::from_secs(86_400));
     shop.expect("a=SENT b=SENT invalid-row:=PARKED invalid-row:=PARKED");
-    assert!(shop.exits(0, &["source", "remove", "shop"]).contains("no longer cancel"));
+    assert!(
+        shop.exits(0, &["source", "remove", "shop"])
+            .contains("no longer cancel")
+    );
 }
 
 #[test]
@@ -174,7 +238,16 @@ fn a_deployment_can_move_a_link() {
     std::fs::rename(shop.path("app"), shop.path("one")).unwrap();
     deploy("one");
     // As release 0.4.0 has stored it.
-    shop.exits(0, &["source", "add", "shop", shop.path("one/shop.db").to_str().unwrap(), "--follow"]);
+    shop.exits(
+        0,
+        &[
+            "source",
+            "add",
+            "shop",
+            shop.path("one/shop.db").to_str().unwrap(),
+            "--follow",
+        ],
+    );
     shop.add(0, &[]);
     let _agent = shop.start();
     shop.order("a");
@@ -188,7 +261,16 @@ fn a_deployment_can_move_a_link() {
     shop.assert_no_warning();
 
     shop.exits(0, &["source", "remove", "shop"]);
-    shop.exits(1, &["source", "add", "other", shop.path("two/shop.db").to_str().unwrap(), "--follow"]);
+    shop.exits(
+        1,
+        &[
+            "source",
+            "add",
+            "other",
+            shop.path("two/shop.db").to_str().unwrap(),
+            "--follow",
+        ],
+    );
 }
 
 #[test]
@@ -217,14 +299,21 @@ fn the_rows_that_0_4_0_has_recorded_are_neither_new_nor_edited() {
     let (shop, _) = Shop::with_own_table(world, include_str!("upgrade-table.sql"));
     let mirror = rusqlite::Connection::open(shop.mirror_file()).unwrap();
     mirror.execute_batch("DELETE FROM log_row; UPDATE outbox_meta SET value = json_remove(value, '$.columns') WHERE key = 'log'").unwrap();
-    mirror.execute_batch(include_str!("upgrade-records.sql")).unwrap();
+    mirror
+        .execute_batch(include_str!("upgrade-records.sql"))
+        .unwrap();
 
     let _agent = shop.start();
-    wait("the reschedule is answered", || shop.mirror("SELECT result FROM outbox_request") == "APPLIED");
+    wait("the reschedule is answered", || {
+        shop.mirror("SELECT result FROM outbox_request") == "APPLIED"
+    });
     shop.skip(Duration::from_secs(3_600));
     // Release 0.4.0 could not read the reschedule, and has disputed its message.
     shop.expect("fraction=SENT generated=SENT iso=HELD jsonb=SENT seconds=SENT");
-    assert_eq!(shop.mirror("SELECT count(*), max(reading) FROM log_row"), "6|1");
+    assert_eq!(
+        shop.mirror("SELECT count(*), max(reading) FROM log_row"),
+        "6|1"
+    );
     assert_eq!(shop.unused(), "");
 }
 
@@ -241,7 +330,9 @@ fn a_cancel_with_a_respelled_key_or_column_holds_its_message() {
     shop.has("a=HELD b=HELD c=PENDING");
 
     shop.sql("ALTER TABLE onceward_log RENAME action TO verb; INSERT INTO onceward_log (dedup_key, verb) VALUES ('c', 'cancel')");
-    wait("c is held", || shop.rows("inbox", "SELECT status FROM inbox WHERE dedup_key = 'c'") == "HELD");
+    wait("c is held", || {
+        shop.rows("inbox", "SELECT status FROM inbox WHERE dedup_key = 'c'") == "HELD"
+    });
 }
 
 #[test]
@@ -253,7 +344,9 @@ fn an_edit_of_a_row_that_0_4_0_has_read_is_noticed() {
     agent.stop();
     let mirror = rusqlite::Connection::open(shop.mirror_file()).unwrap();
     mirror
-        .execute_batch("UPDATE outbox_meta SET value = json_remove(value, '$.columns') WHERE key = 'log'")
+        .execute_batch(
+            "UPDATE outbox_meta SET value = json_remove(value, '$.columns') WHERE key = 'log'",
+        )
         .unwrap();
 
     shop.sql("UPDATE onceward_log SET expires_at_ms = created_at_ms");

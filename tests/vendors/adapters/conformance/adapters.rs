@@ -57,7 +57,10 @@ reports = { callback_url = 'https://shop.example/hook' }
 
 fn json_field(request: &Request, pointer: &str) -> String {
     let body: Value = serde_json::from_slice(&request.body).expect("a JSON body");
-    body.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned()
+    body.pointer(pointer)
+        .and_then(Value::as_str)
+        .unwrap_or_default()
+        .to_owned()
 }
 
 pub fn adapters() -> Vec<Adapter> {
@@ -78,7 +81,10 @@ pub fn adapters() -> Vec<Adapter> {
             name: "http with template and rules",
             settings: RULED_HTTP,
             payload: || json!({ "text": TEXT }),
-            accepted: (200, json!({"result": {"code": 0, "id": "v-1"}, "note": free_text})),
+            accepted: (
+                200,
+                json!({"result": {"code": 0, "id": "v-1"}, "note": free_text}),
+            ),
             vendor_ref: Some("v-1"),
             rejected: (200, json!({"result": {"code": "40"}, "note": free_text})),
             throttled: Some((429, json!({"result": {"code": 29}, "note": free_text}))),
@@ -117,7 +123,10 @@ pub fn adapters() -> Vec<Adapter> {
                 }),
             ),
             vendor_ref: Some("R1"),
-            rejected: (200, json!({"header": {"resultCode": -2019, "resultMessage": free_text}})),
+            rejected: (
+                200,
+                json!({"header": {"resultCode": -2019, "resultMessage": free_text}}),
+            ),
             throttled: None,
             reference: |request| json_field(request, "/senderGroupingKey"),
         },
@@ -125,7 +134,10 @@ pub fn adapters() -> Vec<Adapter> {
             name: "twilio",
             settings: TWILIO,
             payload: || json!({ "text": TEXT }),
-            accepted: (201, json!({"sid": "SM1", "status": "queued", "body": free_text})),
+            accepted: (
+                201,
+                json!({"sid": "SM1", "status": "queued", "body": free_text}),
+            ),
             vendor_ref: Some("SM1"),
             rejected: (400, json!({"code": 21211, "message": free_text})),
             throttled: Some((429, json!({"code": 20429, "message": free_text}))),
@@ -146,8 +158,14 @@ pub fn adapters() -> Vec<Adapter> {
                 json!({"code": 1000, "description": free_text, "refkey": ID, "messagekey": "k#1"}),
             ),
             vendor_ref: Some("k#1"),
-            rejected: (400, json!({"code": "2000", "description": free_text, "refkey": ID})),
-            throttled: Some((429, json!({"code": 5002, "description": free_text, "refkey": ID}))),
+            rejected: (
+                400,
+                json!({"code": "2000", "description": free_text, "refkey": ID}),
+            ),
+            throttled: Some((
+                429,
+                json!({"code": 5002, "description": free_text, "refkey": ID}),
+            )),
             reference: |request| {
                 let body: Value = serde_json::from_slice(&request.body).expect("a JSON body");
                 assert_eq!(request.path, "/v3/message");

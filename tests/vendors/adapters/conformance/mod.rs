@@ -1,6 +1,7 @@
 //! One conformance suite over all adapters, against a scripted server that counts what arrives.
 //!
-//! After every call, the suite checks that at most one whole request came in, and that the reply has no secret, number or text.
+//! After every call, the suite checks that at most one whole request came in, and that the reply
+//! has no secret, number or text.
 
 #![cfg(debug_assertions)] // `Sending::for_tests` exists in debug builds only
 
@@ -37,15 +38,20 @@ fn destination(url: &str, timeout: Duration, keys: &str) -> DestinationSettings 
         "[[destination]]\nname = 'd'\nurl = '{url}'\ninsecure_http = true\nthreads = 4\nkeep_alive = '0s'\n{keys}"
     );
     let folder = tempfile::tempdir().expect("a folder");
-    for (name, text) in [("onceward.toml", text.as_str()), ("header", HEADER_SECRET), ("password", PASSWORD)]
-    {
+    for (name, text) in [
+        ("onceward.toml", text.as_str()),
+        ("header", HEADER_SECRET),
+        ("password", PASSWORD),
+    ] {
         std::fs::write(folder.path().join(name), text).expect("written");
-        std::fs::set_permissions(folder.path().join(name), Permissions::from_mode(0o600)).expect("set");
+        std::fs::set_permissions(folder.path().join(name), Permissions::from_mode(0o600))
+            .expect("set");
     }
     let settings = Settings::load_with_secrets(&folder.path().join("onceward.toml"))
         .unwrap_or_else(|error| panic!("{error}"));
     let mut destination = settings.destinations.into_iter().next().expect("one");
-    (destination.timeout, destination.connect_timeout) = (timeout, timeout.min(Duration::from_secs(2)));
+    (destination.timeout, destination.connect_timeout) =
+        (timeout, timeout.min(Duration::from_secs(2)));
     destination
 }
 
@@ -73,14 +79,24 @@ impl Bench {
         let url = format!("http://{}", server.address);
         let settings = destination(&url, timeout, adapter.settings);
         let shown = format!("{settings:?}");
-        assert!(!shown.contains(HEADER_SECRET) && !shown.contains(PASSWORD), "{shown}");
+        assert!(
+            !shown.contains(HEADER_SECRET) && !shown.contains(PASSWORD),
+            "{shown}"
+        );
         let vendor = vendor::build(&settings).expect("builds");
         let message = message(&(adapter.payload)());
-        Self { adapter, server, vendor, message }
+        Self {
+            adapter,
+            server,
+            vendor,
+            message,
+        }
     }
 
     fn ready(&self) {
-        self.vendor.ready().unwrap_or_else(|reply| panic!("{}: {reply:?}", self.adapter.name));
+        self.vendor
+            .ready()
+            .unwrap_or_else(|reply| panic!("{}: {reply:?}", self.adapter.name));
     }
 
     /// One send against one act, with what must hold for every send.
@@ -88,8 +104,17 @@ impl Bench {
         self.server.desk().act = Some(act);
         let (messages, logins) = (self.server.messages(), self.server.logins());
         let reply = self.send_now();
-        assert!(self.server.messages() - messages <= 1, "{}: more than one request", self.adapter.name);
-        assert_eq!(self.server.logins(), logins, "{}: a login inside a send", self.adapter.name);
+        assert!(
+            self.server.messages() - messages <= 1,
+            "{}: more than one request",
+            self.adapter.name
+        );
+        assert_eq!(
+            self.server.logins(),
+            logins,
+            "{}: a login inside a send",
+            self.adapter.name
+        );
         reply
     }
 
@@ -109,14 +134,31 @@ impl Bench {
     fn unknown(&self, what: &str, act: Act, requests: usize) {
         let before = self.server.messages();
         let reply = self.send(act);
-        assert!(matches!(reply.outcome, Outcome::Unknown { .. }), "{}: {what}: {reply:?}", self.adapter.name);
-        assert_eq!(self.server.messages() - before, requests, "{}: {what}", self.adapter.name);
+        assert!(
+            matches!(reply.outcome, Outcome::Unknown { .. }),
+            "{}: {what}: {reply:?}",
+            self.adapter.name
+        );
+        assert_eq!(
+            self.server.messages() - before,
+            requests,
+            "{}: {what}",
+            self.adapter.name
+        );
     }
 }
 
 #[track_caller]
 fn no_secrets(text: &str) {
-    for secret in [HEADER_SECRET, "s3cret", PASSWORD, TOKEN, RECIPIENT, TEXT, "YnJhbmNoMDE6"] {
+    for secret in [
+        HEADER_SECRET,
+        "s3cret",
+        PASSWORD,
+        TOKEN,
+        RECIPIENT,
+        TEXT,
+        "YnJhbmNoMDE6",
+    ] {
         assert!(!text.contains(secret), "{secret} stands in {text}");
     }
 }

@@ -61,7 +61,10 @@ impl Server {
     pub fn start() -> Self {
         let listener = TcpListener::bind(crate::support::ports::reserve()).expect("a free port");
         let address = listener.local_addr().expect("its address");
-        let (desk, stopping) = (Arc::new(Mutex::new(Desk::default())), Arc::new(AtomicBool::new(false)));
+        let (desk, stopping) = (
+            Arc::new(Mutex::new(Desk::default())),
+            Arc::new(AtomicBool::new(false)),
+        );
         let acceptor = {
             let (desk, stopping) = (desk.clone(), stopping.clone());
             std::thread::spawn(move || {
@@ -71,16 +74,25 @@ impl Server {
                         break;
                     }
                     let desk = desk.clone();
-                    connections.push(std::thread::spawn(move || serve(stream.expect("accepted"), &desk)));
+                    connections.push(std::thread::spawn(move || {
+                        serve(stream.expect("accepted"), &desk)
+                    }));
                 }
-                // Dropping is not enough: a process that another test is starting holds a copy until its exec.
-                rustix::net::shutdown(listener, rustix::net::Shutdown::Both).expect("stops listening");
+                // Dropping is not enough: a process that another test is starting holds a copy
+                // until its exec.
+                rustix::net::shutdown(listener, rustix::net::Shutdown::Both)
+                    .expect("stops listening");
                 for connection in connections {
                     connection.join().expect("the server does not panic");
                 }
             })
         };
-        Self { address, desk, stopping, acceptor: Some(acceptor) }
+        Self {
+            address,
+            desk,
+            stopping,
+            acceptor: Some(acceptor),
+        }
     }
 
     pub fn desk(&self) -> MutexGuard<'_, Desk> {
@@ -96,7 +108,11 @@ impl Server {
     }
 
     pub fn logins(&self) -> usize {
-        self.desk().seen.iter().filter(|request| request.path == "/v1/token").count()
+        self.desk()
+            .seen
+            .iter()
+            .filter(|request| request.path == "/v1/token")
+            .count()
     }
 
     /// Closes the door; every connection has ended when this returns.
@@ -124,7 +140,9 @@ fn serve(mut stream: TcpStream, desk: &Mutex<Desk>) {
     if matches!(desk.lock().expect("no panic").act, Some(Act::CloseAtOnce)) {
         return;
     }
-    let Some(request) = read_request(&mut stream) else { return };
+    let Some(request) = read_request(&mut stream) else {
+        return;
+    };
     let act = {
         let mut desk = desk.lock().expect("no panic");
         let act = if let Some(act) = desk.script.as_mut().and_then(|script| script(&request)) {
@@ -162,10 +180,15 @@ fn read_request(stream: &mut TcpStream) -> Option<Request> {
     loop {
         if let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
             let head = String::from_utf8(bytes[..end].to_vec()).expect("an ASCII head");
-            let mut request = Request { path: String::new(), body: bytes[end + 4..].to_vec(), head };
+            let mut request = Request {
+                path: String::new(),
+                body: bytes[end + 4..].to_vec(),
+                head,
+            };
             request.path = request.head.split(' ').nth(1).expect("a target").to_owned();
-            let length: usize =
-                request.header("content-length").map_or(0, |text| text.parse().expect("a length"));
+            let length: usize = request
+                .header("content-length")
+                .map_or(0, |text| text.parse().expect("a length"));
             while request.body.len() < length {
                 let read = stream.read(&mut piece).ok().filter(|&read| read > 0)?;
                 request.body.extend_from_slice(&piece[..read]);
@@ -184,9 +207,16 @@ fn drain(stream: &mut TcpStream) {
 
 pub fn say(status: u16, headers: &str, body: &str) -> Act {
     let length = body.len();
-    Act::Say(format!("HTTP/1.1 {status} X\r\nContent-Length: {length}\r\n{headers}\r\n{body}").into_bytes())
+    Act::Say(
+        format!("HTTP/1.1 {status} X\r\nContent-Length: {length}\r\n{headers}\r\n{body}")
+            .into_bytes(),
+    )
 }
 
 pub fn token_answer(token: &str) -> Act {
-    say(200, "", &json!({"accesstoken": token, "type": "Bearer"}).to_string())
+    say(
+        200,
+        "",
+        &json!({"accesstoken": token, "type": "Bearer"}).to_string(),
+    )
 }

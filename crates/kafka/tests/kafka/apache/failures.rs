@@ -31,7 +31,10 @@ fn no_record_goes_twice_or_is_lost_when_leaders_are_killed_under_load() {
             let new = Vec::from_iter(
                 (0..RECORDS_PER_PARTITION).map(|number| format!("{round}:{partition}:{number}")),
             );
-            cluster.produce(partition, Vec::from_iter(new.iter().map(|key| message(key))).join("\n"));
+            cluster.produce(
+                partition,
+                Vec::from_iter(new.iter().map(|key| message(key))).join("\n"),
+            );
             keys.extend(new);
         }
 
@@ -57,7 +60,11 @@ fn no_record_goes_twice_or_is_lost_when_leaders_are_killed_under_load() {
         BTreeSet::from_iter(results.iter().map(key)) == keys
     });
     assert!(!running.log().contains("not durable"));
-    println!("{} records, {} requests", keys.len(), world.vendor.ledger().totals().arrived);
+    println!(
+        "{} records, {} requests",
+        keys.len(),
+        world.vendor.ledger().totals().arrived
+    );
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -68,12 +75,18 @@ enum Cut {
     OfAnAbortedTransaction,
 }
 
-/// The broker loses the end of its log, and new records pass the group's offset before the bridge looks.
+/// The broker loses the end of its log, and new records pass the group's offset before the bridge
+/// looks.
 fn a_power_cut_stops_the_bridge(cut: Cut) {
     let (mut cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
     let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
     let segment = format!("{}-0/00000000000000000000.log", cluster.topic);
-    let segment = cluster.apache.as_ref().expect("our own").path(0, "data").join(segment);
+    let segment = cluster
+        .apache
+        .as_ref()
+        .expect("our own")
+        .path(0, "data")
+        .join(segment);
     program.succeeds("init --from earliest");
     let mut running = Some(program.spawn("run"));
 
@@ -98,7 +111,12 @@ fn a_power_cut_stops_the_bridge(cut: Cut) {
     }
     let brokers = cluster.apache.as_mut().expect("our own");
     brokers.kill(0);
-    File::options().write(true).open(&segment).expect("opened").set_len(synced_bytes).expect("cut");
+    File::options()
+        .write(true)
+        .open(&segment)
+        .expect("opened")
+        .set_len(synced_bytes)
+        .expect("cut");
     brokers.restart(0);
     cluster.produce(0, [message("d"), message("e"), message("f")].join("\n"));
 

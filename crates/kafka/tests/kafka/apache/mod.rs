@@ -15,7 +15,9 @@ use crate::{message, sent_once};
 
 fn transactional(cluster: &Cluster) -> BaseProducer {
     let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.brokers).set("transactional.id", "shop");
+    config
+        .set("bootstrap.servers", &cluster.brokers)
+        .set("transactional.id", "shop");
 
     let producer: BaseProducer = config.create().expect("a producer");
     producer.init_transactions(SOON).expect("a coordinator");
@@ -26,7 +28,13 @@ fn transactional(cluster: &Cluster) -> BaseProducer {
 fn begin(producer: &BaseProducer, cluster: &Cluster, key: &str) {
     producer.begin_transaction().expect("begun");
     let value = message(key);
-    producer.send(BaseRecord::<(), _>::to(&cluster.topic).partition(0).payload(&value)).expect("queued");
+    producer
+        .send(
+            BaseRecord::<(), _>::to(&cluster.topic)
+                .partition(0)
+                .payload(&value),
+        )
+        .expect("queued");
     producer.flush(SOON).expect("written");
 }
 
@@ -56,7 +64,15 @@ fn only_the_records_of_committed_transactions_are_sent() {
     let _running = program.spawn("run");
     begin_with("committed");
     producer.commit_transaction(SOON).expect("committed");
-    sent_once(&world, &["behind-the-open-one", "committed", "elsewhere", "open-at-init"]);
+    sent_once(
+        &world,
+        &[
+            "behind-the-open-one",
+            "committed",
+            "elsewhere",
+            "open-at-init",
+        ],
+    );
 }
 
 #[test]
@@ -84,7 +100,8 @@ fn a_topic_that_is_created_again_stops_the_bridge_and_repeats_nothing() {
 fn missing_and_fragile_topics_are_named_at_the_start() {
     let (cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
     let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
-    let [results, parked] = [".results", ".parked"].map(|suffix| format!("{}{suffix}", cluster.topic));
+    let [results, parked] =
+        [".results", ".parked"].map(|suffix| format!("{}{suffix}", cluster.topic));
     cluster.delete_topic(&results);
     cluster.delete_topic(&parked);
 
@@ -92,12 +109,17 @@ fn missing_and_fragile_topics_are_named_at_the_start() {
     let mut running = program.spawn("run");
     for topic in [&results, &parked] {
         running.logs(&format!("{topic}: warning: the topic does not exist"));
-        assert!(cluster.leaders(topic).is_empty(), "the check must not create it");
+        assert!(
+            cluster.leaders(topic).is_empty(),
+            "the check must not create it"
+        );
     }
     running.logs("the topic is not durable");
 
     // A setup that relies on the broker to create the topic goes on.
     cluster.produce(0, message("a"));
     sent_once(&world, &["a"]);
-    wait("the result's topic is created", || !cluster.leaders(&results).is_empty());
+    wait("the result's topic is created", || {
+        !cluster.leaders(&results).is_empty()
+    });
 }

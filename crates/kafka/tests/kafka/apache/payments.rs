@@ -12,13 +12,18 @@ const EXAMPLE: &str = include_str!("../../../../../examples/payments/onceward.to
 #[test]
 #[ignore = "needs Apache Kafka"]
 fn a_request_becomes_one_call_and_one_result_although_each_program_is_killed() {
-    let (_, acquirer) = EXAMPLE.split_once("[[destination]]").expect("a destination");
+    let (_, acquirer) = EXAMPLE
+        .split_once("[[destination]]")
+        .expect("a destination");
     let acquirer = acquirer.replace("env:VENDOR_SECRET", "file:password");
     let world = World::new();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
     let (own_paths, _) = settings.split_once("[[route]]").expect("a route");
     let acquirer = acquirer.replace("127.0.0.1:7790", &world.vendor.address().to_string());
-    world.write("onceward.toml", &format!("{own_paths}[[destination]]{acquirer}"));
+    world.write(
+        "onceward.toml",
+        &format!("{own_paths}[[destination]]{acquirer}"),
+    );
 
     let mut cluster = Cluster::on(Brokers::start(1));
     let program = Program::new(&cluster, &world, "");
@@ -49,15 +54,20 @@ fn a_request_becomes_one_call_and_one_result_although_each_program_is_killed() {
     // A second payment's result shows that the first has no further one.
     cluster.produce(0, request.to_string().replace("PAYMENT:1", "PAYMENT:2"));
     let results = || {
-        let results =
-            cluster.read(".results").into_iter().map(|record| cluster::json(&record)["data"].clone());
+        let results = cluster
+            .read(".results")
+            .into_iter()
+            .map(|record| cluster::json(&record)["data"].clone());
         let mut results = Vec::from_iter(
-            results.map(|data| format!("{} {}", data["dedup_key"], data["status"]).replace('"', "")),
+            results
+                .map(|data| format!("{} {}", data["dedup_key"], data["status"]).replace('"', "")),
         );
         results.sort();
         results
     };
-    wait("the second has its result", || results().contains(&"PAYMENT:2 SENT".to_owned()));
+    wait("the second has its result", || {
+        results().contains(&"PAYMENT:2 SENT".to_owned())
+    });
     assert_eq!(results(), ["PAYMENT:1 SENT", "PAYMENT:2 SENT"]);
     assert_eq!(world.vendor.ledger().totals().arrived, 2);
 }

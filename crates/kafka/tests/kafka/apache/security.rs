@@ -25,7 +25,11 @@ impl Guarded {
             "req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=kafka -addext subjectAltName=IP:127.0.0.1"
                 .split(' '),
         );
-        succeed(openssl.args(["-keyout", "key.pem", "-out", "ca.pem"]).current_dir(world.path("")));
+        succeed(
+            openssl
+                .args(["-keyout", "key.pem", "-out", "ca.pem"])
+                .current_dir(world.path("")),
+        );
         let read = |name| std::fs::read_to_string(world.path(name)).expect("readable");
         world.write("broker.pem", &(read("key.pem") + &read("ca.pem")));
 
@@ -41,7 +45,11 @@ impl Guarded {
             world.path("broker.pem").display()
         );
         let brokers = Brokers::start_with(1, &format!(",SASL_SSL://{address}"), &properties);
-        Self { cluster: Cluster::on(brokers), world, address }
+        Self {
+            cluster: Cluster::on(brokers),
+            world,
+            address,
+        }
     }
 
     /// The manual's example, with `from` replaced by `to`.
@@ -49,12 +57,16 @@ impl Guarded {
         let (_, example) = PAGE.split_once("```ini\n[kafka]").expect("an example");
         let (example, _) = example.split_once("```").expect("its end");
         let example = example
-            .replace("kafka1.example.com:9093,kafka2.example.com:9093", &self.address)
+            .replace(
+                "kafka1.example.com:9093,kafka2.example.com:9093",
+                &self.address,
+            )
             .replace("onceward-orders", "orders")
             .replace("orders", &self.cluster.topic)
             .replace(from, to);
 
-        let [socket, authority, state] = ["socket", "ca.pem", "kafka"].map(|name| self.world.path(name));
+        let [socket, authority, state] =
+            ["socket", "ca.pem", "kafka"].map(|name| self.world.path(name));
         Program::with_settings(&format!(
             "socket = {socket:?}\n[kafka]\nssl.ca.location = {authority:?}{example}state_dir = {state:?}"
         ))
@@ -62,7 +74,11 @@ impl Guarded {
 
     fn tool(&self, class: &str, arguments: &str) {
         let arguments = arguments.replace("orders", &self.cluster.topic);
-        succeed(java(class).args(["--bootstrap-server", &self.cluster.brokers]).args(arguments.split(' ')));
+        succeed(
+            java(class)
+                .args(["--bootstrap-server", &self.cluster.brokers])
+                .args(arguments.split(' ')),
+        );
     }
 
     fn allow(&self, rights: &str) {
@@ -97,7 +113,9 @@ fn the_manuals_example_needs_only_the_manuals_rights_and_waits_for_each() {
     guarded.allow("--operation Write --topic orders.parked --topic orders.results");
     cluster.wait_until_committed(3);
     sent_once(world, &["a", "b"]);
-    wait("both results are published", || cluster.read(".results").len() == 2);
+    wait("both results are published", || {
+        cluster.read(".results").len() == 2
+    });
     assert_eq!(cluster.read(".parked").len(), 1);
     assert!(!running.log().contains("cannot read cleanup.policy"));
 }
@@ -115,7 +133,9 @@ fn scram_works_or_the_old_library_is_named_as_the_cause() {
 
     let program = guarded.program("\"PLAIN\"", "\"SCRAM-SHA-512\"");
     let mut process = program.spawn("init --from earliest");
-    let is_named = process.log_when_ended().contains("Kafka 4 refuses SCRAM from librdkafka");
+    let is_named = process
+        .log_when_ended()
+        .contains("Kafka 4 refuses SCRAM from librdkafka");
     let said = process.exits_with(if is_named { 69 } else { 0 });
     assert_eq!(said.contains("Authentication failed"), is_named, "{said}");
 }

@@ -1,4 +1,5 @@
-//! Cancels and reschedules the messages of an event, for every interface: `outbox_request`, commands, the API and the page.
+//! Cancels and reschedules the messages of an event, for every interface: `outbox_request`,
+//! commands, the API and the page.
 
 use super::Decision;
 use crate::base::clock;
@@ -24,7 +25,10 @@ pub(crate) enum Cancellation {
 
 impl Cancellation {
     pub(crate) fn of(record: &Record) -> Self {
-        match (record.status.is_waiting() || record.may_return(), record.doubt) {
+        match (
+            record.status.is_waiting() || record.may_return(),
+            record.doubt,
+        ) {
             (true, None) => Self::Stops,
             (true, Some(Cause::Retry)) => Self::StopsRetries,
             (true, Some(Cause::Restore | Cause::Unrecorded)) => Self::StopsInDoubt,
@@ -42,12 +46,14 @@ pub(super) struct NewTime {
 }
 
 impl Turn<'_> {
-    /// The messages that a row of `outbox_request` covers. A shared outbox gives each of its own key conflicts a request.
+    /// The messages that a row of `outbox_request` covers. A shared outbox gives each of its own
+    /// key conflicts a request.
     pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
         event_group::members_where(self, source, key, |role| role != Role::SharedConflict)
     }
 
-    /// Cancels a message as far as its status allows. `record` must have been read in this turn. Only an operator gives a `reason`.
+    /// Cancels a message as far as its status allows. `record` must have been read in this turn.
+    /// Only an operator gives a `reason`.
     pub(crate) fn cancel(
         &self,
         record: &Record,
@@ -61,12 +67,25 @@ impl Turn<'_> {
                 _ => ReasonCode::MayBeSent
                     .with("the application cancelled it, but it may have been sent before"),
             };
-            let is_cancelled =
-                self.move_on(record.id, record.status, Status::Cancelled, reason.or(Some(&withdrawn)))?;
+            let is_cancelled = self.move_on(
+                record.id,
+                record.status,
+                Status::Cancelled,
+                reason.or(Some(&withdrawn)),
+            )?;
             self.keep_cancellation(record)?;
 
-            let after = if is_cancelled { Status::Cancelled } else { Status::Error };
-            self.audit(by, message_id.as_str(), Some(record.status.as_str()), Some(after.as_str()))?;
+            let after = if is_cancelled {
+                Status::Cancelled
+            } else {
+                Status::Error
+            };
+            self.audit(
+                by,
+                message_id.as_str(),
+                Some(record.status.as_str()),
+                Some(after.as_str()),
+            )?;
         }
         if matches!(effect, Cancellation::TooLate | Cancellation::StopsRetries) {
             self.record_late_cancel(record, by)?;
@@ -74,23 +93,34 @@ impl Turn<'_> {
         Ok(effect)
     }
 
-    /// Cancels `messages` for an application. The result is TOO_LATE if any of them may have been sent.
+    /// Cancels `messages` for an application. The result is TOO_LATE if any of them may have been
+    /// sent.
     pub(super) fn cancel_all(&self, messages: &[Record], by: &By) -> rusqlite::Result<Decision> {
         for record in messages {
             self.cancel(record, None, by)?;
         }
-        Ok(messages.iter().find_map(why_too_late).map_or(Decision::Applied, Decision::TooLate))
+        Ok(messages
+            .iter()
+            .find_map(why_too_late)
+            .map_or(Decision::Applied, Decision::TooLate))
     }
 
-    /// Reschedules an event's waiting messages. `messages` begins with the one that the request names. Held key conflicts are rescheduled
-    /// too, but do not affect the result.
+    /// Reschedules an event's waiting messages. `messages` begins with the one that the request
+    /// names. Held key conflicts are rescheduled too, but do not affect the result.
     pub(crate) fn reschedule(
         &self,
         messages: &[Record],
         not_before_ms: i64,
         by: &By,
     ) -> rusqlite::Result<Option<Decision>> {
-        self.reschedule_to(messages, NewTime { not_before_ms, replay_at_ms: None }, by)
+        self.reschedule_to(
+            messages,
+            NewTime {
+                not_before_ms,
+                replay_at_ms: None,
+            },
+            by,
+        )
     }
 
     pub(super) fn reschedule_to(
@@ -99,32 +129,45 @@ impl Turn<'_> {
         new_time: NewTime,
         by: &By,
     ) -> rusqlite::Result<Option<Decision>> {
-        let Some((named, derived)) = messages.split_first() else { return Ok(None) };
+        let Some((named, derived)) = messages.split_first() else {
+            return Ok(None);
+        };
         let (conflicts, others): (Vec<&Record>, Vec<&Record>) = derived
             .iter()
             .filter(|record| !record.status.is_finished())
             .partition(|record| record.is_held_conflict());
         let is_replaced = named.status.is_finished() && !others.is_empty();
         let mut decision = Decision::Applied;
-        for record in std::iter::once(named).filter(|_| !is_replaced).chain(others) {
+        for record in std::iter::once(named)
+            .filter(|_| !is_replaced)
+            .chain(others)
+        {
             let own = self.reschedule_one(record, new_time, by)?;
             if decision == Decision::Applied {
                 decision = own;
             }
         }
-        for record in conflicts.into_iter().filter(|_| decision == Decision::Applied) {
+        for record in conflicts
+            .into_iter()
+            .filter(|_| decision == Decision::Applied)
+        {
             self.reschedule_one(record, new_time, by)?;
         }
         Ok(Some(decision))
     }
 
     /// `record` must have been read in this turn. A HELD or PARKED message keeps its status.
-    fn reschedule_one(&self, record: &Record, new_time: NewTime, by: &By) -> rusqlite::Result<Decision> {
+    fn reschedule_one(
+        &self,
+        record: &Record,
+        new_time: NewTime,
+        by: &By,
+    ) -> rusqlite::Result<Decision> {
         let Some(too_late) = why_too_late(record) else {
             return self.move_to(record, new_time.not_before_ms, self.now_ms, by);
         };
-        let lacks_history =
-            record.status.is_waiting() && matches!(record.doubt, Some(Cause::Restore | Cause::Unrecorded));
+        let lacks_history = record.status.is_waiting()
+            && matches!(record.doubt, Some(Cause::Restore | Cause::Unrecorded));
         let Some(replay_at_ms) = new_time.replay_at_ms.filter(|_| lacks_history) else {
             return Ok(Decision::TooLate(too_late));
         };
@@ -133,7 +176,11 @@ impl Turn<'_> {
         let asked_at_ms = replay_at_ms.min(self.now_ms);
         let decision = self.move_to(record, new_time.not_before_ms, asked_at_ms, by)?;
         let was_due = record.message.not_before_ms <= asked_at_ms;
-        Ok(if was_due { Decision::TooLate(too_late) } else { decision })
+        Ok(if was_due {
+            Decision::TooLate(too_late)
+        } else {
+            decision
+        })
     }
 
     pub(super) fn move_to(
@@ -143,32 +190,61 @@ impl Turn<'_> {
         asked_at_ms: i64,
         by: &By,
     ) -> rusqlite::Result<Decision> {
-        let Record { id, status, ref message, .. } = *record;
+        let Record {
+            id,
+            status,
+            ref message,
+            ..
+        } = *record;
         if status.is_finished() {
             let detail = format!("it is {status}. Insert a new message with a new dedup_key");
             return Ok(Decision::Refused(ReasonCode::AlreadyEnded.with(detail)));
         }
-        if message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= not_before_ms.max(asked_at_ms)) {
-            let detail = "it would expire first. Cancel it, and insert a new message with a new dedup_key";
+        if message
+            .expires_at_ms
+            .is_some_and(|deadline_ms| deadline_ms <= not_before_ms.max(asked_at_ms))
+        {
+            let detail =
+                "it would expire first. Cancel it, and insert a new message with a new dedup_key";
             return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
         }
         // A past time means "at once", so `max_age` and the quiet hours count from the request.
-        let earliest_ms = if clock::now().trusted { asked_at_ms } else { i64::MIN };
+        let earliest_ms = if clock::now().trusted {
+            asked_at_ms
+        } else {
+            i64::MIN
+        };
         self.set_requested_time(id, not_before_ms.max(earliest_ms))?;
         // Allocates a change number, so that the new time is written back.
-        self.move_on(id, status, status, record.reason.as_deref().filter(|_| status != Status::Pending))?;
-        self.audit(by, message.message_id.as_str(), Some(status.as_str()), Some(status.as_str()))?;
+        self.move_on(
+            id,
+            status,
+            status,
+            record
+                .reason
+                .as_deref()
+                .filter(|_| status != Status::Pending),
+        )?;
+        self.audit(
+            by,
+            message.message_id.as_str(),
+            Some(status.as_str()),
+            Some(status.as_str()),
+        )?;
         Ok(Decision::Applied)
     }
 }
 
-/// Why it is too late to cancel or reschedule the message. `None` if it has certainly not reached the vendor.
+/// Why it is too late to cancel or reschedule the message. `None` if it has certainly not reached
+/// the vendor.
 fn why_too_late(record: &Record) -> Option<String> {
     let detail = match record.status {
         Status::Sending => "its request is in flight",
         Status::Sent => "the vendor has already accepted it",
         Status::Failed => "it was passed to the vendor, and has failed",
-        status if status == Status::Error || record.doubt.is_some() => "it may have been sent already",
+        status if status == Status::Error || record.doubt.is_some() => {
+            "it may have been sent already"
+        }
         _ => return None,
     };
     Some(ReasonCode::AlreadyStarted.with(detail))

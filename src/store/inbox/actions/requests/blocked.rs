@@ -1,5 +1,6 @@
-//! Blocks due messages until the relay has read their source's `outbox_request`. The [`Requests`] bit hides a message from claims without
-//! changing its place in the queue. Clearing the bit is always safe, because each claim checks again.
+//! Blocks due messages until the relay has read their source's `outbox_request`. The [`Requests`]
+//! bit hides a message from claims without changing its place in the queue. Clearing the bit is
+//! always safe, because each claim checks again.
 
 use rusqlite::Connection;
 
@@ -8,7 +9,11 @@ use crate::store::inbox::Turn;
 use crate::store::inbox::queue::behind::Behind::Requests;
 
 pub(crate) fn is_blocked(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    inbox.prepare_cached(&format!("SELECT 1 FROM inbox WHERE id = ?1 AND behind = {Requests}"))?.exists([id])
+    inbox
+        .prepare_cached(&format!(
+            "SELECT 1 FROM inbox WHERE id = ?1 AND behind = {Requests}"
+        ))?
+        .exists([id])
 }
 
 pub(crate) struct BlockedMessage {
@@ -17,7 +22,10 @@ pub(crate) struct BlockedMessage {
     pub(crate) due_ms: i64,
 }
 
-pub(crate) fn blocked_scheduled(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<BlockedMessage>> {
+pub(crate) fn blocked_scheduled(
+    inbox: &Connection,
+    source: &str,
+) -> rusqlite::Result<Vec<BlockedMessage>> {
     inbox
         .prepare_cached(&format!(
             "SELECT id, dedup_key, due_ms FROM inbox INDEXED BY inbox_due
@@ -30,10 +38,12 @@ pub(crate) fn blocked_scheduled(inbox: &Connection, source: &str) -> rusqlite::R
 
 impl Turn<'_> {
     pub(crate) fn due_ms(&self, id: i64) -> rusqlite::Result<i64> {
-        self.prepare_cached("SELECT due_ms FROM inbox WHERE id = ?1")?.query_row([id], |row| row.lossy(0))
+        self.prepare_cached("SELECT due_ms FROM inbox WHERE id = ?1")?
+            .query_row([id], |row| row.lossy(0))
     }
 
-    /// Blocks a message. Returns false instead if its source was removed, because no relay would read the requests.
+    /// Blocks a message. Returns false instead if its source was removed, because no relay would
+    /// read the requests.
     pub(crate) fn block_for_requests(&self, id: i64) -> rusqlite::Result<bool> {
         let sql = format!(
             "UPDATE inbox SET behind = {Requests} WHERE id = ?1 AND source IN (SELECT name FROM source)"

@@ -27,12 +27,20 @@ impl Turn<'_> {
         if was_cancelled(self, record.id)? {
             return Ok(());
         }
-        self.audit(&by.doing(Did::LateCancel), record.message.message_id.as_str(), None, None)
+        self.audit(
+            &by.doing(Did::LateCancel),
+            record.message.message_id.as_str(),
+            None,
+            None,
+        )
     }
 
-    /// Cancels a PENDING message if someone tried to cancel it before it returned to the queue. Returns whether anyone had tried.
+    /// Cancels a PENDING message if someone tried to cancel it before it returned to the queue.
+    /// Returns whether anyone had tried.
     pub(crate) fn apply_late_cancel(&self, id: i64) -> rusqlite::Result<bool> {
-        let Some(who) = canceller(self, id)? else { return Ok(false) };
+        let Some(who) = canceller(self, id)? else {
+            return Ok(false);
+        };
         let reason = match who.starts_with(APPLICATION) {
             true => ReasonCode::Withdrawn.with("the application cancelled it before its retry"),
             false => ReasonCode::Cancel.with("an operator cancelled it before its retry"),

@@ -1,5 +1,5 @@
-//! Applications' requests to cancel or reschedule a message. Each is applied once, in the commit that stores its answer.
-//! `tests/model/requests.rs` checks the protocol.
+//! Applications' requests to cancel or reschedule a message. Each is applied once, in the commit
+//! that stores its answer. `tests/model/requests.rs` checks the protocol.
 
 mod actions;
 mod blocked;
@@ -37,7 +37,8 @@ pub struct OutboxRequest {
     pub(crate) awaits_ingestion: bool,
     /// The id of the newest `outbox_conflict` row that had this key when the request was made.
     pub(crate) last_conflict_id: Option<i64>,
-    /// Set if a followed table has the request from a history that this agent lacks: when it was made, or `i64::MAX` if that is unknown.
+    /// Set if a followed table has the request from a history that this agent lacks: when it was
+    /// made, or `i64::MAX` if that is unknown.
     pub(crate) replay_at_ms: Option<i64>,
 }
 
@@ -91,7 +92,9 @@ impl Decision {
     pub(crate) fn reason(&self) -> Option<&str> {
         match self {
             Self::Applied => None,
-            Self::TooLate(reason) | Self::Refused(reason) | Self::UnknownKey(reason) => Some(reason),
+            Self::TooLate(reason) | Self::Refused(reason) | Self::UnknownKey(reason) => {
+                Some(reason)
+            }
         }
     }
 }
@@ -113,16 +116,24 @@ impl Turn<'_> {
         let mut answers = Vec::new();
         for request in requests {
             let decision = match self.earlier_decision(source, request)? {
-                None => self.decide(source, request, &self.messages_of_key(source, &request.dedup_key)?)?,
+                None => self.decide(
+                    source,
+                    request,
+                    &self.messages_of_key(source, &request.dedup_key)?,
+                )?,
                 stored => stored,
             };
-            answers.extend(decision.map(|decision| Answer { request: request.clone(), decision }));
+            answers.extend(decision.map(|decision| Answer {
+                request: request.clone(),
+                decision,
+            }));
         }
         Ok(answers)
     }
 
-    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two. `conflict_ids` has one entry per
-    /// ingested row: the row's id in `outbox_conflict`, or `None` if it came from `outbox`.
+    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two.
+    /// `conflict_ids` has one entry per ingested row: the row's id in `outbox_conflict`, or `None`
+    /// if it came from `outbox`.
     pub(crate) fn with_requests(
         &self,
         source: &str,
@@ -133,12 +144,14 @@ impl Turn<'_> {
         if requests.is_empty() {
             return ingest();
         }
-        // Apply requests before ingest too, so that one made before its key was inserted does not affect the new message.
+        // Apply requests before ingest too, so that one made before its key was inserted does not
+        // affect the new message.
         self.apply_requests(source, requests)?;
         let last_old_row = self.last_row()?;
         let ingested = ingest()?;
         for request in requests.iter().filter(|request| request.awaits_ingestion) {
-            // A key conflict inserted after the cancellation is probably a replacement, so it stays HELD for review.
+            // A key conflict inserted after the cancellation is probably a replacement, so it stays
+            // HELD for review.
             let came_later = |message_id: &MessageId| {
                 ingested
                     .iter()
@@ -178,10 +191,17 @@ impl Turn<'_> {
         Ok(ingested)
     }
 
-    /// A followed table can have new ids, so a replay is also recognised by the rest of its `request_id`: its time and its digest.
-    fn earlier_decision(&self, source: &str, request: &OutboxRequest) -> rusqlite::Result<Option<Decision>> {
+    /// A followed table can have new ids, so a replay is also recognised by the rest of its
+    /// `request_id`: its time and its digest.
+    fn earlier_decision(
+        &self,
+        source: &str,
+        request: &OutboxRequest,
+    ) -> rusqlite::Result<Option<Decision>> {
         let stored = self.stored_decision(source, &request.request_id)?;
-        let has_time = request.replay_at_ms.is_some_and(|ms| VALID_TIMES.contains(&ms));
+        let has_time = request
+            .replay_at_ms
+            .is_some_and(|ms| VALID_TIMES.contains(&ms));
         if stored.is_some() || !has_time {
             return Ok(stored);
         }
@@ -196,12 +216,21 @@ impl Turn<'_> {
         former_id.map_or(Ok(None), |id| self.stored_decision(source, &id))
     }
 
-    fn stored_decision(&self, source: &str, request_id: &str) -> rusqlite::Result<Option<Decision>> {
-        self.prepare_cached("SELECT result, reason FROM request WHERE source = ?1 AND request_id = ?2")?
-            .query_row([source, request_id], |row| {
-                Ok(Decision::from_columns(&row.get::<_, String>("result")?, row.get("reason")?))
-            })
-            .optional()
+    fn stored_decision(
+        &self,
+        source: &str,
+        request_id: &str,
+    ) -> rusqlite::Result<Option<Decision>> {
+        self.prepare_cached(
+            "SELECT result, reason FROM request WHERE source = ?1 AND request_id = ?2",
+        )?
+        .query_row([source, request_id], |row| {
+            Ok(Decision::from_columns(
+                &row.get::<_, String>("result")?,
+                row.get("reason")?,
+            ))
+        })
+        .optional()
     }
 
     fn decide(
@@ -210,24 +239,33 @@ impl Turn<'_> {
         request: &OutboxRequest,
         messages: &[Record],
     ) -> rusqlite::Result<Option<Decision>> {
-        let original = messages.iter().find(|record| record.message.dedup_key == request.dedup_key);
-        let decision = match (request.action, original) {
-            (None, _) => Decision::Refused(
-                ReasonCode::Damaged
-                    .with("action must be cancel, or reschedule with not_before_ms in milliseconds"),
-            ),
-            (_, None) if request.awaits_ingestion => return Ok(None),
-            (_, None) => Decision::UnknownKey(ReasonCode::UnknownKey.with("no message had this dedup_key")),
-            (Some(RequestedAction::Cancel), Some(_)) => {
-                self.cancel_all(messages, &by_application(source, Did::Cancel))?
-            }
-            (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
-                let by = by_application(source, Did::Reschedule);
-                let new_time = NewTime { not_before_ms, replay_at_ms: request.replay_at_ms };
-                let Some(decision) = self.reschedule_to(messages, new_time, &by)? else { return Ok(None) };
-                decision
-            }
-        };
+        let original = messages
+            .iter()
+            .find(|record| record.message.dedup_key == request.dedup_key);
+        let decision =
+            match (request.action, original) {
+                (None, _) => Decision::Refused(ReasonCode::Damaged.with(
+                    "action must be cancel, or reschedule with not_before_ms in milliseconds",
+                )),
+                (_, None) if request.awaits_ingestion => return Ok(None),
+                (_, None) => Decision::UnknownKey(
+                    ReasonCode::UnknownKey.with("no message had this dedup_key"),
+                ),
+                (Some(RequestedAction::Cancel), Some(_)) => {
+                    self.cancel_all(messages, &by_application(source, Did::Cancel))?
+                }
+                (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
+                    let by = by_application(source, Did::Reschedule);
+                    let new_time = NewTime {
+                        not_before_ms,
+                        replay_at_ms: request.replay_at_ms,
+                    };
+                    let Some(decision) = self.reschedule_to(messages, new_time, &by)? else {
+                        return Ok(None);
+                    };
+                    decision
+                }
+            };
         let message_id = original.map_or("", |record| record.message.message_id.as_str());
         self.prepare_cached(
             "INSERT INTO request (at_ms, source, request_id, message_id, result, reason) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",

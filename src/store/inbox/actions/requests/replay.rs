@@ -1,5 +1,6 @@
-//! Reapplies the cancellations that a restored inbox has lost, from `outbox_request`. A message's own outbox row is not enough: it shows
-//! neither a cancellation that came too late nor the cancellation of key conflicts and copies.
+//! Reapplies the cancellations that a restored inbox has lost, from `outbox_request`. A message's
+//! own outbox row is not enough: it shows neither a cancellation that came too late nor the
+//! cancellation of key conflicts and copies.
 
 use rusqlite::Connection;
 
@@ -17,32 +18,43 @@ pub(crate) struct AnsweredCancel {
 }
 
 impl AnsweredCancel {
-    /// Whether this cancellation applied to `record`, rather than to an earlier message with the same key.
+    /// Whether this cancellation applied to `record`, rather than to an earlier message with the
+    /// same key.
     fn covers(&self, record: &Record) -> bool {
         self.message_id.as_deref() == Some(record.message.message_id.as_str())
             || record.taken_at_ms <= self.answered_at_ms
     }
 }
 
-/// Whether a shared outbox's cancellations still have to be replayed after `adopt`. A replay is recorded under the agent's id, which
-/// `adopt` changes.
+/// Whether a shared outbox's cancellations still have to be replayed after `adopt`. A replay is
+/// recorded under the agent's id, which `adopt` changes.
 pub(crate) fn needs_replay(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
     Ok(predates_adoption(inbox, 1)?
         && meta(inbox, Meta::CancelsReplayed.of(source))? != Some(agent_id(inbox)?))
 }
 
 impl Turn<'_> {
-    /// Applies the cancellations that the inbox has no record of. Idempotent. The results in `outbox_request` do not change.
-    pub(crate) fn replay_cancels(&self, source: &str, cancels: &[AnsweredCancel]) -> rusqlite::Result<()> {
+    /// Applies the cancellations that the inbox has no record of. Idempotent. The results in
+    /// `outbox_request` do not change.
+    pub(crate) fn replay_cancels(
+        &self,
+        source: &str,
+        cancels: &[AnsweredCancel],
+    ) -> rusqlite::Result<()> {
         for cancel in cancels {
             if self.stored_decision(source, &cancel.request_id)?.is_some() {
                 continue;
             }
             let all = self.messages_of_key(source, &cancel.dedup_key)?;
             let version = |record| Ok(Lineage::of(self, record)?.version_key().to_owned());
-            let versions = all.iter().map(version).collect::<rusqlite::Result<Vec<_>>>()?;
+            let versions = all
+                .iter()
+                .map(version)
+                .collect::<rusqlite::Result<Vec<_>>>()?;
             let is_covered = |version: &String| {
-                all.iter().zip(&versions).any(|(record, its)| its == version && cancel.covers(record))
+                all.iter()
+                    .zip(&versions)
+                    .any(|(record, its)| its == version && cancel.covers(record))
             };
             let messages = Vec::from_iter(
                 all.iter()

@@ -1,4 +1,5 @@
-//! Cancellations, new send times and the updated content of a list's rows are copied to the outbox row, so that `adopt` can recover them.
+//! Cancellations, new send times and the updated content of a list's rows are copied to the outbox
+//! row, so that `adopt` can recover them.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -27,7 +28,11 @@ pub(crate) struct Content {
 }
 
 /// `None` if the message is neither cancelled, rescheduled nor updated.
-pub(crate) fn revised(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<Option<Revised>> {
+pub(crate) fn revised(
+    inbox: &Connection,
+    source: &str,
+    key: &str,
+) -> rusqlite::Result<Option<Revised>> {
     let found = inbox
         .prepare_cached(
             "SELECT dedup_key, message_id, revision, updated_at_ms, iif(status = 'CANCELLED', reason, NULL) AS cancel_reason,

@@ -1,7 +1,8 @@
 //! Decides whether a destination is the same one under a new name.
 //!
-//! A destination is recognised by its vendor account. At startup, `relabel.rs` gives its rows in `inbox.db` the new name, so no
-//! query has to know about renames. Names from outside, such as those in opt-outs and outbox rows, go through [`Names`].
+//! A destination is recognised by its vendor account. At startup, `relabel.rs` gives its rows in
+//! `inbox.db` the new name, so no query has to know about renames. Names from outside, such as
+//! those in opt-outs and outbox rows, go through [`Names`].
 
 mod relabel;
 #[cfg(test)]
@@ -26,7 +27,8 @@ const KEY: Meta = Meta::DestinationNames;
 /// The current and former names of destinations.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 pub(crate) struct Names {
-    /// The destinations that were configured when the agent last started, each with its [`Configured::profile`].
+    /// The destinations that were configured when the agent last started, each with its
+    /// [`Configured::profile`].
     configured: BTreeMap<String, String>,
     former: BTreeMap<String, Former>,
 }
@@ -34,19 +36,22 @@ pub(crate) struct Names {
 /// What became of a former name. Another destination may be using the name now.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 struct Former {
-    /// The current name, if the rename is certain and no destination has used the former name after that rename.
+    /// The current name, if the rename is certain and no destination has used the former name after
+    /// that rename.
     renamed_to: Option<String>,
-    /// The destinations that have, or may have, had this name. Opt-outs scoped to the name cover all of them.
+    /// The destinations that have, or may have, had this name. Opt-outs scoped to the name cover
+    /// all of them.
     heirs: BTreeSet<String>,
-    /// False if `heirs` is a guess. A guess is dropped if the original destination is configured again.
+    /// False if `heirs` is a guess. A guess is dropped if the original destination is configured
+    /// again.
     is_certain: bool,
 }
 
 struct Configured {
     name: String,
     account: String,
-    /// A hash of the non-secret settings, such as the sender. Its format may change, because it only distinguishes destinations that share
-    /// an account.
+    /// A hash of the non-secret settings, such as the sender. Its format may change, because it
+    /// only distinguishes destinations that share an account.
     profile: String,
 }
 
@@ -59,7 +64,8 @@ type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
 #[derive(Default)]
 struct Changes {
     renames: BTreeMap<String, String>,
-    /// For each name that lost its destination without a certain rename: the destinations that may be the same one.
+    /// For each name that lost its destination without a certain rename: the destinations that may
+    /// be the same one.
     candidates: BTreeMap<String, BTreeSet<String>>,
     /// Destinations that have kept both name and account.
     unchanged: BTreeSet<String>,
@@ -67,7 +73,8 @@ struct Changes {
 
 impl Names {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
-        // Fail if the record is damaged. Treating it as empty would lift the opt-outs that are scoped to former names.
+        // Fail if the record is damaged. Treating it as empty would lift the opt-outs that are
+        // scoped to former names.
         meta(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
             serde_json::from_str(&json)
                 .map_err(|_| db::other(format!("the row {:?} of meta is damaged", KEY.as_str())))
@@ -81,34 +88,49 @@ impl Names {
     }
 
     pub(crate) fn current<'a>(&'a self, name: &'a str) -> &'a str {
-        self.former.get(name).and_then(|former| former.renamed_to.as_deref()).unwrap_or(name)
+        self.former
+            .get(name)
+            .and_then(|former| former.renamed_to.as_deref())
+            .unwrap_or(name)
     }
 
-    /// If a message from an outbox names its destination by a former name, replaces that with the current name.
+    /// If a message from an outbox names its destination by a former name, replaces that with the
+    /// current name.
     pub(crate) fn update(&self, message: &mut Message) {
         message.destination = DestinationName::new(self.current(message.destination.as_str()));
     }
 
     /// The former names that [`Self::current`] maps to `name`.
     pub(crate) fn aliases<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a String> {
-        self.former.keys().filter(move |old| *old != name && self.current(old) == name)
+        self.former
+            .keys()
+            .filter(move |old| *old != name && self.current(old) == name)
     }
 
-    /// Adds a copy of each opt-out for every destination that has, or may have, had the name in its scope.
+    /// Adds a copy of each opt-out for every destination that has, or may have, had the name in its
+    /// scope.
     pub(crate) fn extend_opt_outs(&self, scopes: &mut Vec<OptOut>) {
         let mut inherited = Vec::new();
         for (name, former) in &self.former {
-            for scope in scopes.iter().filter(|scope| scope.destination.trim().eq_ignore_ascii_case(name)) {
-                let copy = |heir: &String| OptOut { destination: heir.clone(), ..scope.clone() };
+            for scope in scopes
+                .iter()
+                .filter(|scope| scope.destination.trim().eq_ignore_ascii_case(name))
+            {
+                let copy = |heir: &String| OptOut {
+                    destination: heir.clone(),
+                    ..scope.clone()
+                };
                 inherited.extend(former.heirs.iter().map(copy));
             }
         }
         scopes.extend(inherited);
     }
 
-    /// Pairs the stored names with the configured destinations, from the strongest evidence to the weakest.
+    /// Pairs the stored names with the configured destinations, from the strongest evidence to the
+    /// weakest.
     fn changes(&self, stored: &Stored, configured: &[Configured]) -> Changes {
-        let same_account = |old: &String, new: &Configured| stored[old].as_ref() == Some(&new.account);
+        let same_account =
+            |old: &String, new: &Configured| stored[old].as_ref() == Some(&new.account);
         let same_profile = |old: &String, new: &Configured| {
             same_account(old, new) && self.configured.get(old) == Some(&new.profile)
         };
@@ -124,7 +146,11 @@ impl Names {
         for is_same in rules {
             let mut taken = Vec::new();
             unpaired.retain(|old| {
-                let [found] = new.iter().filter(|one| is_same(old, one)).collect::<Vec<_>>()[..] else {
+                let [found] = new
+                    .iter()
+                    .filter(|one| is_same(old, one))
+                    .collect::<Vec<_>>()[..]
+                else {
                     return true;
                 };
                 taken.push(found.name.clone());
@@ -139,17 +165,23 @@ impl Names {
         }
         for old in unpaired {
             let has_name = |one: &Configured| one.name == *old;
-            let mut on_account: BTreeSet<String> =
-                configured.iter().filter(|one| same_account(old, one)).map(|one| one.name.clone()).collect();
+            let mut on_account: BTreeSet<String> = configured
+                .iter()
+                .filter(|one| same_account(old, one))
+                .map(|one| one.name.clone())
+                .collect();
             let is_new = |name: &String| new.iter().any(|one| one.name == *name);
             if configured.iter().any(has_name) {
                 on_account.retain(is_new);
                 changes.candidates.insert(old.clone(), on_account);
             } else if on_account.contains(self.current(old)) {
                 // A restore has brought back rows from before the rename.
-                changes.renames.insert(old.clone(), self.current(old).to_owned());
+                changes
+                    .renames
+                    .insert(old.clone(), self.current(old).to_owned());
             } else if self.configured.is_empty() || self.configured.contains_key(old) {
-                // The successor may have been added at an earlier start, or may have changed its account along with its name.
+                // The successor may have been added at an earlier start, or may have changed its
+                // account along with its name.
                 if on_account.iter().any(is_new) {
                     on_account.retain(is_new);
                 } else {
@@ -163,20 +195,33 @@ impl Names {
     }
 
     fn after(&self, changes: &Changes, configured: &[Configured]) -> Self {
-        let configured: BTreeMap<_, _> =
-            configured.iter().map(|one| (one.name.clone(), one.profile.clone())).collect();
+        let configured: BTreeMap<_, _> = configured
+            .iter()
+            .map(|one| (one.name.clone(), one.profile.clone()))
+            .collect();
         let successors = |name: &String| {
-            changes.renames.get(name).into_iter().chain(changes.candidates.get(name).into_iter().flatten())
+            changes
+                .renames
+                .get(name)
+                .into_iter()
+                .chain(changes.candidates.get(name).into_iter().flatten())
         };
         let mut former = self.former.clone();
         former.retain(|name, one| {
-            one.is_certain || self.configured.contains_key(name) || !changes.unchanged.contains(name)
+            one.is_certain
+                || self.configured.contains_key(name)
+                || !changes.unchanged.contains(name)
         });
         for one in former.values_mut() {
             let inherited: Vec<String> = one.heirs.iter().flat_map(successors).cloned().collect();
-            one.heirs.retain(|heir| configured.contains_key(heir) || !changes.renames.contains_key(heir));
+            one.heirs.retain(|heir| {
+                configured.contains_key(heir) || !changes.renames.contains_key(heir)
+            });
             one.heirs.extend(inherited);
-            one.renamed_to = one.renamed_to.take().map(|to| changes.renames.get(&to).cloned().unwrap_or(to));
+            one.renamed_to = one
+                .renamed_to
+                .take()
+                .map(|to| changes.renames.get(&to).cloned().unwrap_or(to));
         }
         for name in changes.renames.keys().chain(changes.candidates.keys()) {
             let one = former.entry(name.clone()).or_default();
@@ -184,7 +229,10 @@ impl Names {
             one.renamed_to = changes.renames.get(name).cloned();
             one.is_certain |= one.renamed_to.is_some();
         }
-        for (_, one) in former.iter_mut().filter(|(name, _)| configured.contains_key(*name)) {
+        for (_, one) in former
+            .iter_mut()
+            .filter(|(name, _)| configured.contains_key(*name))
+        {
             one.renamed_to = None;
         }
         Self { configured, former }
@@ -210,7 +258,9 @@ fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
     // The table may be missing, because read-only commands do not migrate the inbox.
     if inbox.table_exists(None, "vendor_account")? {
         let mut select = inbox.prepare("SELECT destination, account FROM vendor_account")?;
-        for row in select.query_map([], |row| Ok((row.lossy("destination")?, row.lossy("account")?)))? {
+        for row in select.query_map([], |row| {
+            Ok((row.lossy("destination")?, row.lossy("account")?))
+        })? {
             stored.extend([row?]);
         }
     }

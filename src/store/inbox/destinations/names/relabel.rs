@@ -1,5 +1,5 @@
-//! Renames a destination throughout `inbox.db`. This reads all rows, but only at the first start after a rename. Past events,
-//! audited pauses and the counters of `metrics` keep the old name.
+//! Renames a destination throughout `inbox.db`. This reads all rows, but only at the first start
+//! after a rename. Past events, audited pauses and the counters of `metrics` keep the old name.
 
 use super::{Configured, KEY, Names, stored};
 use crate::config::Settings;
@@ -10,11 +10,13 @@ use crate::store::inbox::{Meta, Turn, meta, set_meta};
 /// The name by which `RUST_LOG` knows this module.
 const LOG_TARGET: &str = "onceward::store::inbox::admin::names::relabel";
 
-/// Moves rows from the name ?1 to ?2, which may have rows already. Every statement has to use both parameters.
+/// Moves rows from the name ?1 to ?2, which may have rows already. Every statement has to use both
+/// parameters.
 const RELABEL: &[&str] = &[
     "UPDATE inbox SET destination = ?2 WHERE destination = ?1",
     "UPDATE awaited_report SET destination = ?2 WHERE destination = ?1",
-    // A restore can bring back a report under both names. The later row absorbs the earlier one, so that no id is used again.
+    // A restore can bring back a report under both names. The later row absorbs the earlier one, so
+    // that no id is used again.
     "UPDATE report SET message_id = iif(report.message_id = '', twin.message_id, report.message_id),
             fallback_open = report.fallback_open AND twin.fallback_open, final_failure = report.final_failure OR twin.final_failure
        FROM report AS twin
@@ -23,7 +25,8 @@ const RELABEL: &[&str] = &[
     "DELETE FROM report WHERE destination IN (?1, ?2) AND EXISTS (
        SELECT 1 FROM report AS twin
         WHERE twin.destination IN (?1, ?2) AND twin.item = report.item AND twin.id > report.id AND report.message_id IN ('', twin.message_id))",
-    // Rows that name different messages both stay. The suffix is random, because a restore renumbers the rows.
+    // Rows that name different messages both stay. The suffix is random, because a restore
+    // renumbers the rows.
     "UPDATE report SET destination = ?2,
             item = iif(EXISTS (SELECT 1 FROM report AS same WHERE (same.destination, same.item) = (?2, report.item)),
                        item || '#' || hex(randomblob(8)), item)
@@ -45,20 +48,26 @@ const COPY_PAUSE: &str = "
     ON CONFLICT (name) DO UPDATE SET paused_at_ms = excluded.paused_at_ms, paused_note = excluded.paused_note WHERE paused_at_ms IS NULL";
 
 impl Turn<'_> {
-    /// Detects and applies renames. Call this at startup, before anything else uses a destination's name.
+    /// Detects and applies renames. Call this at startup, before anything else uses a destination's
+    /// name.
     pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
-        let (before, stored, configured) = (Names::read(self)?, stored(self)?, Configured::all(settings));
+        let (before, stored, configured) =
+            (Names::read(self)?, stored(self)?, Configured::all(settings));
         let changes = before.changes(&stored, &configured);
-        // Removed destinations keep their rows, so consider only those configured at the last start.
+        // Removed destinations keep their rows, so consider only those configured at the last
+        // start.
         let was_configured =
             |name: &String| before.configured.is_empty() || before.configured.contains_key(name);
         let is_gone = |account: &String| configured.iter().all(|one| one.account != *account);
-        if stored.iter().any(|(name, account)| was_configured(name) && account.as_ref().is_some_and(is_gone))
+        if stored
+            .iter()
+            .any(|(name, account)| was_configured(name) && account.as_ref().is_some_and(is_gone))
         {
             self.lose_all_traces()?;
         }
         let mut staying = Vec::new();
-        // Rename through the temporary name `~OLD`, because two names may be swapped. No real destination has a `~` in its name.
+        // Rename through the temporary name `~OLD`, because two names may be swapped. No real
+        // destination has a `~` in its name.
         for old in changes.renames.keys() {
             staying.push(self.still_routed_to(old, settings)?);
             self.relabel(old, &format!("~{old}"))?;
@@ -69,20 +78,31 @@ impl Turn<'_> {
                 "the destination {old} is now called {new}. Its messages, opt-outs and pause follow it"
             );
         }
-        for ((old, new), ids) in changes.renames.iter().zip(staying).filter(|(_, ids)| !ids.is_empty()) {
-            let sql = "UPDATE inbox SET destination = ?1 WHERE id IN (SELECT value FROM json_each(?2))";
+        for ((old, new), ids) in changes
+            .renames
+            .iter()
+            .zip(staying)
+            .filter(|(_, ids)| !ids.is_empty())
+        {
+            let sql =
+                "UPDATE inbox SET destination = ?1 WHERE id IN (SELECT value FROM json_each(?2))";
             self.execute(sql, [old, &serde_json::json!(ids).to_string()])?;
             self.execute(COPY_PAUSE, [new, old])?;
         }
         for (old, candidates) in &changes.candidates {
-            for new in configured.iter().filter(|one| candidates.contains(&one.name)) {
+            for new in configured
+                .iter()
+                .filter(|one| candidates.contains(&one.name))
+            {
                 let name = &new.name;
                 log::warn!(target: LOG_TARGET,
                     "{name} may be the former destination {old}, so the opt-outs of {old} cover it too"
                 );
-                // Only a new name on the same account inherits the pause, so that a replacement vendor or an existing destination keeps
-                // sending.
-                if !stored.contains_key(name) && stored[old].as_ref().is_none_or(|one| *one == new.account) {
+                // Only a new name on the same account inherits the pause, so that a replacement
+                // vendor or an existing destination keeps sending.
+                if !stored.contains_key(name)
+                    && stored[old].as_ref().is_none_or(|one| *one == new.account)
+                {
                     self.execute(COPY_PAUSE, [old, name])?;
                 }
             }
@@ -94,38 +114,65 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Stores the configured destinations for the next start to compare. Call this in the turn that stores the accounts.
+    /// Stores the configured destinations for the next start to compare. Call this in the turn that
+    /// stores the accounts.
     pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
-        let configured = Configured::all(settings).into_iter().map(|one| (one.name, one.profile)).collect();
-        self.store_names(&Names { configured, ..Names::read(self)? })
+        let configured = Configured::all(settings)
+            .into_iter()
+            .map(|one| (one.name, one.profile))
+            .collect();
+        self.store_names(&Names {
+            configured,
+            ..Names::read(self)?
+        })
     }
 
     fn store_names(&self, names: &Names) -> rusqlite::Result<()> {
         let json = serde_json::json!(names).to_string();
-        if meta(self, KEY)?.as_ref() == Some(&json) { Ok(()) } else { set_meta(self, KEY, &json) }
+        if meta(self, KEY)?.as_ref() == Some(&json) {
+            Ok(())
+        } else {
+            set_meta(self, KEY, &json)
+        }
     }
 
     fn relabel(&self, from: &str, to: &str) -> rusqlite::Result<()> {
-        RELABEL.iter().try_for_each(|sql| self.execute(sql, [from, to]).map(drop))?;
-        // Messages that already have the name `to` may have gone to another account. An empty value makes `note_account` record a change.
-        if meta(self, Meta::AccountOf.of(from))?.and(meta(self, Meta::AccountOf.of(to))?).is_some() {
+        RELABEL
+            .iter()
+            .try_for_each(|sql| self.execute(sql, [from, to]).map(drop))?;
+        // Messages that already have the name `to` may have gone to another account. An empty value
+        // makes `note_account` record a change.
+        if meta(self, Meta::AccountOf.of(from))?
+            .and(meta(self, Meta::AccountOf.of(to))?)
+            .is_some()
+        {
             set_meta(self, Meta::AccountOf.of(from), "")?;
         }
-        [Meta::LastPause, Meta::AccountSince, Meta::AccountOf].into_iter().try_for_each(|key| {
-            self.execute("UPDATE OR REPLACE meta SET key = ?2 WHERE key = ?1", [key.of(from), key.of(to)])
+        [Meta::LastPause, Meta::AccountSince, Meta::AccountOf]
+            .into_iter()
+            .try_for_each(|key| {
+                self.execute(
+                    "UPDATE OR REPLACE meta SET key = ?2 WHERE key = ?1",
+                    [key.of(from), key.of(to)],
+                )
                 .map(drop)
-        })
+            })
     }
 
-    /// The unsent messages that a route still directs to `name`. They do not follow the renamed destination, because the operator has given
-    /// `name` to another account in order to switch vendors.
+    /// The unsent messages that a route still directs to `name`. They do not follow the renamed
+    /// destination, because the operator has given `name` to another account in order to switch
+    /// vendors.
     fn still_routed_to(&self, name: &str, settings: &Settings) -> rusqlite::Result<Vec<i64>> {
-        let mut select =
-            self.prepare("SELECT id, kind FROM inbox WHERE status = 'PENDING' AND destination = ?1")?;
+        let mut select = self
+            .prepare("SELECT id, kind FROM inbox WHERE status = 'PENDING' AND destination = ?1")?;
         let mut ids = Vec::new();
-        for row in select.query_map([name], |row| Ok((row.get("id")?, row.lossy::<String>("kind")?)))? {
+        for row in select.query_map([name], |row| {
+            Ok((row.get("id")?, row.lossy::<String>("kind")?))
+        })? {
             let (id, kind) = row?;
-            if route::destination(&settings.routes, &kind) == Some(name) && self.was_never_received(id)? {
+            if route::destination(&settings.routes, &kind) == Some(name)
+                && self.was_never_received(id)?
+            {
                 ids.push(id);
             }
         }

@@ -1,8 +1,10 @@
-//! `[limits]`: counts each message once, in the turn that first claims it, and holds those that exceed a limit.
+//! `[limits]`: counts each message once, in the turn that first claims it, and holds those that
+//! exceed a limit.
 //!
-//! A counted message is an *admission*. `total` counts them by the time of the claim: they are numbered, and a quota of N is used up if
-//! the Nth latest is within its window. `same_text` and `per_recipient` count them by when they were meant to go, so that a backlog is not
-//! taken for a runaway job.
+//! A counted message is an *admission*. `total` counts them by the time of the claim: they are
+//! numbered, and a quota of N is used up if the Nth latest is within its window. `same_text` and
+//! `per_recipient` count them by when they were meant to go, so that a backlog is not taken for a
+//! runaway job.
 
 mod recent;
 mod repeats;
@@ -33,9 +35,11 @@ use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const CLOCK_KEY: Meta = Meta::LimitsClock;
 const HASH_KEY: Meta = Meta::LimitsKey;
-/// A value of `inbox.limit_state`: `same_text` held the message. Once an operator releases it, the message bypasses all limits.
+/// A value of `inbox.limit_state`: `same_text` held the message. Once an operator releases it, the
+/// message bypasses all limits.
 const HELD: &str = "HELD";
-/// A quota held the message. `same_text` still applies after its release, because a quota can hold many messages with the same text.
+/// A quota held the message. `same_text` still applies after its release, because a quota can hold
+/// many messages with the same text.
 const HELD_BY_QUOTA: &str = "HELD_BY_QUOTA";
 const COUNTED: &str = "COUNTED";
 /// Caps the `same_text` window of scheduled messages, so that daily reminders are not repeats.
@@ -64,13 +68,18 @@ impl Hashes {
             let tag = hmac::sign(key, text.as_bytes());
             i64::from_be_bytes(*tag.as_ref().first_chunk().expect("SHA-256 has 32 bytes"))
         };
-        let recipient =
-            hash(consent::keys(message, settings.agent.region).first().unwrap_or(&message.recipient));
+        let recipient = hash(
+            consent::keys(message, settings.agent.region)
+                .first()
+                .unwrap_or(&message.recipient),
+        );
         Self {
             recipient,
             content: hash(&format!(
                 "{recipient} {}",
-                fingerprint::canonical(&without_origin(&render::without_additions(settings, message)))
+                fingerprint::canonical(&without_origin(&render::without_additions(
+                    settings, message
+                )))
             )),
         }
     }
@@ -84,13 +93,28 @@ pub(crate) struct Limiter<'a> {
 }
 
 impl<'a> Limiter<'a> {
-    pub(crate) fn new(turn: &'a Turn<'a>, limits: &'a LimitSettings, reading: Reading<'a>) -> Option<Self> {
-        Some(Self { turn, limits, reading, longest_window: limits.longest_window()? })
+    pub(crate) fn new(
+        turn: &'a Turn<'a>,
+        limits: &'a LimitSettings,
+        reading: Reading<'a>,
+    ) -> Option<Self> {
+        Some(Self {
+            turn,
+            limits,
+            reading,
+            longest_window: limits.longest_window()?,
+        })
     }
 
     /// Counts a rendered message that is about to be claimed, or holds it and returns false.
-    pub(crate) fn admit(&self, id: i64, message: &Message, settings: &Settings) -> rusqlite::Result<bool> {
-        // A message with an attempt from before the limits were set is treated as counted: it may be in doubt, so it cannot be held.
+    pub(crate) fn admit(
+        &self,
+        id: i64,
+        message: &Message,
+        settings: &Settings,
+    ) -> rusqlite::Result<bool> {
+        // A message with an attempt from before the limits were set is treated as counted: it may
+        // be in doubt, so it cannot be held.
         let state: Option<String> = self
             .turn
             .prepare_cached("SELECT ifnull(limit_state, (SELECT ?2 FROM attempt WHERE message = ?1)) FROM inbox WHERE id = ?1")?
@@ -99,29 +123,40 @@ impl<'a> Limiter<'a> {
             return Ok(true);
         }
         let admission = self.admission(message, settings)?;
-        let (exceeded, held_state) = match (state.as_deref(), self.repeated_text(&admission, message)?) {
-            (Some(HELD), _) | (Some(HELD_BY_QUOTA), None) => (None, HELD),
-            (_, Some(reason)) => (Some(reason), HELD),
-            (_, None) => (self.exceeded_quota(&admission)?, HELD_BY_QUOTA),
-        };
+        let (exceeded, held_state) =
+            match (state.as_deref(), self.repeated_text(&admission, message)?) {
+                (Some(HELD), _) | (Some(HELD_BY_QUOTA), None) => (None, HELD),
+                (_, Some(reason)) => (Some(reason), HELD),
+                (_, None) => (self.exceeded_quota(&admission)?, HELD_BY_QUOTA),
+            };
         match &exceeded {
             Some(reason) => {
-                self.turn.move_on(id, Status::Pending, Status::Held, Some(reason))?;
+                self.turn
+                    .move_on(id, Status::Pending, Status::Held, Some(reason))?;
             }
             None => self.insert(&admission, message)?,
         }
         self.turn
             .prepare_cached("UPDATE inbox SET limit_state = ?2 WHERE id = ?1")?
-            .execute(params![id, if exceeded.is_some() { held_state } else { COUNTED }])?;
+            .execute(params![
+                id,
+                if exceeded.is_some() {
+                    held_state
+                } else {
+                    COUNTED
+                }
+            ])?;
         Ok(exceeded.is_none())
     }
 
-    /// Deletes old admissions, except while the backlog of an outage may still have to be compared with them.
+    /// Deletes old admissions, except while the backlog of an outage may still have to be compared
+    /// with them.
     pub(crate) fn expire(&self) -> rusqlite::Result<()> {
         if outages::has_backlog(self.turn)? {
             return Ok(());
         }
-        let before_ms = self.steady_ms()? / EXPIRY_STEP_MS * EXPIRY_STEP_MS - ms(self.longest_window);
+        let before_ms =
+            self.steady_ms()? / EXPIRY_STEP_MS * EXPIRY_STEP_MS - ms(self.longest_window);
         self.turn
             .prepare_cached(
                 "DELETE FROM admission WHERE seq < (SELECT min(seq) FROM admission) + ?2 AND at_ms < ?1",
@@ -130,15 +165,18 @@ impl<'a> Limiter<'a> {
             .map(drop)
     }
 
-    fn repeated_text(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
+    fn repeated_text(
+        &self,
+        admission: &Admission,
+        message: &Message,
+    ) -> rusqlite::Result<Option<String>> {
         if let Some(window) = self.limits.same_text
             && !is_copy_id(&message.message_id)
             && self.is_repeat(admission, window)?
         {
-            return Ok(Some(
-                ReasonCode::LimitSameText
-                    .with("it repeats a recent message to the same recipient ([limits] same_text)"),
-            ));
+            return Ok(Some(ReasonCode::LimitSameText.with(
+                "it repeats a recent message to the same recipient ([limits] same_text)",
+            )));
         }
         Ok(None)
     }
@@ -147,10 +185,9 @@ impl<'a> Limiter<'a> {
         if let Some(quota) = self.limits.per_recipient
             && self.fills(admission, quota)?
         {
-            return Ok(Some(
-                ReasonCode::LimitPerRecipient
-                    .with(format_args!("it exceeds [limits] per_recipient = {quota}")),
-            ));
+            return Ok(Some(ReasonCode::LimitPerRecipient.with(format_args!(
+                "it exceeds [limits] per_recipient = {quota}"
+            ))));
         }
         if let Some(quota) = self.limits.total
             && self
@@ -163,8 +200,9 @@ impl<'a> Limiter<'a> {
         Ok(None)
     }
 
-    /// Whether some window around the message already has the recipient's whole quota. That can be a later window, because a fresh message
-    /// may overtake late ones. Reads at most twice the quota.
+    /// Whether some window around the message already has the recipient's whole quota. That can be
+    /// a later window, because a fresh message may overtake late ones. Reads at most twice the
+    /// quota.
     fn fills(&self, admission: &Admission, quota: Quota) -> rusqlite::Result<bool> {
         let (due_ms, window_ms) = (admission.due_ms, ms(quota.window));
         let nearest: Vec<i64> = self
@@ -178,7 +216,9 @@ impl<'a> Limiter<'a> {
             .collect::<rusqlite::Result<_>>()?;
         let mut times = [nearest, vec![due_ms]].concat();
         times.sort_unstable();
-        Ok(times.windows(quota.messages as usize + 1).any(|run| run[run.len() - 1] - run[0] < window_ms))
+        Ok(times
+            .windows(quota.messages as usize + 1)
+            .any(|run| run[run.len() - 1] - run[0] < window_ms))
     }
 
     fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
@@ -202,7 +242,12 @@ impl<'a> Limiter<'a> {
     }
 
     fn insert(&self, admission: &Admission, message: &Message) -> rusqlite::Result<()> {
-        let Admission { at_ms, recipient, content, .. } = *admission;
+        let Admission {
+            at_ms,
+            recipient,
+            content,
+            ..
+        } = *admission;
         self.turn
             .prepare_cached("INSERT INTO admission (at_ms, recipient, content, due_ms, message_id) VALUES (?1, ?2, ?3, ?4, ?5)")?
             .execute(params![at_ms, recipient, content, admission.due_ms, message.message_id])
@@ -214,21 +259,31 @@ impl<'a> Limiter<'a> {
         let mut clock = stored.clone();
         let now_ms = clock.advance(self.reading, latest_admission_ms(self.turn)?);
         if clock != stored {
-            set_meta(self.turn, CLOCK_KEY, &serde_json::to_string(&clock).unwrap_or_default())?;
+            set_meta(
+                self.turn,
+                CLOCK_KEY,
+                &serde_json::to_string(&clock).unwrap_or_default(),
+            )?;
         }
         Ok(now_ms)
     }
 }
 
 impl Turn<'_> {
-    /// Deletes all admissions. Call this at a startup without limits, because nothing would expire them.
+    /// Deletes all admissions. Call this at a startup without limits, because nothing would expire
+    /// them.
     pub(crate) fn forget_admissions(&self) -> rusqlite::Result<()> {
-        self.execute("DELETE FROM admission WHERE seq > 0", []).map(drop)
+        self.execute("DELETE FROM admission WHERE seq > 0", [])
+            .map(drop)
     }
 }
 
 pub(crate) fn same_text_window(configured: Duration, is_scheduled: bool) -> Duration {
-    if is_scheduled { configured.min(SCHEDULED_WINDOW_MAX) } else { configured }
+    if is_scheduled {
+        configured.min(SCHEDULED_WINDOW_MAX)
+    } else {
+        configured
+    }
 }
 
 pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
@@ -236,8 +291,11 @@ pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Resu
         return Ok(0); // an inbox that is not migrated yet lacks the table
     }
     let offset_ms = wall_offset_ms(inbox)?;
-    inbox
-        .query_row("SELECT count(*) FROM admission WHERE at_ms > ?1", [wall_ms + offset_ms], |row| row.get(0))
+    inbox.query_row(
+        "SELECT count(*) FROM admission WHERE at_ms > ?1",
+        [wall_ms + offset_ms],
+        |row| row.get(0),
+    )
 }
 
 /// The time of the [`SteadyClock`] minus the wall clock, whether or not the wall clock is trusted.
@@ -248,10 +306,16 @@ fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
 }
 
 fn stored_clock(inbox: &Connection) -> rusqlite::Result<SteadyClock> {
-    Ok(meta(inbox, CLOCK_KEY)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    Ok(meta(inbox, CLOCK_KEY)?
+        .and_then(|json| serde_json::from_str(&json).ok())
+        .unwrap_or_default())
 }
 
 fn latest_admission_ms(inbox: &Connection) -> rusqlite::Result<i64> {
-    let mut select = inbox.prepare_cached("SELECT at_ms FROM admission ORDER BY seq DESC LIMIT 1")?;
-    Ok(select.query_row([], |row| row.get(0)).optional()?.unwrap_or(0))
+    let mut select =
+        inbox.prepare_cached("SELECT at_ms FROM admission ORDER BY seq DESC LIMIT 1")?;
+    Ok(select
+        .query_row([], |row| row.get(0))
+        .optional()?
+        .unwrap_or(0))
 }

@@ -1,4 +1,5 @@
-//! For a preview: tells whether the `same_text` limit would hold a message as a repeat. Records nothing against the limit.
+//! For a preview: tells whether the `same_text` limit would hold a message as a repeat. Records
+//! nothing against the limit.
 
 use std::time::Duration;
 
@@ -22,9 +23,16 @@ pub(crate) struct RecentTexts<'a> {
 
 impl<'a> RecentTexts<'a> {
     /// `None` if the limit is off, or nothing was ever counted.
-    pub(crate) fn read(inbox: &'a Connection, settings: &'a Settings) -> rusqlite::Result<Option<Self>> {
-        let Some(window) = settings.limits.same_text else { return Ok(None) };
-        let Some(secret) = meta(inbox, HASH_KEY)? else { return Ok(None) };
+    pub(crate) fn read(
+        inbox: &'a Connection,
+        settings: &'a Settings,
+    ) -> rusqlite::Result<Option<Self>> {
+        let Some(window) = settings.limits.same_text else {
+            return Ok(None);
+        };
+        let Some(secret) = meta(inbox, HASH_KEY)? else {
+            return Ok(None);
+        };
         Ok(Some(Self {
             inbox,
             key: hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()),
@@ -41,6 +49,12 @@ impl<'a> RecentTexts<'a> {
             rendered.not_before_ms.max(now_ms),
             same_text_window(self.window, rendered.not_before_ms > now_ms),
         );
-        Ok(repeats::find(self.inbox, content, due_ms.saturating_add(self.offset_ms), window)?.is_repeat)
+        Ok(repeats::find(
+            self.inbox,
+            content,
+            due_ms.saturating_add(self.offset_ms),
+            window,
+        )?
+        .is_repeat)
     }
 }

@@ -1,5 +1,5 @@
-//! Finds out whether a message has the same content as one that `same_text` has already counted. Ignores earlier messages that ended
-//! without reaching a vendor.
+//! Finds out whether a message has the same content as one that `same_text` has already counted.
+//! Ignores earlier messages that ended without reaching a vendor.
 
 use std::time::Duration;
 
@@ -9,7 +9,8 @@ use crate::base::clock::ms;
 use crate::store::db::Lossy;
 use crate::store::inbox::{Turn, doubt};
 
-/// Selects a message that ended unsent. One given to another agent is not found, because its id has changed, so it still counts.
+/// Selects a message that ended unsent. One given to another agent is not found, because its id has
+/// changed, so it still counts.
 const ENDED_UNSENT: &str =
     "SELECT id FROM inbox WHERE message_id = ?1 AND status IN ('CANCELLED', 'EXPIRED', 'SKIPPED')";
 
@@ -20,8 +21,14 @@ pub(super) struct Found {
     pub(super) unsent: Vec<i64>,
 }
 
-pub(super) fn find(inbox: &Connection, content: i64, due_ms: i64, window: Duration) -> Result<Found> {
-    // `SELECT *`, because a read-only command may open an unmigrated file, whose `admission` has no `message_id`.
+pub(super) fn find(
+    inbox: &Connection,
+    content: i64,
+    due_ms: i64,
+    window: Duration,
+) -> Result<Found> {
+    // `SELECT *`, because a read-only command may open an unmigrated file, whose `admission` has no
+    // `message_id`.
     let mut select = inbox.prepare_cached(
         "SELECT * FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
     )?;
@@ -31,21 +38,29 @@ pub(super) fn find(inbox: &Connection, content: i64, due_ms: i64, window: Durati
         && let Some(row) = rows.next()?
     {
         match row.lossy::<Option<String>>("message_id") {
-            Ok(Some(message_id)) if ended_unsent(inbox, &message_id)? => found.unsent.push(row.get("seq")?),
+            Ok(Some(message_id)) if ended_unsent(inbox, &message_id)? => {
+                found.unsent.push(row.get("seq")?)
+            }
             _ => found.is_repeat = true,
         }
     }
     Ok(found)
 }
 
-/// Hides these admissions from later searches. The rows are not deleted, because the quotas rely on consecutive numbers.
+/// Hides these admissions from later searches. The rows are not deleted, because the quotas rely on
+/// consecutive numbers.
 pub(super) fn forget(turn: &Turn<'_>, admissions: &[i64]) -> Result<()> {
     admissions.iter().try_for_each(|seq| {
-        turn.prepare_cached("UPDATE admission SET content = 0 WHERE seq = ?1")?.execute([seq]).map(drop)
+        turn.prepare_cached("UPDATE admission SET content = 0 WHERE seq = ?1")?
+            .execute([seq])
+            .map(drop)
     })
 }
 
 fn ended_unsent(inbox: &Connection, message_id: &str) -> Result<bool> {
-    let id = inbox.prepare_cached(ENDED_UNSENT)?.query_row([message_id], |row| row.get(0)).optional()?;
+    let id = inbox
+        .prepare_cached(ENDED_UNSENT)?
+        .query_row([message_id], |row| row.get(0))
+        .optional()?;
     id.map_or(Ok(false), |id| doubt::was_never_requested(inbox, id))
 }

@@ -1,5 +1,6 @@
-//! *Steady time*, the clock of the limits. It follows the machine's uptime, so setting the wall clock neither resets nor prolongs a limit.
-//! The wall clock, once it is trusted, only tells how long the machine was off between two boots.
+//! *Steady time*, the clock of the limits. It follows the machine's uptime, so setting the wall
+//! clock neither resets nor prolongs a limit. The wall clock, once it is trusted, only tells how
+//! long the machine was off between two boots.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,26 +15,38 @@ pub(crate) struct Reading<'a> {
 
 impl Reading<'static> {
     pub(crate) fn at(wall: Now, mono: std::time::Instant) -> Self {
-        Self { boot_id: clock::boot_id(), uptime_ms: clock::uptime_ms(mono), wall }
+        Self {
+            boot_id: clock::boot_id(),
+            uptime_ms: clock::uptime_ms(mono),
+            wall,
+        }
     }
 }
 
-/// The offsets of steady time from the system's clocks. They change only at a boot, or when the wall clock jumps.
+/// The offsets of steady time from the system's clocks. They change only at a boot, or when the
+/// wall clock jumps.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SteadyClock {
     boot_id: String,
     /// Steady time minus uptime.
     uptime_offset_ms: i64,
-    /// Steady time minus wall-clock time, as measured when the wall clock was last trusted. `None` if it has never been trusted.
+    /// Steady time minus wall-clock time, as measured when the wall clock was last trusted. `None`
+    /// if it has never been trusted.
     wall_offset_ms: Option<i64>,
-    /// The time for which the machine was off before this boot has not been added to steady time yet.
+    /// The time for which the machine was off before this boot has not been added to steady time
+    /// yet.
     owes_downtime: bool,
 }
 
 impl SteadyClock {
-    /// The steady time. After a boot, it continues from `latest_ms`, the latest steady time that was stored.
+    /// The steady time. After a boot, it continues from `latest_ms`, the latest steady time that
+    /// was stored.
     pub(super) fn advance(&mut self, reading: Reading<'_>, latest_ms: i64) -> i64 {
-        let Reading { boot_id, uptime_ms, wall } = reading;
+        let Reading {
+            boot_id,
+            uptime_ms,
+            wall,
+        } = reading;
         if self.boot_id != boot_id {
             self.boot_id = boot_id.to_owned();
             self.uptime_offset_ms = latest_ms - uptime_ms;
@@ -49,7 +62,10 @@ impl SteadyClock {
             now_ms = now_ms.max(wall.ms + offset_ms);
             self.uptime_offset_ms = now_ms - uptime_ms;
         }
-        if self.wall_offset_ms.is_none_or(|offset_ms| (now_ms - wall.ms - offset_ms).abs() > JUMP_MS) {
+        if self
+            .wall_offset_ms
+            .is_none_or(|offset_ms| (now_ms - wall.ms - offset_ms).abs() > JUMP_MS)
+        {
             self.wall_offset_ms = Some(now_ms - wall.ms);
         }
         now_ms
@@ -73,9 +89,23 @@ mod tests {
             ("c", 5, 100, true, 510), // a boot with a clock that is behind
             ("c", 15, 110, true, 520),
         ] {
-            let wall = Now { trusted, ..Now::sure(wall_s * 1_000) };
-            latest_ms = clock.advance(Reading { boot_id, uptime_ms: uptime_s * 1_000, wall }, latest_ms);
-            assert_eq!(latest_ms, expected_s * 1_000, "boot {boot_id}, after {uptime_s} s");
+            let wall = Now {
+                trusted,
+                ..Now::sure(wall_s * 1_000)
+            };
+            latest_ms = clock.advance(
+                Reading {
+                    boot_id,
+                    uptime_ms: uptime_s * 1_000,
+                    wall,
+                },
+                latest_ms,
+            );
+            assert_eq!(
+                latest_ms,
+                expected_s * 1_000,
+                "boot {boot_id}, after {uptime_s} s"
+            );
         }
     }
 }

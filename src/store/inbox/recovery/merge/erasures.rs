@@ -1,4 +1,5 @@
-//! An erasure that one file lacks must also reach the copies and key conflicts that only that file has.
+//! An erasure that one file lacks must also reach the copies and key conflicts that only that file
+//! has.
 
 use rusqlite::Result;
 
@@ -41,10 +42,13 @@ impl Turn<'_> {
         Ok(found)
     }
 
-    /// Masked. The other file may have more of their data, in another spelling, and no file has the full number to find it.
+    /// Masked. The other file may have more of their data, in another spelling, and no file has the
+    /// full number to find it.
     pub(crate) fn one_sided_erased_numbers(&self) -> Result<Vec<String>> {
         let erasures = |file| {
-            format!("SELECT DISTINCT target, at_ms FROM {file}.audit WHERE did = ?1 AND after IS NULL")
+            format!(
+                "SELECT DISTINCT target, at_ms FROM {file}.audit WHERE did = ?1 AND after IS NULL"
+            )
         };
         let both = ["main", "replaced"].map(erasures).join(" UNION ALL ");
         self.prepare(&format!(
@@ -60,7 +64,8 @@ impl Turn<'_> {
     pub(super) fn extend_erasure(&self, erasure: &Erasure) -> Result<()> {
         for member in event_group::members(self, &erasure.source, &erasure.dedup_key)? {
             let was_known = if erasure.is_in_replaced {
-                self.prepare_cached("SELECT 1 FROM replaced.merged WHERE new_id = ?1")?.exists([member.id])?
+                self.prepare_cached("SELECT 1 FROM replaced.merged WHERE new_id = ?1")?
+                    .exists([member.id])?
             } else {
                 member.id <= erasure.last_row
             };

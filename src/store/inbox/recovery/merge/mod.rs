@@ -1,9 +1,12 @@
-//! Merges the messages of a replaced inbox (`theirs`, attached as `replaced`) into a restored one (`ours`). Either can be stale.
+//! Merges the messages of a replaced inbox (`theirs`, attached as `replaced`) into a restored one
+//! (`ours`). Either can be stale.
 //!
-//! A possible send, a cancellation and an erasure beat waiting. Between two copies that wait, or that a list has removed, the
-//! [`Revision`] decides. So the order of several merges makes no difference to what may be sent.
+//! A possible send, a cancellation and an erasure beat waiting. Between two copies that wait, or
+//! that a list has removed, the [`Revision`] decides. So the order of several merges makes no
+//! difference to what may be sent.
 //!
-//! The merge creates the table `replaced.merged`, which maps old row and message ids to new ones, for merging the other tables.
+//! The merge creates the table `replaced.merged`, which maps old row and message ids to new ones,
+//! for merging the other tables.
 
 mod erasures;
 #[cfg(test)]
@@ -29,7 +32,8 @@ use crate::store::inbox::{Inbox, Meta, Turn, known_key, new_message_id, set_meta
 
 #[derive(Clone, Copy)]
 pub(crate) struct Trust {
-    /// The replaced inbox is intact, and the witness confirms that it is the last one written on this machine.
+    /// The replaced inbox is intact, and the witness confirms that it is the last one written on
+    /// this machine.
     pub(crate) is_confirmed: bool,
     /// Both files belong to one agent, so one is an earlier state of the other.
     pub(crate) is_same_agent: bool,
@@ -97,7 +101,11 @@ impl Stored {
             Status::Failed => 4,
             Status::Sent => 5,
         };
-        (status, self.delivery.as_deref() == Some("DELIVERED"), self.delivery.is_some())
+        (
+            status,
+            self.delivery.as_deref() == Some("DELIVERED"),
+            self.delivery.is_some(),
+        )
     }
 
     /// The newer copy is greater. `None` for a fork.
@@ -136,18 +144,25 @@ impl Stored {
     }
 
     fn holds(&self) -> Holds<'_> {
-        Holds::parse(self.reason.as_deref().filter(|_| matches!(self.status, Status::Held | Status::Parked)))
+        Holds::parse(
+            self.reason
+                .as_deref()
+                .filter(|_| matches!(self.status, Status::Held | Status::Parked)),
+        )
     }
 }
 
 impl Inbox {
     pub(crate) fn attach_for_merge(&self, replaced: &Path, outbox: &Path) -> rusqlite::Result<()> {
-        self.connection.execute("ATTACH ?1 AS replaced", [replaced.to_string_lossy()])?;
-        self.connection.execute("ATTACH ?1 AS backup", [outbox.to_string_lossy()]).map(drop)
+        self.connection
+            .execute("ATTACH ?1 AS replaced", [replaced.to_string_lossy()])?;
+        self.connection
+            .execute("ATTACH ?1 AS backup", [outbox.to_string_lossy()])
+            .map(drop)
     }
 
-    /// Whether the backup has history that the replaced inbox lacks. The witness cannot show this if both it and
-    /// that inbox were rolled back.
+    /// Whether the backup has history that the replaced inbox lacks. The witness cannot show this
+    /// if both it and that inbox were rolled back.
     pub(crate) fn has_forked(&self) -> rusqlite::Result<bool> {
         self.connection.query_row(
             "SELECT EXISTS (SELECT 1 FROM main.inbox AS ours JOIN replaced.inbox AS theirs USING (id)
@@ -170,16 +185,31 @@ impl Turn<'_> {
             "CREATE TABLE replaced.merged (old_id INTEGER PRIMARY KEY, old_message_id TEXT UNIQUE, new_id INTEGER, new_message_id TEXT);
              CREATE INDEX replaced.merged_new_id ON merged (new_id)",
         )?;
-        let merger = Merger { turn: self, trust, own_source, copy_row: self.copy_statement()? };
+        let merger = Merger {
+            turn: self,
+            trust,
+            own_source,
+            copy_row: self.copy_statement()?,
+        };
         let erasures = self.one_sided_erasures()?;
         let (mut changed, mut after) = (0, i64::MIN);
-        let next = Stored::select("replaced", &format!("id > ?1 AND {IS_NO_TOMBSTONE} ORDER BY id LIMIT 1"));
-        while let Some(theirs) = self.prepare_cached(&next)?.query_row([after], Stored::read).optional()? {
+        let next = Stored::select(
+            "replaced",
+            &format!("id > ?1 AND {IS_NO_TOMBSTONE} ORDER BY id LIMIT 1"),
+        );
+        while let Some(theirs) = self
+            .prepare_cached(&next)?
+            .query_row([after], Stored::read)
+            .optional()?
+        {
             after = theirs.id;
             changed += usize::from(merger.merge(&theirs)?);
         }
-        erasures.iter().try_for_each(|erasure| self.extend_erasure(erasure))?;
-        // Recompute which message of each ordering key goes first, because the files may disagree. A shared outbox does its own ordering.
+        erasures
+            .iter()
+            .try_for_each(|erasure| self.extend_erasure(erasure))?;
+        // Recompute which message of each ordering key goes first, because the files may disagree.
+        // A shared outbox does its own ordering.
         self.execute_batch(&format!(
             "UPDATE main.inbox SET behind = id > (
                  SELECT min(id) FROM main.inbox AS first WHERE first.source = inbox.source AND first.ordering_key = inbox.ordering_key
@@ -190,8 +220,8 @@ impl Turn<'_> {
         Ok(changed)
     }
 
-    /// SQL that copies row ?1 to row ?2, with message id ?3, key ?4, change number ?5, role ?6 and parent ?7. SENDING is inserted as
-    /// PENDING, because a claim must not produce an event.
+    /// SQL that copies row ?1 to row ?2, with message id ?3, key ?4, change number ?5, role ?6 and
+    /// parent ?7. SENDING is inserted as PENDING, because a claim must not produce an event.
     fn copy_statement(&self) -> rusqlite::Result<String> {
         let columns: String = self.query_row(
             "SELECT group_concat(name) FROM pragma_table_info('inbox', 'main')
@@ -228,22 +258,35 @@ impl Merger<'_> {
         let content = self.other_content(ours.as_ref(), theirs)?;
         if let Some(content) = &content {
             let role = Some(Role::Conflict.as_str().to_owned());
-            place = Place { key: conflict_key(&place.key, content), role, parent: Some(place.key) };
+            place = Place {
+                key: conflict_key(&place.key, content),
+                role,
+                parent: Some(place.key),
+            };
             ours = self.find(&theirs.source, &place.key)?;
         }
         let (id, message_id, has_changed) = match ours {
             Some(ours) => {
                 self.turn.link_ids(&ours.message_id, &theirs.message_id)?;
-                (ours.id, ours.message_id.clone(), self.combine(&ours, theirs)?)
+                (
+                    ours.id,
+                    ours.message_id.clone(),
+                    self.combine(&ours, theirs)?,
+                )
             }
             None => {
                 let row = self.row_in_backup(theirs)?;
-                let is_taken = crate::store::inbox::is_retained(self.turn, theirs.message_id.as_str())?;
-                let message_id = if is_taken { new_message_id() } else { theirs.message_id.clone() };
+                let is_taken =
+                    crate::store::inbox::is_retained(self.turn, theirs.message_id.as_str())?;
+                let message_id = if is_taken {
+                    new_message_id()
+                } else {
+                    theirs.message_id.clone()
+                };
                 let id = self.add(theirs, &message_id, &place)?;
                 if content.is_some() {
-                    let reason =
-                        ReasonCode::OtherContent.with("its dedup_key has other content in the backup");
+                    let reason = ReasonCode::OtherContent
+                        .with("its dedup_key has other content in the backup");
                     self.turn.add_holds(id, &Holds::parse(Some(&reason)))?;
                 }
                 if let Some((former, has_same_content)) = row {
@@ -266,8 +309,15 @@ impl Merger<'_> {
 
     /// A copy follows its parent, if the merge has made that a key conflict.
     fn place_of(&self, theirs: &Stored) -> rusqlite::Result<Place> {
-        let (key, role, parent) = (theirs.dedup_key.clone(), theirs.role.clone(), theirs.parent.clone());
-        let Some(former) = parent.as_deref().filter(|_| role.as_deref() == Some(Role::Copy.as_str())) else {
+        let (key, role, parent) = (
+            theirs.dedup_key.clone(),
+            theirs.role.clone(),
+            theirs.parent.clone(),
+        );
+        let Some(former) = parent
+            .as_deref()
+            .filter(|_| role.as_deref() == Some(Role::Copy.as_str()))
+        else {
             return Ok(Place { key, role, parent });
         };
         let present: Option<String> = self
@@ -279,16 +329,24 @@ impl Merger<'_> {
             .query_row([&theirs.source, former], |row| row.lossy(0))
             .optional()?;
         let present = present.unwrap_or_else(|| former.to_owned());
-        Ok(Place { key: key.replacen(former, &present, 1), role, parent: Some(present) })
+        Ok(Place {
+            key: key.replacen(former, &present, 1),
+            role,
+            parent: Some(present),
+        })
     }
 
     fn find(&self, source: &str, key: &str) -> rusqlite::Result<Option<Stored>> {
         let sql = Stored::select("main", "source = ?1 AND dedup_key = ?2");
-        self.turn.prepare_cached(&sql)?.query_row([source, key], Stored::read).optional()
+        self.turn
+            .prepare_cached(&sql)?
+            .query_row([source, key], Stored::read)
+            .optional()
     }
 
-    /// Finds a row with the key of `theirs` in the backup's outbox, and returns its message id and whether its content matches. The backup
-    /// had not ingested that row, but it may have been sent in the lost history.
+    /// Finds a row with the key of `theirs` in the backup's outbox, and returns its message id and
+    /// whether its content matches. The backup had not ingested that row, but it may have been sent
+    /// in the lost history.
     fn row_in_backup(&self, theirs: &Stored) -> rusqlite::Result<Option<(MessageId, bool)>> {
         if self.trust.continues_backup || theirs.source != self.own_source {
             return Ok(None);
@@ -303,12 +361,18 @@ impl Merger<'_> {
     }
 
     /// The fingerprint of `theirs`, if the two files have different content under its key.
-    fn other_content(&self, ours: Option<&Stored>, theirs: &Stored) -> rusqlite::Result<Option<String>> {
+    fn other_content(
+        &self,
+        ours: Option<&Stored>,
+        theirs: &Stored,
+    ) -> rusqlite::Result<Option<String>> {
         let is_same = |ours: &&Stored| {
             ours.message_id == theirs.message_id
                 || batches::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
         };
-        let Some(ours) = ours.filter(|ours| !is_same(ours)) else { return Ok(None) };
+        let Some(ours) = ours.filter(|ours| !is_same(ours)) else {
+            return Ok(None);
+        };
         let content = self
             .turn
             .prepare_cached("SELECT kind, recipient, coalesce(fingerprint, payload) AS payload FROM replaced.inbox WHERE id = ?1")?
@@ -332,36 +396,52 @@ impl Merger<'_> {
         Ok(id)
     }
 
-    /// Merges a message that both files have, keeping the id that the restored outbox knows. Returns whether their states differed.
+    /// Merges a message that both files have, keeping the id that the restored outbox knows.
+    /// Returns whether their states differed.
     fn combine(&self, ours: &Stored, theirs: &Stored) -> rusqlite::Result<bool> {
         let is_current = self.trust.continues_backup && ours.message_id == theirs.message_id;
         let has_changed = !ours.has_state_of(theirs);
-        let order = if is_current { Some(Ordering::Greater) } else { theirs.compare(ours) };
+        let order = if is_current {
+            Some(Ordering::Greater)
+        } else {
+            theirs.compare(ours)
+        };
         let takes_theirs = match order {
             // They differ only in what the agent has noted, such as attempts or a failover.
             Some(Ordering::Equal) => theirs.updated_at_ms > ours.updated_at_ms,
             Some(order) => order.is_gt(),
-            // The last file written here is the likelier to be newer. The message is held either way.
+            // The last file written here is the likelier to be newer. The message is held either
+            // way.
             None if ours.is_removed() == theirs.is_removed() => self.trust.is_confirmed,
             None => theirs.is_removed() == ours.revision.merged(&theirs.revision).is_removal(),
         };
-        let (winner, loser) = if takes_theirs { (theirs, ours) } else { (ours, theirs) };
+        let (winner, loser) = if takes_theirs {
+            (theirs, ours)
+        } else {
+            (ours, theirs)
+        };
         if has_changed && !is_current {
             self.turn.keep_marks(ours.id)?;
         }
         if has_changed && takes_theirs {
-            let place =
-                Place { key: ours.dedup_key.clone(), role: ours.role.clone(), parent: ours.parent.clone() };
+            let place = Place {
+                key: ours.dedup_key.clone(),
+                role: ours.role.clone(),
+                parent: ours.parent.clone(),
+            };
             self.copy(theirs, ours.id, &ours.message_id, &place)?;
         }
-        // A copy that was recovered from an outbox, or settled by hand, lacks the id by which its report is requested.
+        // A copy that was recovered from an outbox, or settled by hand, lacks the id by which its
+        // report is requested.
         if loser.status == Status::Sent
             && winner.status == Status::Sent
             && winner.vendor_ref.is_none()
             && winner.destination == loser.destination
         {
             self.turn
-                .prepare_cached("UPDATE main.inbox SET vendor_ref = ?2 WHERE id = ?1 AND ?2 IS NOT NULL")?
+                .prepare_cached(
+                    "UPDATE main.inbox SET vendor_ref = ?2 WHERE id = ?1 AND ?2 IS NOT NULL",
+                )?
                 .execute(params![ours.id, loser.vendor_ref])?;
         }
         if loser.is_removed()
@@ -371,12 +451,14 @@ impl Merger<'_> {
             self.turn.keep_removal(&ours.message_id)?;
         }
         if order.is_none() {
-            self.turn.settle_fork(ours.id, &ours.revision.merged(&theirs.revision))?;
+            self.turn
+                .settle_fork(ours.id, &ours.revision.merged(&theirs.revision))?;
         }
         let has_result = matches!(winner.status, Status::Sent | Status::Failed);
         // A cancellation by another agent does not prove that this agent never sent the message.
-        let ended_unsent =
-            self.trust.is_same_agent && winner.status.is_finished() && winner.status != Status::Error;
+        let ended_unsent = self.trust.is_same_agent
+            && winner.status.is_finished()
+            && winner.status != Status::Error;
         if (is_current || takes_theirs && (has_result || ended_unsent)) && ours.doubt.is_some() {
             self.turn.remove_doubt(ours.id)?;
         }
@@ -396,7 +478,13 @@ impl Merger<'_> {
         Ok(has_changed)
     }
 
-    fn copy(&self, theirs: &Stored, id: i64, message_id: &MessageId, place: &Place) -> rusqlite::Result<()> {
+    fn copy(
+        &self,
+        theirs: &Stored,
+        id: i64,
+        message_id: &MessageId,
+        place: &Place,
+    ) -> rusqlite::Result<()> {
         let turn = self.turn;
         turn.prepare_cached(&self.copy_row)?.execute(params![
             theirs.id,
@@ -408,13 +496,14 @@ impl Merger<'_> {
             place.parent
         ])?;
         if theirs.status == Status::Sending {
-            turn.prepare_cached("UPDATE main.inbox SET status = 'SENDING' WHERE id = ?1")?.execute([id])?;
+            turn.prepare_cached("UPDATE main.inbox SET status = 'SENDING' WHERE id = ?1")?
+                .execute([id])?;
         }
         Ok(())
     }
 
-    /// Copies doubt from the replaced inbox. The cause RESTORE refers only to the latest restore, so it becomes UNRECORDED, unless this
-    /// restore repeats the same planned move.
+    /// Copies doubt from the replaced inbox. The cause RESTORE refers only to the latest restore,
+    /// so it becomes UNRECORDED, unless this restore repeats the same planned move.
     fn copy_doubt(&self, theirs: &Stored, id: i64) -> rusqlite::Result<()> {
         if theirs.doubt.is_none() {
             return Ok(());

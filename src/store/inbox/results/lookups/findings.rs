@@ -11,7 +11,8 @@ use crate::store::inbox::{Record, Signal, Turn, records};
 
 /// The longest that a request can take, which is the upper limit of the setting `timeout`.
 const REQUEST_MAX_MS: i64 = 300_000;
-/// A message may have been created under a clock that was ahead, such as by a time zone, and have been sent after its correction.
+/// A message may have been created under a clock that was ahead, such as by a time zone, and have
+/// been sent after its correction.
 const CLOCK_AHEAD_MAX_MS: i64 = 24 * 3_600_000;
 const RESEMBLANCES_MAX: usize = 10;
 
@@ -27,19 +28,31 @@ impl LookupFindings {
         if !inbox.table_exists(None, "lookup")? {
             return Ok(Self::default());
         }
-        let found =
-            inbox.query_row("SELECT resemblances, error FROM lookup WHERE message = ?1", [id], |row| {
+        let found = inbox.query_row(
+            "SELECT resemblances, error FROM lookup WHERE message = ?1",
+            [id],
+            |row| {
                 let json: Option<String> = row.get("resemblances")?;
-                let resemblances = json.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
-                Ok(Self { resemblances, error: row.get("error")? })
-            });
+                let resemblances = json
+                    .and_then(|json| serde_json::from_str(&json).ok())
+                    .unwrap_or_default();
+                Ok(Self {
+                    resemblances,
+                    error: row.get("error")?,
+                })
+            },
+        );
         Ok(found.optional()?.unwrap_or_default())
     }
 }
 
-/// The other ids under which a vendor may have a message whose history is incomplete. Empty for any other message.
+/// The other ids under which a vendor may have a message whose history is incomplete. Empty for any
+/// other message.
 pub(crate) fn related_ids(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<MessageId>> {
-    match records(inbox, &[id])?.pop().filter(Record::has_incomplete_history) {
+    match records(inbox, &[id])?
+        .pop()
+        .filter(Record::has_incomplete_history)
+    {
         Some(record) => Ok(Lineage::of(inbox, &record)?.related_ids()),
         None => Ok(Vec::new()),
     }
@@ -58,7 +71,10 @@ impl Turn<'_> {
             && let Some(record) = records(self, &[id])?.pop()
         {
             let lineage = Lineage::of(self, &record)?;
-            let earliest_ms = lineage.created_at_ms().min(self.now_ms).saturating_sub(CLOCK_AHEAD_MAX_MS);
+            let earliest_ms = lineage
+                .created_at_ms()
+                .min(self.now_ms)
+                .saturating_sub(CLOCK_AHEAD_MAX_MS);
             return Ok(LookupQuery {
                 message,
                 related_ids: lineage.related_ids(),
@@ -76,13 +92,29 @@ impl Turn<'_> {
         // If no request is recorded, it was made before a restore or by another agent.
         let (earliest_ms, latest_ms) = match started_ms {
             Some(ms) => (ms, self.now_ms.clamp(ms, ms + REQUEST_MAX_MS)),
-            None => (message.created_at_ms.min(self.now_ms).saturating_sub(CLOCK_AHEAD_MAX_MS), self.now_ms),
+            None => (
+                message
+                    .created_at_ms
+                    .min(self.now_ms)
+                    .saturating_sub(CLOCK_AHEAD_MAX_MS),
+                self.now_ms,
+            ),
         };
-        Ok(LookupQuery { message, related_ids: Vec::new(), earliest_ms, latest_ms })
+        Ok(LookupQuery {
+            message,
+            related_ids: Vec::new(),
+            earliest_ms,
+            latest_ms,
+        })
     }
 
-    /// Adds vendor records that resemble the message to those found earlier. Omits records that belong to a known message.
-    pub(crate) fn store_resemblances(&self, id: i64, found: &[Resemblance]) -> rusqlite::Result<()> {
+    /// Adds vendor records that resemble the message to those found earlier. Omits records that
+    /// belong to a known message.
+    pub(crate) fn store_resemblances(
+        &self,
+        id: i64,
+        found: &[Resemblance],
+    ) -> rusqlite::Result<()> {
         let known = LookupFindings::read(self, id)?.resemblances;
         let mut is_ours = self.prepare_cached("SELECT 1 FROM inbox WHERE vendor_ref = ?1")?;
         let mut kept: Vec<&Resemblance> = Vec::new();

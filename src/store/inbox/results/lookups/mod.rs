@@ -13,7 +13,8 @@ use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::{By, Did, Meta, Move, Signal, Turn, meta, set_meta};
 
-/// Minimum and maximum delay between lookups. Within these bounds, the delay is half the time since the message became ERROR.
+/// Minimum and maximum delay between lookups. Within these bounds, the delay is half the time since
+/// the message became ERROR.
 const BACKOFF_MS: (i64, i64) = (10_000, 6 * 3_600_000);
 
 impl Turn<'_> {
@@ -23,7 +24,8 @@ impl Turn<'_> {
         in_flight: &[i64],
     ) -> rusqlite::Result<Option<(i64, MessageId)>> {
         let in_flight = serde_json::Value::from(in_flight).to_string();
-        // A due time beyond the maximum backoff was set by a wrong clock, so such a lookup counts as due now.
+        // A due time beyond the maximum backoff was set by a wrong clock, so such a lookup counts
+        // as due now.
         self.prepare_cached(
             "SELECT id, message_id FROM inbox WHERE status = 'ERROR' AND destination = ?1 AND due_ms NOT BETWEEN ?2 + 1 AND ?2 + ?3
                 AND id NOT IN (SELECT value FROM json_each(?4)) ORDER BY due_ms LIMIT 1",
@@ -32,7 +34,8 @@ impl Turn<'_> {
         .optional()
     }
 
-    /// Schedules another lookup after an inconclusive one. False if the message is no longer in ERROR.
+    /// Schedules another lookup after an inconclusive one. False if the message is no longer in
+    /// ERROR.
     pub fn look_up_later(&self, id: i64) -> rusqlite::Result<bool> {
         let later = self.prepare_cached(
             "UPDATE inbox SET due_ms = ?2 + min(max((?2 - updated_at_ms) / 2, ?3), ?4) WHERE id = ?1 AND status = 'ERROR'",
@@ -41,17 +44,29 @@ impl Turn<'_> {
         Ok(later == 1)
     }
 
-    /// Settles a message in ERROR from a lookup. Returns false if it has left ERROR meanwhile. A message that the vendor never received is
-    /// requeued, but only once, and only if it has no report.
+    /// Settles a message in ERROR from a lookup. Returns false if it has left ERROR meanwhile. A
+    /// message that the vendor never received is requeued, but only once, and only if it has no
+    /// report.
     pub fn settle_by_lookup(
         &self,
         id: i64,
         message_id: &MessageId,
         found: &LookedUp,
     ) -> rusqlite::Result<bool> {
-        let LookedUp { status, code, vendor_ref } = found;
+        let LookedUp {
+            status,
+            code,
+            vendor_ref,
+        } = found;
         if *status == Status::Pending
-            && objection(self, id, Grounds::Lookup { can_fail_over: false })?.is_some()
+            && objection(
+                self,
+                id,
+                Grounds::Lookup {
+                    can_fail_over: false,
+                },
+            )?
+            .is_some()
         {
             return self.look_up_later(id);
         }
@@ -59,7 +74,8 @@ impl Turn<'_> {
             Status::Pending => ReasonCode::NeverReceived.with(format_args!(
                 "a lookup showed that the vendor never received it ({code}), so it will be retried"
             )),
-            _ => ReasonCode::Lookup.with(format_args!("confirmed by a lookup at the vendor ({code})")),
+            _ => ReasonCode::Lookup
+                .with(format_args!("confirmed by a lookup at the vendor ({code})")),
         };
         let change = Move {
             id,
@@ -71,7 +87,8 @@ impl Turn<'_> {
             destination: None,
         };
         let by = By::new("lookup", Did::Lookup, Some(format!("code {code}")));
-        // Set the vendor's code and reference first, because the status change copies them into its result event.
+        // Set the vendor's code and reference first, because the status change copies them into its
+        // result event.
         self.prepare_cached(
             "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1 AND status = 'ERROR'",
         )?
@@ -79,14 +96,21 @@ impl Turn<'_> {
         let is_changed = self.change(&change, &by)?;
         if is_changed && *status != Status::Pending {
             let message = self.input(id)?;
-            self.signal(&message.destination, Signal::Settled { id, kind: message.kind });
+            self.signal(
+                &message.destination,
+                Signal::Settled {
+                    id,
+                    kind: message.kind,
+                },
+            );
         }
         self.keep_lookup_verdict(id, message_id, found)?;
         Ok(is_changed)
     }
 
-    /// If the lookup found the message, stores the finding as a report, which counts even if an operator has requeued the message
-    /// meanwhile. `asked_for` is the id that was looked up: the message's own, or that of another message of its event.
+    /// If the lookup found the message, stores the finding as a report, which counts even if an
+    /// operator has requeued the message meanwhile. `asked_for` is the id that was looked up: the
+    /// message's own, or that of another message of its event.
     pub(crate) fn keep_lookup_verdict(
         &self,
         id: i64,
@@ -94,9 +118,10 @@ impl Turn<'_> {
         found: &LookedUp,
     ) -> rusqlite::Result<()> {
         let (progress, text) = match found.status {
-            Status::Sent => {
-                (Progress::Accepted, ReasonCode::Lookup.with("a lookup showed that the vendor accepted it"))
-            }
+            Status::Sent => (
+                Progress::Accepted,
+                ReasonCode::Lookup.with("a lookup showed that the vendor accepted it"),
+            ),
             Status::Failed => (
                 Progress::Failed,
                 ReasonCode::VendorRejected.with("a lookup showed that the vendor rejected it"),
@@ -118,15 +143,26 @@ impl Turn<'_> {
             .vendor_ref
             .iter()
             .filter(|_| *asked_for == message.message_id)
-            .try_for_each(|vendor_ref| self.match_early_reports(&message.destination, id, vendor_ref))
+            .try_for_each(|vendor_ref| {
+                self.match_early_reports(&message.destination, id, vendor_ref)
+            })
     }
 
-    /// At startup: if the destination's account has changed, records the change number at which it did.
-    pub(crate) fn note_account(&self, destination: &DestinationName, account: u32) -> rusqlite::Result<()> {
+    /// At startup: if the destination's account has changed, records the change number at which it
+    /// did.
+    pub(crate) fn note_account(
+        &self,
+        destination: &DestinationName,
+        account: u32,
+    ) -> rusqlite::Result<()> {
         let account = account.to_string();
         if meta(self, Meta::AccountOf.of(destination))?.as_ref() != Some(&account) {
             set_meta(self, Meta::AccountOf.of(destination), &account)?;
-            set_meta(self, Meta::AccountSince.of(destination), &self.next.get().change.to_string())?;
+            set_meta(
+                self,
+                Meta::AccountSince.of(destination),
+                &self.next.get().change.to_string(),
+            )?;
         }
         Ok(())
     }

@@ -1,4 +1,5 @@
-//! Derives a message's result from its stored reports. All are read each time, so their order does not matter.
+//! Derives a message's result from its stored reports. All are read each time, so their order does
+//! not matter.
 
 use rusqlite::params;
 
@@ -11,7 +12,8 @@ use crate::policy::{channel, consent};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::{Fact, Signal, Turn};
 
-/// How long to wait for the result of a vendor's fallback message. The message then counts as undelivered, but not as a proven failure.
+/// How long to wait for the result of a vendor's fallback message. The message then counts as
+/// undelivered, but not as a proven failure.
 const FALLBACK_TIMEOUT_MS: i64 = 86_400_000;
 
 struct Subject {
@@ -36,7 +38,8 @@ struct StoredReport {
 enum Failure {
     /// Another channel may still deliver the message.
     FallbackOpen,
-    /// No more reports are expected, but those stored do not prove that the customer lacks the message.
+    /// No more reports are expected, but those stored do not prove that the customer lacks the
+    /// message.
     Unproven,
     Final,
 }
@@ -46,21 +49,33 @@ impl Turn<'_> {
     pub(in crate::store::inbox) fn apply_reports(&self, id: i64) -> rusqlite::Result<bool> {
         let subject = self.subject(id)?;
         let mut reports = self.stored_reports(&subject.message_id)?;
-        for report in reports.iter_mut().filter(|report| report.destination != subject.destination) {
-            // After a failover, a failure at the first vendor proves nothing about the request to the second vendor, or about that account.
+        for report in reports
+            .iter_mut()
+            .filter(|report| report.destination != subject.destination)
+        {
+            // After a failover, a failure at the first vendor proves nothing about the request to
+            // the second vendor, or about that account.
             if self.has_left_account(id, &report.destination)? {
                 (report.failed_channel, report.account_trouble) = (None, false);
             }
         }
-        let last = |delivery| reports.iter().rfind(|report| report.delivery == Some(delivery));
-        let Some(decisive) = last(Delivery::Delivered).or(last(Delivery::Undelivered)).or(reports.last())
+        let last = |delivery| {
+            reports
+                .iter()
+                .rfind(|report| report.delivery == Some(delivery))
+        };
+        let Some(decisive) = last(Delivery::Delivered)
+            .or(last(Delivery::Undelivered))
+            .or(reports.last())
         else {
             return Ok(false);
         };
         let mut delivery = decisive.delivery;
         if last(Delivery::Undelivered).is_some() {
             let is_undelivered = delivery == Some(Delivery::Undelivered);
-            let failure = is_undelivered.then(|| self.failure(id, &reports)).transpose()?;
+            let failure = is_undelivered
+                .then(|| self.failure(id, &reports))
+                .transpose()?;
             self.store_failure(&subject.message_id, failure)?;
             delivery = delivery.filter(|_| failure != Some(Failure::FallbackOpen));
         }
@@ -70,14 +85,32 @@ impl Turn<'_> {
         self.signal_causes(&subject, &reports, delivery);
         // A message that was cancelled in doubt is settled like an ERROR.
         let was_open = subject.status == Status::Cancelled && self.has_incomplete_history(id)?;
-        let status = if was_open { Status::Error } else { subject.status };
-        let Some(next) = status_after_report(status, delivery) else { return Ok(false) };
+        let status = if was_open {
+            Status::Error
+        } else {
+            subject.status
+        };
+        let Some(next) = status_after_report(status, delivery) else {
+            return Ok(false);
+        };
         self.remove_retry_doubt(id)?;
-        self.signal(&subject.destination, Signal::Settled { id, kind: subject.kind });
-        self.move_on(id, subject.status, next, Some(&ReasonCode::Report.with(&decisive.text)))
+        self.signal(
+            &subject.destination,
+            Signal::Settled {
+                id,
+                kind: subject.kind,
+            },
+        );
+        self.move_on(
+            id,
+            subject.status,
+            next,
+            Some(&ReasonCode::Report.with(&decisive.text)),
+        )
     }
 
-    /// For a request that ended without being accepted: the status and reason to use instead of `status`, if stored reports require it.
+    /// For a request that ended without being accepted: the status and reason to use instead of
+    /// `status`, if stored reports require it.
     pub(in crate::store::inbox) fn overruled_by_reports(
         &self,
         id: i64,
@@ -89,25 +122,43 @@ impl Turn<'_> {
         }
         let subject = self.subject(id)?;
         // SKIPPED and EXPIRED would claim that the message was never sent.
-        let status = if status == Status::Failed { status } else { Status::Error };
-        let Some(next) = status_after_report(status, delivery) else { return Ok(None) };
+        let status = if status == Status::Failed {
+            status
+        } else {
+            Status::Error
+        };
+        let Some(next) = status_after_report(status, delivery) else {
+            return Ok(None);
+        };
         let reports = self.stored_reports(&subject.message_id)?;
-        let decisive = reports.iter().rfind(|report| report.delivery == delivery).or(reports.last());
+        let decisive = reports
+            .iter()
+            .rfind(|report| report.delivery == delivery)
+            .or(reports.last());
         self.remove_doubt(id)?;
-        self.signal(&subject.destination, Signal::Settled { id, kind: subject.kind });
+        self.signal(
+            &subject.destination,
+            Signal::Settled {
+                id,
+                kind: subject.kind,
+            },
+        );
         Ok(decisive.map(|report| (next, ReasonCode::Report.with(&report.text))))
     }
 
-    /// At startup: applies stored reports to PENDING messages. Release 0.1.0 left a message queued unless its report said "delivered".
+    /// At startup: applies stored reports to PENDING messages. Release 0.1.0 left a message queued
+    /// unless its report said "delivered".
     pub(in crate::store::inbox) fn settle_reported_backlog(&self) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare("SELECT id FROM inbox WHERE status = 'PENDING' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)")?
             .query_map([], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
-        ids.into_iter().try_for_each(|id| self.apply_reports(id).map(drop))
+        ids.into_iter()
+            .try_for_each(|id| self.apply_reports(id).map(drop))
     }
 
-    /// Marks a message as undelivered if no report of its fallback came in time, for example because the account has no fallbacks.
+    /// Marks a message as undelivered if no report of its fallback came in time, for example
+    /// because the account has no fallbacks.
     pub(crate) fn expire_fallbacks(&self, limit: u32) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(
@@ -142,8 +193,10 @@ impl Turn<'_> {
     }
 
     fn failure(&self, id: i64, reports: &[StoredReport]) -> rusqlite::Result<Failure> {
-        let failed: Vec<&str> =
-            reports.iter().filter_map(|report| report.failed_channel.as_deref()).collect();
+        let failed: Vec<&str> = reports
+            .iter()
+            .filter_map(|report| report.failed_channel.as_deref())
+            .collect();
         if !failed.contains(&ALL_CHANNELS) {
             let channels = consent::channels(&self.outgoing(id)?);
             // Release 0.1.0 stored no channels, and a redacted payload has none.
@@ -155,10 +208,15 @@ impl Turn<'_> {
                 return Ok(Failure::FallbackOpen);
             }
         }
-        Ok(if self.was_retried_after_error(id)? { Failure::Unproven } else { Failure::Final })
+        Ok(if self.was_retried_after_error(id)? {
+            Failure::Unproven
+        } else {
+            Failure::Final
+        })
     }
 
-    /// Whether the message was sent again although a vendor may have had it. A reported failure may then concern only one request.
+    /// Whether the message was sent again although a vendor may have had it. A reported failure may
+    /// then concern only one request.
     fn was_retried_after_error(&self, id: i64) -> rusqlite::Result<bool> {
         self.prepare_cached(&format!(
             "SELECT 1 FROM inbox WHERE id = ?1 AND attempts > 0 AND {}",
@@ -167,7 +225,11 @@ impl Turn<'_> {
         .exists([id])
     }
 
-    fn store_failure(&self, message_id: &MessageId, failure: Option<Failure>) -> rusqlite::Result<()> {
+    fn store_failure(
+        &self,
+        message_id: &MessageId,
+        failure: Option<Failure>,
+    ) -> rusqlite::Result<()> {
         self.prepare_cached(
             "UPDATE report SET fallback_open = ?2, final_failure = ?3 WHERE message_id = ?1 AND delivery = 'UNDELIVERED'",
         )?
@@ -177,7 +239,8 @@ impl Turn<'_> {
 
     /// Stores the message's delivery result. DELIVERED is final, whatever other reports say.
     fn store_delivery(&self, subject: &Subject, delivery: Delivery) -> rusqlite::Result<()> {
-        // Alerts need a change number, and so does the write-back of UNDELIVERED or of the end of NO_RESULT.
+        // Alerts need a change number, and so does the write-back of UNDELIVERED or of the end of
+        // NO_RESULT.
         let change = (subject.status == Status::Sent).then(|| self.next_change());
         let noted = self.prepare_cached(
             "UPDATE inbox SET delivery = ?2, reason = iif(reason GLOB 'NO_RESULT:*', NULL, reason),
@@ -192,17 +255,34 @@ impl Turn<'_> {
         self.stop_awaiting_report(subject.id)
     }
 
-    /// Signals the opt-outs, delivery or account trouble that the reports show. Repeating these signals is harmless.
-    fn signal_causes(&self, subject: &Subject, reports: &[StoredReport], delivery: Option<Delivery>) {
+    /// Signals the opt-outs, delivery or account trouble that the reports show. Repeating these
+    /// signals is harmless.
+    fn signal_causes(
+        &self,
+        subject: &Subject,
+        reports: &[StoredReport],
+        delivery: Option<Delivery>,
+    ) {
         let signal = |signal| self.signal(&subject.destination, signal);
-        for scope in reports.iter().filter_map(|report| serde_json::from_str(report.opt_out.as_ref()?).ok()) {
-            signal(Signal::OptedOut { id: subject.id, scope });
+        for scope in reports
+            .iter()
+            .filter_map(|report| serde_json::from_str(report.opt_out.as_ref()?).ok())
+        {
+            signal(Signal::OptedOut {
+                id: subject.id,
+                scope,
+            });
         }
-        let Some(requested_ms) = subject.requested_ms else { return };
+        let Some(requested_ms) = subject.requested_ms else {
+            return;
+        };
         if delivery == Some(Delivery::Delivered) {
             signal(Signal::Delivered { requested_ms });
         } else if let Some(report) = reports.iter().find(|report| report.account_trouble) {
-            signal(Signal::AccountTrouble { requested_ms, reason: report.text.clone() });
+            signal(Signal::AccountTrouble {
+                requested_ms,
+                reason: report.text.clone(),
+            });
         }
     }
 }

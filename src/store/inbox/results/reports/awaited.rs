@@ -1,4 +1,5 @@
-//! Tracks accepted messages whose vendor provides a report only when the agent asks for it by the vendor's message id.
+//! Tracks accepted messages whose vendor provides a report only when the agent asks for it by the
+//! vendor's message id.
 
 use std::time::Duration;
 
@@ -27,11 +28,13 @@ impl Turn<'_> {
     }
 
     pub(in crate::store::inbox) fn stop_awaiting_report(&self, id: i64) -> rusqlite::Result<()> {
-        self.prepare_cached("DELETE FROM awaited_report WHERE message = ?1")?.execute([id]).map(drop)
+        self.prepare_cached("DELETE FROM awaited_report WHERE message = ?1")?
+            .execute([id])
+            .map(drop)
     }
 
-    /// Returns up to `rule.batch` messages whose report is due to be requested. Reschedules them at once, so that an id which the vendor
-    /// refuses cannot block the others.
+    /// Returns up to `rule.batch` messages whose report is due to be requested. Reschedules them at
+    /// once, so that an id which the vendor refuses cannot block the others.
     pub(crate) fn take_awaited(
         &self,
         destination: &DestinationName,

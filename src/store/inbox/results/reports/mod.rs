@@ -19,7 +19,8 @@ pub(in crate::store::inbox) const KEEP_REPORT: &str =
      VALUES (?1, ?2, ?3, coalesce(?4, ''), ?5, ?6, ?7, ?8, ?9, ?10, ?11)
      ON CONFLICT (destination, item) DO UPDATE SET message_id = ?4 WHERE message_id = '' AND ?4 IS NOT NULL";
 
-/// SQL: whether a row's destination uses the same account as destination ?1. A vendor's ids are unique only within an account.
+/// SQL: whether a row's destination uses the same account as destination ?1. A vendor's ids are
+/// unique only within an account.
 macro_rules! same_account {
     () => {
         "(+destination = ?1 OR +destination IN (
@@ -41,7 +42,11 @@ pub struct ReportsTaken {
 impl ReportsTaken {
     /// Logs the counts.
     pub fn log(&self, destination: &DestinationName) {
-        let Self { new, settled, strange } = self;
+        let Self {
+            new,
+            settled,
+            strange,
+        } = self;
         log::debug!("{destination}: {new} new delivery reports");
         if *settled > 0 {
             log::info!("{destination}: delivery reports have settled {settled} messages");
@@ -64,18 +69,26 @@ impl Turn<'_> {
         for report in reports {
             let message_id = match (&report.message_id, &report.vendor_ref) {
                 (None, Some(vendor_ref)) => self.message_with_ref(destination, vendor_ref)?,
-                (message_id, _) => message_id.as_ref().map(|id| self.current_id(id)).transpose()?,
+                (message_id, _) => message_id
+                    .as_ref()
+                    .map(|id| self.current_id(id))
+                    .transpose()?,
             };
             if !self.keep_report(destination, message_id.as_ref(), report)? {
                 continue;
             }
             taken.new += 1;
-            match self.apply_to_message(destination, message_id.as_ref(), report.vendor_ref.as_deref())? {
+            match self.apply_to_message(
+                destination,
+                message_id.as_ref(),
+                report.vendor_ref.as_deref(),
+            )? {
                 Some(is_settled) => taken.settled += usize::from(is_settled),
                 None => {
                     taken.strange += 1;
-                    has_unknown_copy |=
-                        message_id.as_ref().is_some_and(crate::store::inbox::actions::relation::is_copy_id);
+                    has_unknown_copy |= message_id
+                        .as_ref()
+                        .is_some_and(crate::store::inbox::actions::relation::is_copy_id);
                 }
             }
         }
@@ -85,7 +98,8 @@ impl Turn<'_> {
         Ok(taken)
     }
 
-    /// Applies a report just stored. Returns whether the message's status changed, or `None` if there is no such message.
+    /// Applies a report just stored. Returns whether the message's status changed, or `None` if
+    /// there is no such message.
     pub(in crate::store::inbox) fn apply_to_message(
         &self,
         destination: &DestinationName,
@@ -107,11 +121,14 @@ impl Turn<'_> {
 
     /// Whether the vendor has reported anything about this message, and therefore had it.
     pub(crate) fn has_report(&self, id: i64) -> rusqlite::Result<bool> {
-        self.prepare_cached("SELECT 1 FROM inbox JOIN report USING (message_id) WHERE inbox.id = ?1")?
-            .exists([id])
+        self.prepare_cached(
+            "SELECT 1 FROM inbox JOIN report USING (message_id) WHERE inbox.id = ?1",
+        )?
+        .exists([id])
     }
 
-    /// Applies the reports that named only `vendor_ref`, and arrived before the agent knew which message has it.
+    /// Applies the reports that named only `vendor_ref`, and arrived before the agent knew which
+    /// message has it.
     pub(crate) fn match_early_reports(
         &self,
         destination: &DestinationName,
@@ -131,8 +148,7 @@ impl Turn<'_> {
         vendor_ref: &str,
     ) -> rusqlite::Result<bool> {
         // A cheap check first: this runs for every accepted message, and few have such a report.
-        let sql =
-            "SELECT 1 FROM report INDEXED BY report_unmatched WHERE message_id = '' AND vendor_ref = ?1";
+        let sql = "SELECT 1 FROM report INDEXED BY report_unmatched WHERE message_id = '' AND vendor_ref = ?1";
         if !self.prepare_cached(sql)?.exists([vendor_ref])?
             || self.message_with_ref(destination, vendor_ref)?.is_none()
         {
@@ -143,7 +159,10 @@ impl Turn<'_> {
               WHERE message_id = '' AND vendor_ref = ?3 AND ",
             same_account!()
         );
-        Ok(self.prepare_cached(sql)?.execute(params![destination, id, vendor_ref])? > 0)
+        Ok(self
+            .prepare_cached(sql)?
+            .execute(params![destination, id, vendor_ref])?
+            > 0)
     }
 
     fn learn_vendor_ref(&self, id: i64, vendor_ref: &str) -> rusqlite::Result<bool> {
@@ -151,7 +170,8 @@ impl Turn<'_> {
         Ok(self.prepare_cached(sql)?.execute(params![id, vendor_ref])? == 1)
     }
 
-    /// The message that has this `vendor_ref` on the destination's account. `None` unless there is exactly one.
+    /// The message that has this `vendor_ref` on the destination's account. `None` unless there is
+    /// exactly one.
     pub(in crate::store::inbox) fn message_with_ref(
         &self,
         destination: &DestinationName,
@@ -168,7 +188,8 @@ impl Turn<'_> {
         Ok(found.pop().filter(|_| found.is_empty()))
     }
 
-    /// Stores a report. Returns false for a duplicate, unless it supplies a message id that the stored report lacked.
+    /// Stores a report. Returns false for a duplicate, unless it supplies a message id that the
+    /// stored report lacked.
     fn keep_report(
         &self,
         destination: &DestinationName,
@@ -191,7 +212,9 @@ impl Turn<'_> {
             report.vendor_ref,
             failed_channel,
             report.account_trouble,
-            report.opt_out.map(|scope| serde_json::json!(OptOut::from(scope)).to_string()),
+            report
+                .opt_out
+                .map(|scope| serde_json::json!(OptOut::from(scope)).to_string()),
         ])?;
         Ok(kept == 1)
     }

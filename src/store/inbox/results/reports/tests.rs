@@ -17,15 +17,31 @@ enum Step {
 
 fn end(turn: &Turn<'_>, id: &str, steps: &[Step]) -> rusqlite::Result<String> {
     let destination = DestinationName::new("d");
-    turn.take_over("outbox", &Arrival { message: Message::for_tests(id), initial: InitialStatus::Wait })?;
+    turn.take_over(
+        "outbox",
+        &Arrival {
+            message: Message::for_tests(id),
+            initial: InitialStatus::Wait,
+        },
+    )?;
     let row = turn.last_insert_rowid();
     turn.claim(row)?;
     for step in steps {
         match step {
             Step::Outcome(status) => {
-                let outcome = Outcome::Unknown { code: None, reason: "any".into() };
-                let finished = Finished { started_at_ms: 0, reply: Reply::without_answer(outcome) };
-                let ending = NextStatus { status: *status, due_ms: None, counts: true };
+                let outcome = Outcome::Unknown {
+                    code: None,
+                    reason: "any".into(),
+                };
+                let finished = Finished {
+                    started_at_ms: 0,
+                    reply: Reply::without_answer(outcome),
+                };
+                let ending = NextStatus {
+                    status: *status,
+                    due_ms: None,
+                    counts: true,
+                };
                 assert!(turn.finish(&destination, row, &finished, &ending)?);
             }
             Step::Report(item, delivery) => {
@@ -41,9 +57,11 @@ fn end(turn: &Turn<'_>, id: &str, steps: &[Step]) -> rusqlite::Result<String> {
             }
         }
     }
-    turn.query_row("SELECT status || ' ' || coalesce(delivery, '-') FROM inbox WHERE id = ?1", [row], |row| {
-        row.get(0)
-    })
+    turn.query_row(
+        "SELECT status || ' ' || coalesce(delivery, '-') FROM inbox WHERE id = ?1",
+        [row],
+        |row| row.get(0),
+    )
 }
 
 fn orders(steps: &[Step]) -> Vec<Vec<Step>> {
@@ -53,7 +71,9 @@ fn orders(steps: &[Step]) -> Vec<Vec<Step>> {
     let with_first = |at: usize| {
         let mut rest = steps.to_vec();
         let first = rest.remove(at);
-        orders(&rest).into_iter().map(move |rest| [vec![first], rest].concat())
+        orders(&rest)
+            .into_iter()
+            .map(move |rest| [vec![first], rest].concat())
     };
     (0..steps.len()).flat_map(with_first).collect()
 }
@@ -70,11 +90,23 @@ fn f29_f34_outcome_and_reports_make_the_same_in_any_order() {
     for (outcome, reports, expected) in [
         (Error, &[Some(Delivered)][..], "SENT DELIVERED"),
         (Error, &[Some(Undelivered)], "FAILED UNDELIVERED"),
-        (Error, &[Some(Undelivered), Some(Delivered), None], "SENT DELIVERED"),
+        (
+            Error,
+            &[Some(Undelivered), Some(Delivered), None],
+            "SENT DELIVERED",
+        ),
         (Error, &[None], "SENT -"),
         (Sent, &[Some(Undelivered), None], "SENT UNDELIVERED"),
-        (Sent, &[Some(Undelivered), Some(Delivered)], "SENT DELIVERED"),
-        (Failed, &[Some(Delivered), Some(Undelivered)], "SENT DELIVERED"),
+        (
+            Sent,
+            &[Some(Undelivered), Some(Delivered)],
+            "SENT DELIVERED",
+        ),
+        (
+            Failed,
+            &[Some(Delivered), Some(Undelivered)],
+            "SENT DELIVERED",
+        ),
         (Failed, &[Some(Undelivered)], "FAILED UNDELIVERED"),
         (Pending, &[Some(Delivered)], "SENT DELIVERED"),
         (Pending, &[Some(Undelivered)], "FAILED UNDELIVERED"),
@@ -84,11 +116,19 @@ fn f29_f34_outcome_and_reports_make_the_same_in_any_order() {
         (Parked, &[Some(Delivered), None], "SENT DELIVERED"),
     ] {
         let mut steps = vec![Step::Outcome(outcome)];
-        steps.extend((0..).zip(reports).map(|(item, delivery)| Step::Report(item, *delivery)));
+        steps.extend(
+            (0..)
+                .zip(reports)
+                .map(|(item, delivery)| Step::Report(item, *delivery)),
+        );
         for order in orders(&steps) {
             number += 1;
             let id = format!("ow-{number}");
-            assert_eq!(end(&turn, &id, &order).expect("written"), expected, "{order:?}");
+            assert_eq!(
+                end(&turn, &id, &order).expect("written"),
+                expected,
+                "{order:?}"
+            );
         }
     }
 }
@@ -109,10 +149,20 @@ fn f29_the_outbox_hears_that_it_did_not_arrive_and_that_it_did_after_all() {
         ("3", Some(Undelivered), &[]),
     ] {
         let (message_id, item) = (MessageId::new("ow-1"), item.into());
-        let report = Report { item, message_id, delivery, code: None, text: String::new() };
-        turn.take_reports(&DestinationName::new("d"), &[report]).expect("written");
+        let report = Report {
+            item,
+            message_id,
+            delivery,
+            code: None,
+            text: String::new(),
+        };
+        turn.take_reports(&DestinationName::new("d"), &[report])
+            .expect("written");
         let changes = changes_after(&turn, "outbox", heard, 9).expect("read");
-        let reasons: Vec<_> = changes.iter().map(|change| change.reason.as_deref()).collect();
+        let reasons: Vec<_> = changes
+            .iter()
+            .map(|change| change.reason.as_deref())
+            .collect();
         assert_eq!(reasons, expected, "{delivery:?}");
         heard = changes.last().map_or(heard, |last| last.change);
     }
@@ -132,12 +182,25 @@ fn f30_a_report_that_came_while_the_inbox_was_lost_still_counts() {
         code: None,
         text: String::new(),
     };
-    let taken = turn.take_reports(&DestinationName::new("d"), &[report]).expect("written");
+    let taken = turn
+        .take_reports(&DestinationName::new("d"), &[report])
+        .expect("written");
     assert_eq!(taken.strange, 1);
     for (id, expected) in [("ow-1", Status::Sent), ("ow-2", Status::Held)] {
         let initial = InitialStatus::Hold("ADOPTED".into());
-        turn.take_over("outbox", &Arrival { message: Message::for_tests(id), initial }).expect("taken");
-        let status = turn.query_row("SELECT status FROM inbox WHERE message_id = ?1", [id], |row| row.get(0));
+        turn.take_over(
+            "outbox",
+            &Arrival {
+                message: Message::for_tests(id),
+                initial,
+            },
+        )
+        .expect("taken");
+        let status = turn.query_row(
+            "SELECT status FROM inbox WHERE message_id = ?1",
+            [id],
+            |row| row.get(0),
+        );
         assert_eq!(status, Ok(expected), "{id}");
     }
 }
@@ -156,7 +219,16 @@ fn a_message_that_has_lost_the_vendors_id_blocks_no_other_report() {
         "UPDATE inbox SET vendor_ref = 'V2' WHERE message_id = 'ow-2'; INSERT INTO awaited_report SELECT id, 'd', 0, id FROM inbox",
     )
     .expect("written");
-    let rule = crate::config::FollowUp { after: std::time::Duration::from_secs(1), batch: 1 };
-    let taken = [(); 3].map(|()| turn.take_awaited(&DestinationName::new("d"), rule).expect("read"));
-    assert_eq!(Vec::from_iter(taken.iter().flatten().map(|one| one.vendor_ref.as_str())), ["V2"]);
+    let rule = crate::config::FollowUp {
+        after: std::time::Duration::from_secs(1),
+        batch: 1,
+    };
+    let taken = [(); 3].map(|()| {
+        turn.take_awaited(&DestinationName::new("d"), rule)
+            .expect("read")
+    });
+    assert_eq!(
+        Vec::from_iter(taken.iter().flatten().map(|one| one.vendor_ref.as_str())),
+        ["V2"]
+    );
 }

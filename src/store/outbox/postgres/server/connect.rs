@@ -1,4 +1,5 @@
-//! Opens a connection: finds a suitable server among the URL's hosts and their addresses, and negotiates TLS as `sslmode` says.
+//! Opens a connection: finds a suitable server among the URL's hosts and their addresses, and
+//! negotiates TLS as `sslmode` says.
 
 use std::future::poll_fn;
 use std::net::IpAddr;
@@ -25,18 +26,30 @@ pub(super) struct Session {
     pub(super) peer: Option<IpAddr>,
 }
 
-pub(super) async fn connect(settings: &SourceSettings, timeout: Duration) -> Result<Session, String> {
+pub(super) async fn connect(
+    settings: &SourceSettings,
+    timeout: Duration,
+) -> Result<Session, String> {
     let mut url = PostgresUrl::parse(&settings.url, settings.ca_file.as_deref())
         .map_err(|problem| format!("the URL {problem}"))?;
     url.password = settings.password.clone().or(url.password);
     if url.shuffles_hosts {
         shuffle(&mut url.hosts);
     }
-    let connector = &Connector { url: &url, timeout, deadline: Instant::now() + timeout };
+    let connector = &Connector {
+        url: &url,
+        timeout,
+        deadline: Instant::now() + timeout,
+    };
     let count = url.hosts.len();
     let attempts = url.hosts.iter().map(|host| async move {
-        let with_name =
-            |error| if count == 1 { error } else { format!("{} port {}: {error}", host.name, host.port) };
+        let with_name = |error| {
+            if count == 1 {
+                error
+            } else {
+                format!("{} port {}: {error}", host.name, host.port)
+            }
+        };
         connector.try_host(host).await.map_err(with_name)
     });
     first_success(attempts, connector.head_start(count)).await
@@ -59,19 +72,33 @@ struct Failure {
 
 impl From<tokio_postgres::Error> for Failure {
     fn from(error: tokio_postgres::Error) -> Self {
-        Self { text: describe(&error), may_depend_on_tls: may_depend_on_tls(&error) }
+        Self {
+            text: describe(&error),
+            may_depend_on_tls: may_depend_on_tls(&error),
+        }
     }
 }
 
 impl Connector<'_> {
-    /// How long each of `alternatives` connection attempts runs before the next starts. At least half the timeout remains for the last one.
+    /// How long each of `alternatives` connection attempts runs before the next starts. At least
+    /// half the timeout remains for the last one.
     fn head_start(&self, alternatives: usize) -> Duration {
         HEAD_START.min(self.timeout / 2 / alternatives.max(1) as u32)
     }
 
-    async fn within_timeout<T>(&self, step: impl Future<Output = Result<T, String>>) -> Result<T, String> {
-        let limit = self.url.tcp.connect_timeout.unwrap_or(TIMEOUT).min(self.timeout);
-        timeout_at(self.deadline.min(Instant::now() + limit), step).await.map_err(|_| no_response(limit))?
+    async fn within_timeout<T>(
+        &self,
+        step: impl Future<Output = Result<T, String>>,
+    ) -> Result<T, String> {
+        let limit = self
+            .url
+            .tcp
+            .connect_timeout
+            .unwrap_or(TIMEOUT)
+            .min(self.timeout);
+        timeout_at(self.deadline.min(Instant::now() + limit), step)
+            .await
+            .map_err(|_| no_response(limit))?
     }
 
     async fn try_host(&self, host: &Host) -> Result<Session, String> {
@@ -79,7 +106,9 @@ impl Connector<'_> {
         if self.url.shuffles_hosts {
             shuffle(&mut peers);
         }
-        let attempts = peers.iter().map(|peer| self.within_timeout(self.try_address(host, *peer)));
+        let attempts = peers
+            .iter()
+            .map(|peer| self.within_timeout(self.try_address(host, *peer)));
         first_success(attempts, self.head_start(peers.len())).await
     }
 
@@ -87,7 +116,10 @@ impl Connector<'_> {
         let mut config = driver_config(self.url);
         config.host(&host.name).port(host.port);
         let client = match peer {
-            Some(address) => self.negotiate(config.hostaddr(address), self.url.tls.mode).await?,
+            Some(address) => {
+                self.negotiate(config.hostaddr(address), self.url.tls.mode)
+                    .await?
+            }
             None => self.negotiate(&mut config, SslMode::Disable).await?,
         };
         check_target(&client, self.url.target).await?;
@@ -128,7 +160,10 @@ impl Connector<'_> {
             tokio::spawn(drive(connection));
             return Ok(client);
         }
-        let tls = tls::config(&self.url.tls).map_err(|text| Failure { text, may_depend_on_tls: true })?;
+        let tls = tls::config(&self.url.tls).map_err(|text| Failure {
+            text,
+            may_depend_on_tls: true,
+        })?;
         let (client, connection) = config.connect(MakeRustlsConnect::new(tls)).await?;
         tokio::spawn(drive(connection));
         Ok(client)
@@ -151,10 +186,19 @@ async fn check_target(client: &Client, target: Target) -> Result<(), String> {
             "SELECT WHERE pg_catalog.current_setting('transaction_read_only')::boolean",
             "the server is read-only",
         ),
-        Target::Primary => ("SELECT WHERE pg_catalog.pg_is_in_recovery()", "the server is a standby"),
+        Target::Primary => (
+            "SELECT WHERE pg_catalog.pg_is_in_recovery()",
+            "the server is a standby",
+        ),
     };
-    let rows = statement(client, sql, &[]).await.map_err(|error| describe(&error))?;
-    if rows.is_empty() { Ok(()) } else { Err(problem.into()) }
+    let rows = statement(client, sql, &[])
+        .await
+        .map_err(|error| describe(&error))?;
+    if rows.is_empty() {
+        Ok(())
+    } else {
+        Err(problem.into())
+    }
 }
 
 fn driver_config(url: &PostgresUrl) -> Config {
@@ -194,11 +238,13 @@ fn driver_config(url: &PostgresUrl) -> Config {
     config
 }
 
-/// Runs a connection. If a commit's wait for a synchronous standby is cancelled, PostgreSQL only warns, and reports success. This function
-/// closes the connection at that warning, so that the commit fails.
+/// Runs a connection. If a commit's wait for a synchronous standby is cancelled, PostgreSQL only
+/// warns, and reports success. This function closes the connection at that warning, so that the
+/// commit fails.
 async fn drive<T: AsyncRead + AsyncWrite + Unpin>(mut connection: Connection<Socket, T>) {
     while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await {
-        if matches!(message, AsyncMessage::Notice(notice) if notice.routine() == Some("SyncRepWaitForLSN")) {
+        if matches!(message, AsyncMessage::Notice(notice) if notice.routine() == Some("SyncRepWaitForLSN"))
+        {
             return;
         }
     }

@@ -19,16 +19,19 @@ pub(super) fn describe(error: &Error) -> String {
     if let Some(error) = error.as_db_error() {
         return server_error(error).into();
     }
-    let tls = io_cause(error)
-        .and_then(|cause| certificate_advice(cause).map(String::from).or_else(|| tls_reason(cause)));
+    let tls = io_cause(error).and_then(|cause| {
+        certificate_advice(cause)
+            .map(String::from)
+            .or_else(|| tls_reason(cause))
+    });
     match tls.or_else(|| error.source().map(ToString::to_string)) {
         Some(cause) => format!("{error}: {cause}"),
         None => error.to_string(),
     }
 }
 
-/// Whether connecting again with TLS switched on or off could help. False for a rejected password, so that the password is never sent again
-/// without encryption.
+/// Whether connecting again with TLS switched on or off could help. False for a rejected password,
+/// so that the password is never sent again without encryption.
 pub(super) fn may_depend_on_tls(error: &Error) -> bool {
     match error.code() {
         // PgBouncer reports every refusal as a protocol violation.
@@ -47,7 +50,9 @@ fn io_cause(error: &Error) -> Option<&io::Error> {
 
 fn server_error(error: &DbError) -> &str {
     match *error.code() {
-        SqlState::INVALID_SCHEMA_NAME | SqlState::UNDEFINED_TABLE | SqlState::UNDEFINED_FUNCTION => {
+        SqlState::INVALID_SCHEMA_NAME
+        | SqlState::UNDEFINED_TABLE
+        | SqlState::UNDEFINED_FUNCTION => {
             "has no tables for Onceward. Create them with `onceward schema --postgres | psql -1 DATABASE`"
         }
         SqlState::LOCK_NOT_AVAILABLE => {
@@ -62,16 +67,20 @@ fn server_error(error: &DbError) -> &str {
 }
 
 fn certificate_advice(error: &io::Error) -> Option<&'static str> {
-    let rustls::Error::InvalidCertificate(problem) = error.get_ref()?.downcast_ref::<rustls::Error>()? else {
+    let rustls::Error::InvalidCertificate(problem) =
+        error.get_ref()?.downcast_ref::<rustls::Error>()?
+    else {
         return None;
     };
     match problem {
         CertificateError::UnknownIssuer => Some(
             "the certificate's issuer is unknown; set `sslrootcert` or `ca_file` to the CA certificate of the server",
         ),
-        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => Some(
-            "the certificate does not match the host name; use the name in the certificate, or sslmode=verify-ca with a private CA",
-        ),
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            Some(
+                "the certificate does not match the host name; use the name in the certificate, or sslmode=verify-ca with a private CA",
+            )
+        }
         _ => None,
     }
 }

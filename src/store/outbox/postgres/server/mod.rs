@@ -80,7 +80,8 @@ impl Server {
         self
     }
 
-    /// Runs a read-only query. The server cancels it before the client's timeout, so that it is never left running.
+    /// Runs a read-only query. The server cancels it before the client's timeout, so that it is
+    /// never left running.
     pub(super) fn ask(
         &mut self,
         sql: &str,
@@ -110,7 +111,8 @@ impl Server {
 
     /// Runs `work`. An error closes the connection, which rolls back any open transaction.
     ///
-    /// Unless it reads only the system catalogs, `work` must start with [`super::BEGIN`], which sets the isolation level.
+    /// Unless it reads only the system catalogs, `work` must start with [`super::BEGIN`], which
+    /// sets the isolation level.
     pub(super) fn run<T>(
         &mut self,
         work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
@@ -135,7 +137,10 @@ impl Server {
     ) -> Result<T, String> {
         let timeout = self.timeout;
         let deadline = tokio::time::Instant::now() + timeout;
-        let open = self.session.take().filter(|session| !session.client.is_closed());
+        let open = self
+            .session
+            .take()
+            .filter(|session| !session.client.is_closed());
         let is_check_due = open.is_none() || self.next_version_check <= clock::mono();
         let session = match open {
             Some(session) => session,
@@ -145,24 +150,38 @@ impl Server {
             if is_check_due {
                 self.inspect(&session).await?;
             }
-            work(&session.client).await.map_err(|error| describe(&error))
+            work(&session.client)
+                .await
+                .map_err(|error| describe(&error))
         };
-        let done = tokio::time::timeout_at(deadline, work).await.map_err(|_| no_response(timeout))??;
+        let done = tokio::time::timeout_at(deadline, work)
+            .await
+            .map_err(|_| no_response(timeout))??;
         self.session = Some(session);
         Ok(done)
     }
 
-    /// Reads the format version and the server's address. Behind a pooler, even the address can change within a session.
+    /// Reads the format version and the server's address. Behind a pooler, even the address can
+    /// change within a session.
     async fn inspect(&mut self, session: &Session) -> Result<(), String> {
-        let sql = "SELECT pg_catalog.to_regclass('onceward.schema_version') IS NOT NULL AS has_version,
+        let sql =
+            "SELECT pg_catalog.to_regclass('onceward.schema_version') IS NOT NULL AS has_version,
                           pg_catalog.inet_server_addr() AS address";
-        let row = statement(&session.client, sql, &[]).await.map_err(|error| describe(&error))?.remove(0);
-        self.has_own_clock =
-            is_another_machine(session.peer, row.get("address"), is_own_address) || clock::is_set_by_a_test();
+        let row = statement(&session.client, sql, &[])
+            .await
+            .map_err(|error| describe(&error))?
+            .remove(0);
+        self.has_own_clock = is_another_machine(session.peer, row.get("address"), is_own_address)
+            || clock::is_set_by_a_test();
         let stored: String = if row.get("has_version") {
-            // Format version 2 added this table, so an empty table means version 2. The drift check reports the missing row.
-            let sql = "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
-            statement(&session.client, sql, &[]).await.map_err(|error| describe(&error))?[0].get(0)
+            // Format version 2 added this table, so an empty table means version 2. The drift check
+            // reports the missing row.
+            let sql =
+                "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
+            statement(&session.client, sql, &[])
+                .await
+                .map_err(|error| describe(&error))?[0]
+                .get(0)
         } else {
             "1".into()
         };
@@ -173,7 +192,8 @@ impl Server {
 
     pub(crate) fn format_version(&mut self) -> Result<u32, DbError> {
         self.next_version_check = clock::mono();
-        self.ask("SELECT 'onceward'::regnamespace::oid", &[])?; // fails if there is no outbox at all
+        // fails if there is no outbox at all
+        self.ask("SELECT 'onceward'::regnamespace::oid", &[])?;
         Ok(self.version)
     }
 
@@ -182,24 +202,33 @@ impl Server {
     }
 }
 
-/// Runs one statement at READ COMMITTED, whatever the database's default. It uses a transaction, because a pooler would not keep a session
-/// setting. BEGIN, the statement and COMMIT are pipelined: the driver sends them in the order in which they are first polled.
+/// Runs one statement at READ COMMITTED, whatever the database's default. It uses a transaction,
+/// because a pooler would not keep a session setting. BEGIN, the statement and COMMIT are
+/// pipelined: the driver sends them in the order in which they are first polled.
 pub(super) async fn statement(
     client: &Client,
     sql: &str,
     values: &[(&(dyn ToSql + Sync), Type)],
 ) -> Result<Vec<Row>, tokio_postgres::Error> {
     let begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'";
-    let (begun, rows, committed) =
-        join3(client.batch_execute(begin), client.query_typed(sql, values), client.batch_execute("COMMIT"))
-            .await;
+    let (begun, rows, committed) = join3(
+        client.batch_execute(begin),
+        client.query_typed(sql, values),
+        client.batch_execute("COMMIT"),
+    )
+    .await;
     let rows = begun.and(rows)?;
     committed.map(|()| rows)
 }
 
-/// Whether the database runs on another machine. `peer` is the address that the agent connected to, which may be a pooler's. `server` is
-/// where PostgreSQL accepted the connection. A local peer counts as this machine, because even a container shares its clock.
-fn is_another_machine(peer: Option<IpAddr>, server: Option<IpAddr>, is_own: fn(IpAddr) -> bool) -> bool {
+/// Whether the database runs on another machine. `peer` is the address that the agent connected to,
+/// which may be a pooler's. `server` is where PostgreSQL accepted the connection. A local peer
+/// counts as this machine, because even a container shares its clock.
+fn is_another_machine(
+    peer: Option<IpAddr>,
+    server: Option<IpAddr>,
+    is_own: fn(IpAddr) -> bool,
+) -> bool {
     let leads_back_here = server.is_some_and(|address| !address.is_loopback() && is_own(address));
     peer.is_some_and(|address| !is_own(address)) && !leads_back_here
 }
@@ -210,7 +239,8 @@ mod tests {
 
     #[test]
     fn a_pooler_does_not_hide_where_the_database_runs() {
-        let is_own = |address: IpAddr| address.is_loopback() || address == IpAddr::from([192, 0, 2, 1]);
+        let is_own =
+            |address: IpAddr| address.is_loopback() || address == IpAddr::from([192, 0, 2, 1]);
         for (peer, server, expected) in [
             ("192.0.2.2", "192.0.2.2", true),
             ("192.0.2.2", "127.0.0.1", true), // a pooler beside the database

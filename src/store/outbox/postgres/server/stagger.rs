@@ -1,11 +1,13 @@
-//! Staggers connection attempts, so that an unresponsive address does not use up the timeout and a slow one can still succeed.
+//! Staggers connection attempts, so that an unresponsive address does not use up the timeout and a
+//! slow one can still succeed.
 
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::Poll;
 use std::time::Duration;
 
-/// Starts the next attempt whenever one fails or `head_start` passes. Returns the first success, or all distinct errors.
+/// Starts the next attempt whenever one fails or `head_start` passes. Returns the first success, or
+/// all distinct errors.
 pub(super) async fn first_success<T>(
     attempts: impl Iterator<Item = impl Future<Output = Result<T, String>>>,
     head_start: Duration,

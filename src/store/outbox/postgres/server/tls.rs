@@ -1,5 +1,5 @@
-//! The TLS configuration of a connection, with its client certificate. The files are read for each connection, so renewing them
-//! needs no restart.
+//! The TLS configuration of a connection, with its client certificate. The files are read for each
+//! connection, so renewing them needs no restart.
 
 use std::fs::File;
 use std::os::unix::fs::MetadataExt;
@@ -25,7 +25,9 @@ pub(super) fn config(options: &TlsOptions) -> Result<ClientConfig, String> {
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
     let mut config = match &options.client {
-        Some(files) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity(files)?))),
+        Some(files) => {
+            builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity(files)?)))
+        }
         None => builder.with_no_client_auth(),
     };
     config.enable_sni = options.sends_sni;
@@ -35,17 +37,23 @@ pub(super) fn config(options: &TlsOptions) -> Result<ClientConfig, String> {
     Ok(config)
 }
 
-/// Loads the client certificate and key by hand: rustls refuses X.509 version 1, which `openssl x509 -req` issues before OpenSSL 3.2.
+/// Loads the client certificate and key by hand: rustls refuses X.509 version 1, which
+/// `openssl x509 -req` issues before OpenSSL 3.2.
 fn identity(files: &ClientCertificate) -> Result<CertifiedKey, String> {
     let about_chain = |problem: String| format!("`sslcert` {} {problem}", files.chain.display());
     let about_key = |problem: String| format!("`sslkey` {} {problem}", files.key.display());
     let pem = read(&files.chain).map_err(about_chain)?;
-    let chain: Vec<_> = CertificateDer::pem_slice_iter(&pem).collect::<Result<_, _>>().unwrap_or_default();
+    let chain: Vec<_> = CertificateDer::pem_slice_iter(&pem)
+        .collect::<Result<_, _>>()
+        .unwrap_or_default();
     let certified = chain.first().and_then(|leaf| public_key(leaf).ok());
-    let certified = certified.ok_or_else(|| about_chain("is not a valid PEM certificate".into()))?;
+    let certified =
+        certified.ok_or_else(|| about_chain("is not a valid PEM certificate".into()))?;
     let key = private_key(&files.key).map_err(about_key)?;
     if key.public_key().is_some_and(|public| *public != *certified) {
-        return Err(about_key("does not belong to the first certificate in `sslcert`".into()));
+        return Err(about_key(
+            "does not belong to the first certificate in `sslcert`".into(),
+        ));
     }
     Ok(CertifiedKey::new(chain, key))
 }
@@ -53,10 +61,15 @@ fn identity(files: &ClientCertificate) -> Result<CertifiedKey, String> {
 fn private_key(path: &Path) -> Result<Arc<dyn SigningKey>, String> {
     let bytes = read(path)?;
     // As in libpq, the key file may be readable by its group only if root owns it.
-    if path.metadata().is_ok_and(|file| file.mode() & (if file.uid() == 0 { 0o037 } else { 0o077 }) != 0) {
+    if path
+        .metadata()
+        .is_ok_and(|file| file.mode() & (if file.uid() == 0 { 0o037 } else { 0o077 }) != 0)
+    {
         return Err("is accessible to other users; use mode 0600, or 0640 if root owns it".into());
     }
-    let key = PrivateKeyDer::from_pem_slice(&bytes).ok().or_else(|| PrivateKeyDer::try_from(bytes).ok());
+    let key = PrivateKeyDer::from_pem_slice(&bytes)
+        .ok()
+        .or_else(|| PrivateKeyDer::try_from(bytes).ok());
     key.and_then(|key| ring::sign::any_supported_type(&key).ok()).ok_or_else(|| {
         "is not an unencrypted RSA, P-256, P-384 or Ed25519 private key; `openssl pkey` removes a passphrase".into()
     })
@@ -65,5 +78,8 @@ fn private_key(path: &Path) -> Result<Arc<dyn SigningKey>, String> {
 fn read(path: &Path) -> Result<Vec<u8>, String> {
     let bytes = File::open(path).and_then(|file| limits::SETTINGS_FILE.read(file));
     let bytes = bytes.map_err(|error| format!("cannot be read: {error}"))?;
-    Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
+    Ok(bytes
+        .strip_prefix("\u{feff}".as_bytes())
+        .unwrap_or(&bytes)
+        .to_vec())
 }

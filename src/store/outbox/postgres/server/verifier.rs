@@ -1,5 +1,5 @@
-//! Verifies as much of the server's certificate as `sslmode` asks for. In every mode the server must prove that it holds the
-//! certificate's key, because channel binding depends on that.
+//! Verifies as much of the server's certificate as `sslmode` asks for. In every mode the server
+//! must prove that it holds the certificate's key, because channel binding depends on that.
 
 use std::sync::Arc;
 
@@ -26,20 +26,30 @@ pub(super) struct Verifier {
 enum NameCheck {
     Skip,
     AltName,
-    /// Also accepts the common name, because certificates made as in PostgreSQL's manual have no alternative name.
+    /// Also accepts the common name, because certificates made as in PostgreSQL's manual have no
+    /// alternative name.
     AltNameOrCommonName,
 }
 
 impl Verifier {
-    pub(super) fn new(options: &TlsOptions, algorithms: WebPkiSupportedAlgorithms) -> Result<Self, String> {
+    pub(super) fn new(
+        options: &TlsOptions,
+        algorithms: WebPkiSupportedAlgorithms,
+    ) -> Result<Self, String> {
         let ca_file = options.ca_file.as_deref();
         let (checks_chain, names) = match options.mode {
-            SslMode::Disable | SslMode::Allow | SslMode::Prefer => (ca_file.is_some(), NameCheck::Skip),
+            SslMode::Disable | SslMode::Allow | SslMode::Prefer => {
+                (ca_file.is_some(), NameCheck::Skip)
+            }
             SslMode::VerifyCa => (true, NameCheck::Skip),
             SslMode::VerifyFull if ca_file.is_some() => (true, NameCheck::AltNameOrCommonName),
             SslMode::VerifyFull | SslMode::Require => (true, NameCheck::AltName),
         };
-        Ok(Self { strict: checks_chain.then(|| tls::verifier(ca_file)).transpose()?, names, algorithms })
+        Ok(Self {
+            strict: checks_chain.then(|| tls::verifier(ca_file)).transpose()?,
+            names,
+            algorithms,
+        })
     }
 
     fn accepts_without_alt_name(&self, certificate: &CertificateDer<'_>, host: &str) -> bool {
@@ -62,7 +72,9 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let Some(strict) = &self.strict else { return Ok(ServerCertVerified::assertion()) };
+        let Some(strict) = &self.strict else {
+            return Ok(ServerCertVerified::assertion());
+        };
         match strict.verify_server_cert(certificate, intermediates, name, ocsp, now) {
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
@@ -104,13 +116,15 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// The certificate's public key. Unlike rustls, this function also reads X.509 version 1 certificates.
+/// The certificate's public key. Unlike rustls, this function also reads X.509 version 1
+/// certificates.
 pub(super) fn public_key(
     certificate: &CertificateDer<'_>,
 ) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
     let key = Certificate::from_der(certificate)
         .and_then(|parsed| parsed.tbs_certificate.subject_public_key_info.to_der());
-    key.map(Into::into).map_err(|_| CertificateError::BadEncoding.into())
+    key.map(Into::into)
+        .map_err(|_| CertificateError::BadEncoding.into())
 }
 
 /// The common name of a certificate that has no alternative names.
