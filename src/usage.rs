@@ -117,14 +117,16 @@ impl Request for MonthlyReport {
     type Answer = Usage;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Usage, Refusal> {
-        let (settings, zone) = (&operator.settings, &operator.settings.agent.timezone);
+        let settings = &operator.settings;
+        let zone = &operator.settings.agent.timezone;
         let first = self.first_day(zone)?;
         let period = start_ms(first, zone)?..start_ms(first.saturating_add(1.month()), zone)?;
         let day_of = |ms| clock::local(ms, zone).date().to_string();
         let key_pattern = self.key_pattern(operator)?;
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
-        let (mut groups, mut total) = (BTreeMap::<Group, Counts>::new(), Counts::default());
+        let mut groups = BTreeMap::<Group, Counts>::new();
+        let mut total = Counts::default();
         usage::visit(
             &snapshot,
             period.clone(),

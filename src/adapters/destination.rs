@@ -83,7 +83,8 @@ impl VendorSettings {
     }
 
     fn unused() -> Self {
-        let (notes, empty) = (Notes::default(), DeTable::new());
+        let notes = Notes::default();
+        let empty = DeTable::new();
         let secrets = Secrets::new(Reading::Nothing, Path::new(""));
         Self::Http(HttpSettings::read(&Section::root(&notes, &empty), secrets))
     }

@@ -107,7 +107,9 @@ mod tests {
 
     #[test]
     fn many_threads_log_in_once() {
-        let (tokens, logins, start) = (Tokens::default(), AtomicU32::new(0), Barrier::new(8));
+        let tokens = Tokens::default();
+        let logins = AtomicU32::new(0);
+        let start = Barrier::new(8);
         std::thread::scope(|scope| {
             for _ in 0..8 {
                 scope.spawn(|| {

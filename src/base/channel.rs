@@ -36,7 +36,8 @@ fn wait<T>(receiver: &Receiver<T>, timeout: Duration) -> Option<Result<T, RecvEr
                 .recv(receiver),
         );
     };
-    let (began, mut left) = (clock::mono(), timeout);
+    let began = clock::mono();
+    let mut left = timeout;
     loop {
         crossbeam_channel::select_biased! {
             recv(receiver) -> result => return Some(result),

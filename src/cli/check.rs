@@ -46,7 +46,8 @@ pub struct Args {
 
 pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     let settings = Settings::load(path)?;
-    let (count, file) = (settings.destinations.len(), settings.file.clone());
+    let count = settings.destinations.len();
+    let file = settings.file.clone();
     let context = Context::new(settings)?;
     if args.ledger {
         return ledger(&context, args.json);

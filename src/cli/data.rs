@@ -232,7 +232,8 @@ pub struct RestoreArgs {
 /// Bypasses the agent, so that root can save the backup anywhere.
 pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
-    let (state_dir, zone) = (&settings.agent.state_dir, &settings.agent.timezone);
+    let state_dir = &settings.agent.state_dir;
+    let zone = &settings.agent.timezone;
     let Some(folder) = &args.folder else {
         return offsite::backup(&settings);
     };

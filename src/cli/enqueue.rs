@@ -170,7 +170,9 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
 
     let input = job::only_file(&args.input)?.map(Input::open);
     let context = &Context::load(settings)?;
-    let (wait, json, dry_run) = (args.wait, args.json, args.dry_run);
+    let wait = args.wait;
+    let json = args.json;
+    let dry_run = args.dry_run;
     let mut tally = Tally {
         keeps_ids: wait || input.is_none(),
         previewed: args.dry_run.then(HashMap::new),
@@ -302,7 +304,8 @@ fn from_file(
         .check("the file", input.length.unwrap_or(0))
         .map_err(io)?;
     let bar = progress(input.length);
-    let (mut batch, mut bytes) = (Vec::new(), 0);
+    let mut batch = Vec::new();
+    let mut bytes = 0;
     for line in Lines::new(bar.wrap_read(input.reader), limits::MESSAGE_FILE).map_err(io)? {
         let line = match line {
             Ok(line) => line,

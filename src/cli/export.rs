@@ -34,7 +34,8 @@ pub fn run(
         after: None,
     };
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
-    let (mut exported, mut results) = (Exported::default(), ListResults::default());
+    let mut exported = Exported::default();
+    let mut results = ListResults::default();
     loop {
         let mut page = if args.reveal {
             context.ask(&ExportNumbers(request.clone()))?

@@ -310,10 +310,8 @@ fn span(text: &str) -> Result<Duration, String> {
 
 /// Ignores messages that are due after the timeout: when a server is moved, they move with it.
 pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
-    let (end, end_ms) = (
-        clock::mono() + args.timeout,
-        clock::wall_ms() + clock::ms(args.timeout),
-    );
+    let end = clock::mono() + args.timeout;
+    let end_ms = clock::wall_ms() + clock::ms(args.timeout);
     let zone = &context.settings.agent.timezone;
     let mut is_told = false;
     loop {

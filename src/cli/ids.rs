@@ -27,7 +27,9 @@ pub(super) fn apply(
     // The whole list is read first: the command that writes it may still be querying these
     // messages.
     let bytes = limits::ID_LIST.read(std::io::stdin()).map_err(io)?;
-    let (mut batch, mut batch_bytes, mut outcome) = (Vec::new(), 0, Ok(()));
+    let mut batch = Vec::new();
+    let mut batch_bytes = 0;
+    let mut outcome = Ok(());
     for line in Lines::new(&bytes[..], limits::ID_LIST).map_err(io)? {
         let Line { number, text } = line.map_err(io)?;
         match text.as_deref().map(str::trim) {

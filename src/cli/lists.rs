@@ -460,7 +460,8 @@ fn outcome(change: &RowChange, zone: &TimeZone) -> String {
         dedup_key,
         ..
     } = change;
-    let (from, to) = (when(*from_ms, zone), when(*to_ms, zone));
+    let from = when(*from_ms, zone);
+    let to = when(*to_ms, zone);
     let what = match action {
         RowAction::Call if status.is_some_and(Status::is_waiting) => {
             "the earlier text may have been sent already. Call the customer".to_owned()
@@ -607,14 +608,14 @@ pub(super) fn batch(context: &Context, args: BatchArgs) -> Result<(), Refusal> {
     let Some(name) = args.name else {
         return list_batches(context, args.json);
     };
-    let (progress, zone) = (
-        context.ask(&ShowBatch { name })?,
-        &context.settings.agent.timezone,
-    );
+    let progress = context.ask(&ShowBatch { name })?;
+    let zone = &context.settings.agent.timezone;
     if args.json {
         return print::json(&progress);
     }
-    let (name, sent, total) = (&progress.batch.name, progress.counts.sent, progress.total);
+    let name = &progress.batch.name;
+    let sent = progress.counts.sent;
+    let total = progress.total;
     match (progress.delivered, progress.undelivered) {
         (0, 0) => outln!("{name}: {sent} of {total} sent."),
         (delivered, _) => outln!("{name}: {delivered} delivered, {sent} of {total} sent."),
@@ -673,10 +674,8 @@ pub(super) fn batch(context: &Context, args: BatchArgs) -> Result<(), Refusal> {
 }
 
 fn list_batches(context: &Context, json: bool) -> Result<(), Refusal> {
-    let (all, zone) = (
-        context.ask(&ListBatches {})?,
-        &context.settings.agent.timezone,
-    );
+    let all = context.ask(&ListBatches {})?;
+    let zone = &context.settings.agent.timezone;
     if json {
         return print::json(&all);
     }

@@ -274,7 +274,8 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
 }
 
 fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> {
-    let (message, details) = (&story.message, &story.details);
+    let message = &story.message;
+    let details = &story.details;
     let at = |ms: i64| Some(time(ms, zone));
     let hidden = || {
         (!details.wiped)

@@ -99,7 +99,8 @@ impl Context {
 
 /// Waits until the outboxes are ingested, so that an action finds their messages.
 fn wait_for_relays(operator: &Operator) -> Result<(), Refusal> {
-    let (mut least, mut since) = (u32::MAX, clock::mono());
+    let mut least = u32::MAX;
+    let mut since = clock::mono();
     loop {
         let sources = status::files(operator, &*operator.read()?)?;
         let waiting: u32 = sources

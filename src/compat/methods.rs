@@ -113,10 +113,15 @@ impl Turn<'_> {
         )
     }
 
+    /// Ingests a message, and returns its id in the inbox. Idempotent.
+    pub fn take_over(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
+        self.ingest(source, arrival, None)
+    }
+
     /// Ingests a message, blocked until [`Turn::confirm`]. Unless it arrives HELD, it does not wait
     /// for others with its `ordering_key`.
     pub fn take_over_shared(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
-        self.take_over_shared_rendered(source, arrival, None)
+        self.ingest_shared(source, arrival, None)
     }
 }
 

@@ -264,7 +264,9 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         names.push(name);
         destinations.extend(read);
     }
-    let (mut routes, mut fallbacks, mut max_ages) = (Vec::new(), Vec::new(), Vec::new());
+    let mut routes = Vec::new();
+    let mut fallbacks = Vec::new();
+    let mut max_ages = Vec::new();
     let mut keeping_first = Vec::new();
     for section in root.tables("route") {
         let route = Route::read(&section, &names, &routes);

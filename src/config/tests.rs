@@ -386,7 +386,8 @@ fn the_nearest_name_of_the_settings_counts() {
 
 /// The table in docs/reference/settings.md: section, key and default. A row can have several keys.
 fn documented() -> BTreeSet<(String, String, String)> {
-    let (mut section, mut found) = (String::new(), BTreeSet::new());
+    let mut section = String::new();
+    let mut found = BTreeSet::new();
     for row in include_str!("../../docs/reference/settings.md")
         .lines()
         .filter(|line| line.starts_with("| "))
@@ -400,7 +401,8 @@ fn documented() -> BTreeSet<(String, String, String)> {
                 .map(str::to_owned)
                 .collect::<Vec<_>>()
         };
-        let (keys, defaults) = (names(cells[1]), names(cells[2]));
+        let keys = names(cells[1]);
+        let defaults = names(cells[2]);
         if cells[1].starts_with("**") {
             section.clone_from(&keys[0]);
             continue;

@@ -18,7 +18,9 @@ impl Sweep<'_> {
         file: &Path,
         mirror: &Path,
     ) -> Result<usize, Refusal> {
-        let (mut log, mut rows, mut after) = (SqliteLog::new(file), Vec::new(), Some(i64::MIN));
+        let mut log = SqliteLog::new(file);
+        let mut rows = Vec::new();
+        let mut after = Some(i64::MIN);
         while let Some(last) = after {
             let page = log.page(last, PAGE_ROWS)?;
             after = page.rows.last().filter(|_| !page.is_last).map(|row| row.id);

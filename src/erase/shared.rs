@@ -51,9 +51,11 @@ impl Sweep<'_> {
         if self.writes {
             self.cancel_elsewhere(server.as_mut(), source, &this, &rows)?;
         }
-        let (mut reachable, mut awaited) = (Vec::new(), 0);
+        let mut reachable = Vec::new();
+        let mut awaited = 0;
         for row in rows {
-            let (key, status) = (row.record.message.dedup_key.clone(), row.record.status);
+            let key = row.record.message.dedup_key.clone();
+            let status = row.record.status;
             let is_requested = !self.writes || self.has_requested(source, &key);
             let key = (source.to_owned(), key);
             match row.agent.as_deref().filter(|agent| *agent != this) {

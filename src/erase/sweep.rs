@@ -150,7 +150,8 @@ impl<'a> Sweep<'a> {
                 );
             }
             if self.writes {
-                let (batch, by) = (batch.to_vec(), self.by.clone());
+                let batch = batch.to_vec();
+                let by = self.by.clone();
                 let erased: Vec<_> = self
                     .operator
                     .write(move |turn| batch.iter().map(|id| turn.erase(*id, &by)).collect())?;
@@ -229,7 +230,8 @@ impl<'a> Sweep<'a> {
     ) -> Result<Vec<Option<Record>>, Refusal> {
         rows.iter_mut()
             .for_each(|row| route::assign(&mut row.message, &self.operator.settings.routes));
-        let (source, by) = (source.to_owned(), self.by.clone());
+        let source = source.to_owned();
+        let by = self.by.clone();
         self.operator.write(move |turn| {
             let erase = |row: &CustomerRow| match row.is_open {
                 true => turn.erase_arrival(
@@ -245,7 +247,8 @@ impl<'a> Sweep<'a> {
     }
 
     pub(super) fn finish(mut self) -> Result<Erased, Refusal> {
-        let (operator, seen) = (self.operator, std::mem::take(&mut self.seen));
+        let operator = self.operator;
+        let seen = std::mem::take(&mut self.seen);
         let sources = operator.served_sources(&*operator.read()?, None, Timeout::Full)?;
         let served: Vec<_> = sources.iter().map(|source| &source.state().name).collect();
         for (source, _) in seen.keys().filter(|(source, _)| !served.contains(&source)) {

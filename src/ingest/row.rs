@@ -49,10 +49,8 @@ impl RawRow {
             .iter()
             .find(|(_, text)| text.is_none())
             .map(|(field, _)| FieldError::new(field, "is NULL"));
-        let (class, priority) = (
-            validate::class(self.class.as_deref()),
-            validate::priority(self.priority),
-        );
+        let class = validate::class(self.class.as_deref());
+        let priority = validate::priority(self.priority);
         let (key_error, dedup_key) = match self.dedup_key {
             Key::Text(key) => (validate::name("dedup_key", &key).err(), key),
             Key::Encoded(key) => (

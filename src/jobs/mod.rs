@@ -70,7 +70,8 @@ impl Request for RemoveJob {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let _no_run = Run::exclude_others();
-        let (name, by) = (self.name.clone(), By::new(who, Did::RemoveJob, None));
+        let name = self.name.clone();
+        let by = By::new(who, Did::RemoveJob, None);
         let is_removed = operator.write(move |turn| {
             let is_removed = turn.remove_job(&name)?;
             if is_removed {

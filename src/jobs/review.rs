@@ -66,7 +66,8 @@ impl Review {
     pub(super) fn of(operator: &Operator, output: &[u8]) -> Result<Self, Refusal> {
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
-        let (settings, now_ms) = (&*operator.settings, clock::wall_ms());
+        let settings = &*operator.settings;
+        let now_ms = clock::wall_ms();
         let last_tenth = LastTenth::read(&snapshot, &settings.retention, now_ms)?;
         let mut reviewer = Reviewer {
             settings,

@@ -496,7 +496,8 @@ impl<'a> Composer<'a> {
     }
 
     pub(super) fn number(&self, row: &Row<'_>) -> Result<Number, Remark> {
-        let (number, first) = (self.mailing.number(row, self.region), self.first_region);
+        let number = self.mailing.number(row, self.region);
+        let first = self.first_region;
         if first != self.region
             && self.mailing.number(row, first).ok().as_ref() != number.as_ref().ok()
         {
@@ -516,14 +517,12 @@ pub(super) fn character_in(reason: &str) -> Option<char> {
 }
 
 pub(super) fn unfit_character(character: char) -> Remark {
-    let (shown, code) = (
-        if character.is_control() {
-            ' '
-        } else {
-            character
-        },
-        u32::from(character),
-    );
+    let shown = if character.is_control() {
+        ' '
+    } else {
+        character
+    };
+    let code = u32::from(character);
     remark!(
         "INVALID_CHARACTER",
         "the text has {shown} (U+{code:04X}), which a Korean text message cannot carry. Remove it",
@@ -618,10 +617,8 @@ fn key_columns(
             .map(|name| mailing.column(name))
             .collect::<Result<Vec<_>, _>>()
     };
-    let (names, given) = (
-        batch.key_columns(),
-        BTreeSet::from_iter(find(&options.key_columns)?),
-    );
+    let names = batch.key_columns();
+    let given = BTreeSet::from_iter(find(&options.key_columns)?);
     if given.is_empty() || find(&names).is_ok_and(|own| BTreeSet::from_iter(own) == given) {
         return Ok(find(&names)?);
     }

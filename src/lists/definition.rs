@@ -26,7 +26,8 @@ pub(super) fn key_names(composer: &Composer<'_>) -> Vec<String> {
 
 /// The batch's definition after this upload.
 pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
-    let (mut definition, options) = (batch.definition.clone(), plan.options);
+    let mut definition = batch.definition.clone();
+    let options = plan.options;
     definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
     // An empty list cannot show that its options fit the batch's columns.
     if plan
@@ -99,7 +100,8 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
 /// Whether this upload changes what later ones inherit, so that it must be saved even if it changes
 /// no message.
 pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
-    let (old, new) = (&batch.definition, &redefine(plan, batch));
+    let old = &batch.definition;
+    let new = &redefine(plan, batch);
     let deadline = |one: &Definition| {
         let ends_with_day = one.written.expires.as_deref() == Some(SENDING_DAY);
         (ends_with_day, one.expires_at_ms.filter(|_| !ends_with_day))

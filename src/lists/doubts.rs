@@ -118,7 +118,8 @@ impl Plan<'_> {
 
     /// Notes what is odd about a row whose message will be queued or changed.
     pub(super) fn doubt(&mut self, checked: &Checked) {
-        let (mailing, zone) = (&self.composer.mailing, &self.settings.agent.timezone);
+        let mailing = &self.composer.mailing;
+        let zone = &self.settings.agent.timezone;
         let row = self.row(checked.row);
         let time_ms = checked.timing.not_before_ms;
         let is_overdue =

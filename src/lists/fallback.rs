@@ -59,7 +59,8 @@ impl<'a> Fallback<'a> {
             };
         }
 
-        let (composer, calendar) = (self.plan.composer, &self.plan.calendar);
+        let composer = self.plan.composer;
+        let calendar = &self.plan.calendar;
         let stored = known.appointment.map(mark::time);
         let twin = self.row_with_its_text(known);
         let is_certain = stored.is_some() || twin.is_some() && composer.shows_time();
@@ -185,7 +186,8 @@ impl<'a> Fallback<'a> {
     }
 
     fn row_with_its_text(&self, known: &Known) -> Option<&'a Entry> {
-        let (text, calendar) = (known.content?, &self.plan.calendar);
+        let text = known.content?;
+        let calendar = &self.plan.calendar;
         let own_time = calendar.appointment_of(known).map_or(0, mark::time);
         let mut twins = self
             .by_text

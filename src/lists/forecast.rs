@@ -55,13 +55,12 @@ impl Plan<'_> {
         let mut going = self.going();
         let is_held = |one: &mut Going| one.row.is_some_and(|row| self.is_held_afterwards(&row));
         let mut held = going.extract_if(.., is_held).count() as u32;
-        let (settings, mut excess, mut days) =
-            (&self.settings.limits, Excess::default(), BTreeMap::new());
-        let (mut texts, mut recipients, mut total) = (
-            BTreeMap::new(),
-            BTreeMap::<_, Counted>::new(),
-            Counted::default(),
-        );
+        let settings = &self.settings.limits;
+        let mut excess = Excess::default();
+        let mut days = BTreeMap::new();
+        let mut texts = BTreeMap::new();
+        let mut recipients = BTreeMap::<_, Counted>::new();
+        let mut total = Counted::default();
         if let Some((quota, first)) = settings.total.zip(going.first()) {
             let used = limits::admitted_since(inbox, first.time_ms - clock::ms(quota.window))?;
             total
@@ -147,10 +146,8 @@ impl Plan<'_> {
             .iter()
             .filter(|(_, known)| known.status == Some(Status::Pending))
         {
-            let (time_ms, row) = (
-                known.timing.not_before_ms.max(self.now_ms),
-                self.in_file.get(key).copied(),
-            );
+            let time_ms = known.timing.not_before_ms.max(self.now_ms);
+            let row = self.in_file.get(key).copied();
             earlier.insert(
                 *key,
                 Going {
@@ -184,14 +181,12 @@ impl Plan<'_> {
     }
 
     pub(super) fn limit_warnings(&self, excess: &Excess) -> [Option<Remark>; 3] {
-        let (
-            limits,
-            Excess {
-                same_text,
-                per_recipient,
-                total,
-            },
-        ) = (&self.settings.limits, excess);
+        let limits = &self.settings.limits;
+        let Excess {
+            same_text,
+            per_recipient,
+            total,
+        } = excess;
         [
             limits.total.filter(|_| *total > 0).map(|quota| {
                 remark!(

@@ -95,7 +95,8 @@ pub(super) fn save(
         operator.batch_source(&batch.source).define_batch(batch)?;
     }
     operator.batch_source(OWN).define_batch(batch)?;
-    let (name, json) = (batch.name.clone(), batch.to_json());
+    let name = batch.name.clone();
+    let json = batch.to_json();
     operator.write(move |turn| turn.define_batch(&name, &json))?;
     Witness::record(operator, batch, stage)
 }
@@ -109,7 +110,8 @@ pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, 
 /// The keys of the batches that were started twice and then merged. A customer can have two rows in
 /// them, which nothing relates.
 pub(crate) fn with_two_secrets(operator: &Operator) -> Result<BTreeSet<String>, Refusal> {
-    let (mut secrets, mut found) = (BTreeMap::new(), BTreeSet::new());
+    let mut secrets = BTreeMap::new();
+    let mut found = BTreeSet::new();
     for batch in local_definitions(operator)? {
         if batch.has_lost_secret
             || *secrets

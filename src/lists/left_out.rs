@@ -222,10 +222,8 @@ impl Plan<'_> {
     }
 
     pub(super) fn store_left_out(&self, operator: &Operator) -> Result<(), Refusal> {
-        let (ended, rows) = (
-            self.ended_left_out(),
-            Vec::from_iter(self.left_out.in_file.values().cloned()),
-        );
+        let ended = self.ended_left_out();
+        let rows = Vec::from_iter(self.left_out.in_file.values().cloned());
         if ended.is_empty() && rows.is_empty() {
             return Ok(());
         }

@@ -33,7 +33,8 @@ impl<'a> Line<'a> {
 
     /// Only for showing. It decides nothing.
     fn continues(&self, gone: &RowChange) -> bool {
-        let (old, new) = (&gone.row, &self.change.row);
+        let old = &gone.row;
+        let new = &self.change.row;
         let is_new = matches!(self.change.action, RowAction::Add | RowAction::Return)
             && self.replaced.is_none();
         let has_its_origin = self

@@ -155,7 +155,8 @@ pub(super) fn load(
 ) -> Result<Members, Refusal> {
     let mut members = Members::new();
     // By row and generation. A later store replaces what an earlier one said.
-    let (mut copies, mut delivered) = (BTreeMap::new(), BTreeSet::new());
+    let mut copies = BTreeMap::new();
+    let mut delivered = BTreeSet::new();
     let mut add = |member: Member| {
         let Member {
             key,
@@ -251,7 +252,8 @@ pub(super) fn load_with_rows(
     operator: &Operator,
     batch: &Definition,
 ) -> Result<(Members, Marks), Refusal> {
-    let (batch_key, secret) = (&batch.key(), batch.digest_key());
+    let batch_key = &batch.key();
+    let secret = batch.digest_key();
     let mut members = load(
         operator,
         &batch.source,

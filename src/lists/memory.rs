@@ -38,10 +38,8 @@ pub(super) fn check(
         return Ok(());
     }
 
-    let (needed, limit) = (
-        (of_rows + of_file + AGENT_BYTES).div_ceil(1 << 20),
-        limit >> 20,
-    );
+    let needed = (of_rows + of_file + AGENT_BYTES).div_ceil(1 << 20);
+    let limit = limit >> 20;
     Err(remark!(
         "TOO_LARGE",
         "this update needs about {needed} MiB of memory, and the limit is {limit} MiB. Nothing was changed. \

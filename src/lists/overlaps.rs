@@ -148,7 +148,8 @@ impl Other<'_> {
     }
 
     fn household(&self, number: &Number, has_appointments: bool) -> Household<'_> {
-        let (keys, mut household) = (self.key_of(number).siblings(), Household::default());
+        let keys = self.key_of(number).siblings();
+        let mut household = Household::default();
         for (_, known) in self.members.range(keys.clone()) {
             let subject = match known.appointment {
                 _ if !has_appointments => Subject::Text(known.content),
@@ -281,7 +282,8 @@ impl Plan<'_> {
             };
             let household = other.household(&number, has_appointments);
             // One number can have a whole list, so each slot and each name is compared once.
-            let (mut by_subject, mut by_name) = (BTreeMap::new(), BTreeMap::new());
+            let mut by_subject = BTreeMap::new();
+            let mut by_name = BTreeMap::new();
 
             for row in rows.iter().filter(|_| !household.messages.is_empty()) {
                 let appointment = row.appointment.filter(|_| has_appointments);
@@ -474,10 +476,8 @@ impl Plan<'_> {
         } else {
             Some(self.now_ms)
         };
-        let (ours, theirs) = (
-            days(row.timing, self.now_ms),
-            days(known.timing, went_ms.unwrap_or(0)),
-        );
+        let ours = days(row.timing, self.now_ms);
+        let theirs = days(known.timing, went_ms.unwrap_or(0));
         ours.0 <= theirs.1 && theirs.0 <= ours.1
     }
 
@@ -575,7 +575,8 @@ impl Plan<'_> {
         dropped: &Dropped,
         bookings: &Bookings,
     ) -> Result<(), Refusal> {
-        let (batch, mut outbox) = (other.calendar.batch, OwnOutbox::open(operator)?);
+        let batch = other.calendar.batch;
+        let mut outbox = OwnOutbox::open(operator)?;
         let mut gone = Bookings::default();
         for (at, people) in dropped {
             gone.0.extend(
@@ -602,7 +603,8 @@ impl Plan<'_> {
                 continue;
             };
 
-            let (own, name) = (self.composer.key_of_number(&number), known.person.name);
+            let own = self.composer.key_of_number(&number);
+            let name = known.person.name;
             let is_anothers =
                 || name.is_none() && self.quotes_none(&text, bookings.rows(own, at, ANY_NAME));
             if gone.have(own, at, name) && (!bookings.have(own, at, name) || is_anothers()) {
@@ -644,7 +646,8 @@ impl Plan<'_> {
                 .collect(),
         );
 
-        let (mut outbox, mut count) = (OwnOutbox::open(operator)?, 0);
+        let mut outbox = OwnOutbox::open(operator)?;
+        let mut count = 0;
         for at in BTreeSet::from_iter(claims.values().map(|claim| claim.at)) {
             let is_waiting = |(key, _): &&(RowKey, Person)| {
                 self.members.get(key).is_some_and(Known::is_changeable)

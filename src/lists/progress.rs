@@ -193,7 +193,8 @@ impl ShowBatch {
                 with_payloads: false,
             },
         )?;
-        let (mut counts, mut states) = (Counts::default(), BTreeMap::new());
+        let mut counts = Counts::default();
+        let mut states = BTreeMap::new();
         for known in members.values() {
             counts.add(known);
             if let Some(status) = known.status {
@@ -212,10 +213,8 @@ impl ShowBatch {
                 .is_delivered
                 .then_some("DELIVERED")
                 .or(known.is_undelivered.then_some("UNDELIVERED"));
-            let (reason, not_before_ms) = (
-                known.reason.as_deref().map(Into::into),
-                known.timing.not_before_ms,
-            );
+            let reason = known.reason.as_deref().map(Into::into);
+            let not_before_ms = known.timing.not_before_ms;
             Some(BatchRow {
                 dedup_key,
                 row,

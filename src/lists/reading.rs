@@ -116,7 +116,8 @@ impl Plan<'_> {
     /// Reads the whole file ahead, because which message a row has depends on the other rows of its
     /// number.
     pub(super) fn pair_appointments(&mut self) {
-        let (composer, mut entries) = (self.composer, Vec::new());
+        let composer = self.composer;
+        let mut entries = Vec::new();
         for row in composer.mailing.rows() {
             match self.skip_of(&row) {
                 Some(Skip::Excluded {

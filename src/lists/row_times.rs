@@ -64,7 +64,8 @@ impl RowTimes {
                 )
             })
         });
-        let (before, time_of_day) = (before.transpose()?, time_of_day.transpose()?);
+        let before = before.transpose()?;
+        let time_of_day = time_of_day.transpose()?;
         if time_of_day.is_some() && before.is_some_and(has_hours) {
             return Err(remark!(
                 "INVALID_TIME",
@@ -72,10 +73,8 @@ impl RowTimes {
                 "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
             ));
         }
-        let (order, ends_with_day) = (
-            date_order(mailing.rows(), columns[0]),
-            options.expires.as_deref() == Some(SENDING_DAY),
-        );
+        let order = date_order(mailing.rows(), columns[0]);
+        let ends_with_day = options.expires.as_deref() == Some(SENDING_DAY);
         Ok(Some(Self {
             columns,
             before,
@@ -132,10 +131,8 @@ impl RowTimes {
         let rows = Vec::from_iter(mailing.rows_with_phone().take(SAMPLE_ROWS));
         let now = clock::local(clock::wall_ms(), zone);
         let read = |columns: Vec<u32>| {
-            let (order, before) = (
-                date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]),
-                Some(Span::new()),
-            );
+            let order = date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]);
+            let before = Some(Span::new());
             let times = Self {
                 columns,
                 before,
@@ -263,7 +260,9 @@ impl RowTimes {
         } else {
             written
         };
-        let (not_before_ms, starts_ms, ends_ms) = (ms(send_time)?, ms(written)?, ms(deadline)?);
+        let not_before_ms = ms(send_time)?;
+        let starts_ms = ms(written)?;
+        let ends_ms = ms(deadline)?;
         let appointment = self.before.map(|_| Appointment {
             at: written,
             starts_ms,

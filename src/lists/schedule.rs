@@ -210,7 +210,8 @@ impl Common {
         batch: &Batch,
         zone: &TimeZone,
     ) -> Result<Self, Remark> {
-        let (now_ms, known) = (clock::wall_ms(), &batch.definition);
+        let now_ms = clock::wall_ms();
+        let known = &batch.definition;
         let upcoming_ms = members::usual_time(&batch.members)
             .or(known.not_before_ms)
             .filter(|time_ms| *time_ms > now_ms);

@@ -206,7 +206,9 @@ fn unreadable(error: io::Error) -> Remark {
 }
 
 fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: Option<&str>) {
-    let (report, composer, options) = (&mut plan.report, plan.composer, plan.options);
+    let report = &mut plan.report;
+    let composer = plan.composer;
+    let options = plan.options;
     let mailing = &composer.mailing;
     report.batch.clone_from(&batch.name);
     report.source.clone_from(&batch.source);
@@ -291,10 +293,8 @@ fn queue(
         &mut definition,
         Stage::Started(batch.members.len()),
     )?;
-    let (by, target) = (
-        By::new(who, Did::SendList, Some(format!("{count} rows"))),
-        definition.key(),
-    );
+    let by = By::new(who, Did::SendList, Some(format!("{count} rows")));
+    let target = definition.key();
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
     let mut write = || -> Result<u32, ListError> {
         plan.store_dropped_appointments(operator)?;
@@ -327,7 +327,8 @@ fn queue(
 }
 
 fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, ListError> {
-    let (mut store, mut inserted) = (operator.batch_source(source), 0);
+    let mut store = operator.batch_source(source);
+    let mut inserted = 0;
     for chunk in plan.additions.chunks(CHUNK) {
         if operator.is_shutting_down() {
             return Err(ListError::TryAgain(remark!(

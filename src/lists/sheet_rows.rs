@@ -159,7 +159,8 @@ pub(crate) fn erase_sheet_rows(
     operator: &Operator,
     customer: &RecipientSearch,
 ) -> Result<(), Refusal> {
-    let (mut prefixes, reader) = (Vec::new(), operator.read()?);
+    let mut prefixes = Vec::new();
+    let reader = operator.read()?;
     for batch in identity::definitions_in_inbox(&reader)? {
         let secret = batch.digest_key();
         for number in customer.keys() {

@@ -67,7 +67,8 @@ impl SingleMessage {
     }
 
     pub(crate) fn preview(&self, operator: &Operator) -> Result<SinglePreview, ListError> {
-        let (settings, now_ms) = (&operator.settings, clock::wall_ms());
+        let settings = &operator.settings;
+        let now_ms = clock::wall_ms();
         let at = self
             .at
             .as_deref()
@@ -81,10 +82,8 @@ impl SingleMessage {
         let (new, number) = self.compose(operator, at)?;
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
         let outgoing = render::predict(settings, &mut input).apply(input);
-        let (texts, not_before_ms) = (
-            render::final_texts(settings, &outgoing),
-            at.filter(|time_ms| *time_ms > now_ms),
-        );
+        let texts = render::final_texts(settings, &outgoing);
+        let not_before_ms = at.filter(|time_ms| *time_ms > now_ms);
         let is_night =
             schedule::is_at_night(not_before_ms.unwrap_or(now_ms), &settings.agent.timezone);
         let warnings = [
@@ -144,7 +143,8 @@ impl SingleMessage {
         .remove(0)
         {
             Put::New { message_id, .. } => {
-                let (by, target) = (By::new(who, Did::SendOne, None), message_id.clone());
+                let by = By::new(who, Did::SendOne, None);
+                let target = message_id.clone();
                 let form_id = self.form_id.clone();
                 operator.write(move |turn| {
                     turn.end_left_out(&form_id)?;
@@ -164,7 +164,8 @@ impl SingleMessage {
         operator: &Operator,
         not_before_ms: Option<i64>,
     ) -> Result<(NewMessage, Number), ListError> {
-        let (settings, template) = (&operator.settings, self.template(operator)?);
+        let settings = &operator.settings;
+        let template = self.template(operator)?;
         let number = Number::parse(&self.number, settings.agent.region).map_err(|_| {
             remark!(
                 "INVALID_NUMBER",

@@ -88,10 +88,8 @@ impl Plan<'_> {
     }
 
     pub(super) fn store_statuses(&self, operator: &Operator) -> Result<(), Refusal> {
-        let (secret, columns) = (
-            &self.calendar.batch.digest_key(),
-            self.possible_status_columns(),
-        );
+        let secret = &self.calendar.batch.digest_key();
+        let columns = self.possible_status_columns();
         if columns.is_empty() {
             return Ok(());
         }
@@ -126,13 +124,15 @@ impl Plan<'_> {
 
     /// Names the rows that will go although their status has changed, or is new to the batch.
     pub(super) fn status_warnings(&self, operator: &Operator) -> Result<Vec<Remark>, Refusal> {
-        let (mailing, batch) = (&self.composer.mailing, self.calendar.batch);
+        let mailing = &self.composer.mailing;
+        let batch = self.calendar.batch;
         let columns = self.possible_status_columns();
         if self.members.is_empty() || columns.is_empty() {
             return Ok(Vec::new());
         }
 
-        let (going, seen) = (self.going_rows(), SeenValues::read(operator, batch)?);
+        let going = self.going_rows();
+        let seen = SeenValues::read(operator, batch)?;
         let decided = Vec::from_iter(
             self.composer
                 .decided_columns()

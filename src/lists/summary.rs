@@ -28,7 +28,8 @@ impl Plan<'_> {
 
         self.set_returning_rows_apart();
         self.report.left_out.sort_by_key(|remark| remark.row);
-        let (composer, sheet) = (self.composer, self.composer.mailing.sheet());
+        let composer = self.composer;
+        let sheet = self.composer.mailing.sheet();
         let is_hidden = |remark: &&RowRemark| remark.remark.code == "HIDDEN";
         let listed = BTreeSet::from_iter(
             self.report

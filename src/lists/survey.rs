@@ -194,7 +194,9 @@ impl Survey {
             };
 
             // A past row that the list has never had says nothing.
-            let (secret, mut matching, mut others) = (batch.digest_key(), 0, 0);
+            let secret = batch.digest_key();
+            let mut matching = 0;
+            let mut others = 0;
             for row in mailing.rows_with_phone() {
                 let Some((number, at)) = mailing
                     .number(&row, agent.region)

@@ -177,7 +177,8 @@ impl Plan<'_> {
                 .chain(self.to_change())
                 .filter(|row| row.timing.has_expired(self.now_ms))
         };
-        let (row, count) = (late().map(|row| row.row).min()?, late().count());
+        let row = late().map(|row| row.row).min()?;
+        let count = late().count();
         Some(remark!(
             "PAST_DEADLINE",
             "rows past their deadline: {count}, such as row {row}. They cannot go, and are held because they may have been reminded. Settle or cancel them",
@@ -203,7 +204,8 @@ impl Plan<'_> {
             || self.calendar.local(timing.not_before_ms),
             |appointment| appointment.at,
         );
-        let (count, time) = (old().count(), time.strftime("%Y-%m-%d %H:%M"));
+        let count = old().count();
+        let time = time.strftime("%Y-%m-%d %H:%M");
         Some(remark!(
             "LONG_AGO",
             "rows with a date long ago are left out: {count}. Row {row} has {time}. Check the year, which the sheet may not show",
@@ -472,7 +474,10 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
             r"([$＃#*]?[{｛\[(<«%|@_$#]+\*?) ?([^ \n{}｛｝\[\]()<>«»%|@$#*_][^\n{}｛｝\[\]()<>«»%|@$#*]*?) ?(\*?[}｝\])>»%|@$#]+\*?|__|$)",
             rest
         )?;
-        let (written, open, name, close) = (found[0].trim_end(), &found[1], &found[2], &found[3]);
+        let written = found[0].trim_end();
+        let open = &found[1];
+        let name = &found[2];
+        let close = &found[3];
         let is_word = name.chars().all(|c| c.is_alphanumeric() || c == '_');
         let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open)
             && !close.is_empty()

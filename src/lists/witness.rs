@@ -59,10 +59,8 @@ impl Witness {
             return Ok(false);
         };
         let reader = operator.read()?;
-        let (agent, is_copy) = (
-            inbox::agent_id(&reader)?,
-            inbox::needs_adopt(&reader)?.is_some(),
-        );
+        let agent = inbox::agent_id(&reader)?;
+        let is_copy = inbox::needs_adopt(&reader)?.is_some();
         Ok(witness.revision <= definition.revision
             // Retention deletes the keys of an old batch.
 && (witness.rows <= members.len() || super::identity::is_too_old(operator, definition))

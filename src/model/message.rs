@@ -134,7 +134,8 @@ impl Message {
             })
         };
         let version = hex(2)?;
-        let (trace, parent) = (hex(32)?, hex(16)?);
+        let trace = hex(32)?;
+        let parent = hex(16)?;
         let _flags = hex(2)?;
         let zeros = |id: &str| id.bytes().all(|byte| byte == b'0');
         (version == "00" && !zeros(trace) && !zeros(parent) && parts.next().is_none())

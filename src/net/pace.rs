@@ -73,7 +73,8 @@ impl Quota {
         let Some((name, value)) = pair.split_once('=') else {
             return;
         };
-        let (name, value) = (name.trim(), value.trim());
+        let name = name.trim();
+        let value = value.trim();
         if name.eq_ignore_ascii_case(keys[0]) {
             self.used_up = is_used_up(value);
         } else if name.eq_ignore_ascii_case(keys[1]) {
@@ -123,7 +124,8 @@ fn quotas(answer: &Answer) -> Vec<Quota> {
 
 /// Removes quoted strings, because a policy's name may contain separators.
 fn unquoted(text: &str) -> String {
-    let (mut quoted, mut escaped) = (false, false);
+    let mut quoted = false;
+    let mut escaped = false;
     text.chars()
         .filter(|letter| {
             let inside = quoted;

@@ -151,7 +151,8 @@ impl Operator {
         let settings = reloads
             .settings()
             .filter(|settings| !Arc::ptr_eq(settings, &self.settings))?;
-        let (reloader, inbox) = (self.reloader.clone(), self.inbox.clone());
+        let reloader = self.reloader.clone();
+        let inbox = self.inbox.clone();
         Some(Self {
             reloader,
             names_version,

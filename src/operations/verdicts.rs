@@ -52,7 +52,8 @@ impl Verdicts {
     /// more recent answer.
     pub(super) fn add_problem(&mut self, problem: &Problem) {
         use ProblemKind::*;
-        let (subject, explanation) = (&problem.subject, problem.explanation());
+        let subject = &problem.subject;
+        let explanation = problem.explanation();
         let whole = problem.text().trim_end_matches('.').to_owned();
         let (grade, what, text) = match problem.kind {
             SourceUnusable
@@ -124,7 +125,8 @@ impl Verdicts {
 
     /// Points to `onceward migrate` if a source has drifted or has an earlier format version.
     pub(super) fn schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
-        let (version, latest) = (drift.version, migrations.latest());
+        let version = drift.version;
+        let latest = migrations.latest();
         if let Some(why) = drift.reason(source) {
             let grade = if drift.needs_repair() {
                 Grade::Bad

@@ -40,7 +40,8 @@ pub(crate) fn group_of(payload_type: &str) -> Option<&'static str> {
 }
 
 pub(crate) fn covers(name: &str, payload_type: &str) -> bool {
-    let (name, payload_type) = (normalize(name), normalize(payload_type));
+    let name = normalize(name);
+    let payload_type = normalize(payload_type);
     let is_covered = |one: &&str| *one == name || members(&name).contains(one);
     is_covered(&payload_type.as_str()) || members(&payload_type).iter().any(is_covered)
 }

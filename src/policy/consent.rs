@@ -171,7 +171,8 @@ mod tests {
         let at = r#"{"type":"at"}"#;
         let at_then_sms = r#"{"type":"at","resend":{"first":"rcs","second":"sms"}}"#;
         let bare = r#"{"x":1}"#;
-        let (ad, tx) = (Class::Advertising, Class::Transactional);
+        let ad = Class::Advertising;
+        let tx = Class::Transactional;
         for (opt_out, class, payload, skipped) in [
             (("", "", ""), tx, bare, true),
             (("", "", ""), ad, sms, true),

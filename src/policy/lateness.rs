@@ -60,7 +60,8 @@ impl Policy {
     pub(crate) fn quiet_until(&self, now_ms: i64) -> Option<i64> {
         let (from, until) = self.settings.agent.quiet_hours?;
         let now = clock::local(now_ms, &self.timezone);
-        let (has_begun, is_before_end) = (now.time() >= from, now.time() < until);
+        let has_begun = now.time() >= from;
+        let is_before_end = now.time() < until;
         if !(if from < until {
             has_begun && is_before_end
         } else {

@@ -63,8 +63,8 @@ pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -
             .filter(|one| scope.covers_destination(&one.name))
     };
     let is_http = |one: &DestinationSettings| one.capabilities().any_recipient;
-    let (has_http, names_destination) =
-        (covered().any(is_http), !scope.destination.trim().is_empty());
+    let has_http = covered().any(is_http);
+    let names_destination = !scope.destination.trim().is_empty();
     match kind {
         RecipientKind::Unreadable => Some(Defect::Unreadable),
         _ if names_destination && covered().next().is_none() => Some(Defect::Destination),

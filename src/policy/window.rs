@@ -60,8 +60,9 @@ impl Window {
                     time,
                 )
             };
-            let (opens_ms, last_begin_ms, closes_ms) =
-                (self.begins(day, opens), end(relay_until), end(closes));
+            let opens_ms = self.begins(day, opens);
+            let last_begin_ms = end(relay_until);
+            let closes_ms = end(closes);
             let until_ms = if stage == Stage::Request {
                 closes_ms
             } else {
@@ -129,7 +130,8 @@ mod tests {
 
     #[test]
     fn advertising_goes_out_on_its_day_or_the_next() {
-        let (claim, request) = (Stage::Claim, Stage::Request);
+        let claim = Stage::Claim;
+        let request = Stage::Request;
         let day = window("Asia/Seoul", "08:00", "20:50", "20:40");
         let night = window("Asia/Seoul", "22:00", "06:00", "05:30");
         // Day and time, in Seoul; "+" is open, "-" is over, a time is when it opens.
@@ -183,7 +185,8 @@ mod tests {
                 ("00:00", "02:30", "02:10"),
             ] {
                 let window = window(zone, opens, closes, cut);
-                let (opens, closes) = (window.settings.opens, window.settings.closes);
+                let opens = window.settings.opens;
+                let closes = window.settings.closes;
                 for quarter in 0..366 * 96 {
                     let now_ms = ms("2026-01-01T00:00:00Z") + quarter * 15 * 60_000;
                     let wall = Timestamp::from_millisecond(now_ms)

@@ -64,7 +64,8 @@ pub(super) fn copy_all(
         std::fs::set_permissions(&copy, Permissions::from_mode(0o600))
             .map_err(|error| cannot(&copy, &error))?;
     }
-    let (outbox, inbox) = (folder.join("outbox.db"), folder.join("inbox.db"));
+    let outbox = folder.join("outbox.db");
+    let inbox = folder.join("inbox.db");
     missing::note_copy(&db::open(&inbox, Use::Application)?, Some(began_ms))
         .map_err(|error| DbError::new(&inbox, error))?;
     let time = clock::local(began_ms, zone);

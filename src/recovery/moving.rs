@@ -35,7 +35,8 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
         )),
         error => error.into(),
     })?;
-    let (inbox_path, outbox_path) = (inbox::path(state_dir), sqlite::own_path(state_dir));
+    let inbox_path = inbox::path(state_dir);
+    let outbox_path = sqlite::own_path(state_dir);
     let mut outbox = OUTBOX.open(&outbox_path, Use::Own)?;
     let mut inbox = Inbox::open(&inbox_path)?;
     OUTBOX.migrate(&mut outbox, &outbox_path)?;

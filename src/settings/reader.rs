@@ -128,7 +128,8 @@ impl<'a> Section<'a> {
         at: usize,
         table: Option<&'a DeTable<'a>>,
     ) -> Self {
-        let (known, takes_any_key) = (RefCell::default(), Cell::new(false));
+        let known = RefCell::default();
+        let takes_any_key = Cell::new(false);
         Self {
             notes,
             name,
@@ -160,7 +161,8 @@ impl<'a> Section<'a> {
         default: &str,
         read: impl Fn(&DeValue<'_>) -> Result<T, String>,
     ) -> Option<T> {
-        let (section, name) = (self.name.clone(), format!("{}{key}", self.inside));
+        let section = self.name.clone();
+        let name = format!("{}{key}", self.inside);
         let known = Key {
             section,
             name,
@@ -212,7 +214,8 @@ impl<'a> Section<'a> {
 
     /// The tables in an array. `None` if the key is missing or not an array.
     pub(crate) fn inner_tables(&self, key: &'static str) -> Option<Vec<Self>> {
-        let (mut tables, inside) = (Vec::new(), format!("{}{key}.", self.inside));
+        let mut tables = Vec::new();
+        let inside = format!("{}{key}.", self.inside);
         for entry in self.value(key)?.0.as_array()?.iter() {
             match entry.get_ref().as_table() {
                 None => self.problem(

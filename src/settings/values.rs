@@ -224,10 +224,8 @@ pub(crate) fn url(text: &str) -> Result<Uri, String> {
     let uri = text.parse::<Uri>().ok();
     let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
     let uri = uri.ok_or("is not a URL like \"https://api.example.com/send\"")?;
-    let (host, authority) = (
-        uri.host().unwrap_or_default(),
-        uri.authority().map_or("", |all| all.as_str()),
-    );
+    let host = uri.host().unwrap_or_default();
+    let authority = uri.authority().map_or("", |all| all.as_str());
     if authority.contains('@') {
         return Err(
             "contains a user name or password; secrets are not allowed in the settings file".into(),

@@ -23,7 +23,8 @@ impl MessageFile {
             ..ExportMessages::default()
         };
         let mut text = sheet.message_headings();
-        let (mut exported, mut results) = (Exported::default(), ListResults::default());
+        let mut exported = Exported::default();
+        let mut results = ListResults::default();
         while text.len() + results.bytes <= BYTES_MAX {
             let mut page = match self.reveal {
                 true => ExportNumbers(request.clone()).answer(operator, who)?,

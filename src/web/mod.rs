@@ -188,11 +188,9 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
     if listener.token.is_some() {
         sockopt::set_tcp_nodelay(&stream, true)?;
     }
-    let (shared, open, token) = (
-        shared.clone(),
-        listener.open.clone(),
-        listener.token.clone(),
-    );
+    let shared = shared.clone();
+    let open = listener.open.clone();
+    let token = listener.token.clone();
     let work = move || {
         let _open = open;
         let mut connection =

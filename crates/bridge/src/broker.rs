@@ -154,7 +154,8 @@ impl Broker {
                 ..Default::default()
             };
             let properties = properties.with_delivery_mode(PERSISTENT);
-            let (exchange, routing_key) = (exchange.clone(), routing_key.clone());
+            let exchange = exchange.clone();
+            let routing_key = routing_key.clone();
             link.channel
                 .basic_publish(exchange, routing_key, options, body, properties)
                 .await?

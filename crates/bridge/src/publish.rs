@@ -96,7 +96,8 @@ fn publish(
         let value = head.parameter(name).unwrap_or_default();
         ShortString::try_new(value).map_err(|error| format!("{name}: {error}"))
     };
-    let (exchange, routing_key) = (name("exchange")?, name("routing_key")?);
+    let exchange = name("exchange")?;
+    let routing_key = name("routing_key")?;
     // No website can make a browser send this header to us.
     let id = head
         .header("X-Reference")

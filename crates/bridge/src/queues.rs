@@ -25,7 +25,8 @@ pub struct Queues {
 /// Reserves `queue` for one receiver, and declares the queues that are missing.
 pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver: &Identity) -> Result<Queues> {
     let name = |suffix: &str| ShortString::try_new(format!("{queue}{suffix}"));
-    let (queue, parked) = (name("")?, name(".parked")?);
+    let queue = name("")?;
+    let parked = name(".parked")?;
     reserve_for_receiver(broker, link, receiver, &name(".agent")?)?;
     declare_parked(broker, link, &parked)?;
     // A message is also parked after 100 redeliveries. At-least-once dead-lettering survives the

@@ -48,7 +48,8 @@ fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infalli
         link.channel
             .basic_qos(MESSAGES_MAX, BasicQosOptions::default()),
     )?;
-    let (options, none) = (BasicConsumeOptions::default(), FieldTable::default());
+    let options = BasicConsumeOptions::default();
+    let none = FieldTable::default();
     let mut messages =
         broker.wait(
             link.channel
@@ -73,7 +74,8 @@ fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infalli
 
 /// Waits for a message, and takes what else has arrived.
 async fn next_batch(messages: &mut Consumer) -> Result<Vec<Delivery>> {
-    let (mut batch, mut bytes) = (Vec::new(), 0);
+    let mut batch = Vec::new();
+    let mut bytes = 0;
     let mut next = messages.next().await;
     while let Some(message) = next {
         let message = message?;

@@ -47,7 +47,8 @@ impl Reactor for Tls {
         &self,
         address: SocketAddr,
     ) -> impl Future<Output = io::Result<Self::TcpStream>> + Send + 'static {
-        let (connector, host) = (TlsConnector::from(self.config.clone()), self.host.clone());
+        let connector = TlsConnector::from(self.config.clone());
+        let host = self.host.clone();
         async move {
             Ok(Compat::new(
                 connector

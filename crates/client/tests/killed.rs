@@ -36,7 +36,8 @@ fn deliver(file: &Path, mut random: u64) -> usize {
             .wrapping_add(1_442_695_040_888_963_407);
         (random >> 33) % end
     };
-    let (mut consumer, mut kills) = (start(file), 0);
+    let mut consumer = start(file);
+    let mut kills = 0;
     for event in 0..EVENTS {
         let line = format!(r#"{{"id": "E-{event}", "phone": "01000000001", "points": 5}}"#);
         let done = format!("E-{event} done");

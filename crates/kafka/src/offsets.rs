@@ -96,7 +96,8 @@ impl Commits {
         if available.contains(&offset) {
             return Ok(offset);
         }
-        let (first, end) = (*available.start(), *available.end());
+        let first = *available.start();
+        let end = *available.end();
         let cause = if offset < first {
             format!(
                 "up to {} records were deleted before they were consumed",

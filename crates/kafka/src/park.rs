@@ -34,7 +34,8 @@ impl Parker {
     /// Returns once the broker has acknowledged the copy. Records go one at a time, because a
     /// broker rejects a batch as a whole.
     pub fn park(&mut self, record: &OwnedMessage, reason: &str) -> Result<()> {
-        let (partition, offset) = (record.partition(), record.offset());
+        let partition = record.partition();
+        let offset = record.offset();
         if self.uncommitted.contains(&(partition, offset)) {
             return Ok(());
         }

@@ -57,7 +57,8 @@ fn bind(
     let commits = group.commits(partitions)?;
     precondition(&commits)?;
 
-    let (mut offsets, mut report) = (Offsets::new(), String::new());
+    let mut offsets = Offsets::new();
+    let mut report = String::new();
     let mut anchors = commits.anchors();
     let committed = commits
         .0

@@ -62,7 +62,8 @@ impl Sandbox {
     pub fn start(options: Options) -> io::Result<Self> {
         let listener = Arc::new(Listener::bind(options.listen)?);
         let vendor = Arc::new(Vendor::new(options)?);
-        let (accepting, serving) = (listener.clone(), vendor.clone());
+        let accepting = listener.clone();
+        let serving = vendor.clone();
         std::thread::Builder::new()
             .name("sandbox".to_owned())
             .spawn(move || {

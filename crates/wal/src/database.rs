@@ -105,7 +105,8 @@ impl<'a> DatabaseFile<'a> {
         // SAFETY: the operation stores the connection's VFS. The name lives as long as the
         // connection, and the file object has the size that the VFS asks for.
         unsafe {
-            let (handle, operation) = (self.connection.handle(), ffi::SQLITE_FCNTL_VFS_POINTER);
+            let handle = self.connection.handle();
+            let operation = ffi::SQLITE_FCNTL_VFS_POINTER;
             check(ffi::sqlite3_file_control(
                 handle,
                 c"main".as_ptr(),

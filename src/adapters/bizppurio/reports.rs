@@ -36,10 +36,8 @@ pub(super) fn read(value: &Value) -> VendorReport {
             ..ids
         };
     };
-    let (known, media) = (
-        report_codes::look_up(&code),
-        field(value, "media").unwrap_or_default(),
-    );
+    let known = report_codes::look_up(&code);
+    let media = field(value, "media").unwrap_or_default();
     VendorReport {
         // Each fallback channel has its own report, and an uncertain result is followed by a second
         // one.

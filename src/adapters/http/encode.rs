@@ -18,7 +18,8 @@ pub(super) fn prepare(
     let body = body(settings, region, message)?;
     let id = message.message_id.as_str();
     if id.len() > settings.reference_bytes_max {
-        let (bytes, limit) = (id.len(), settings.reference_bytes_max);
+        let bytes = id.len();
+        let limit = settings.reference_bytes_max;
         return Err(Unfit::new(ReasonCode::TooLong.with(format_args!(
             "message id has {bytes} bytes, {limit} are allowed"
         ))));

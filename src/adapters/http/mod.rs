@@ -214,7 +214,8 @@ impl Vendor for Http {
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
-        let (id, token) = (message.message_id.as_str(), self.token());
+        let id = message.message_id.as_str();
+        let token = self.token();
         let request = Request {
             method: "POST",
             url: &self.url,

@@ -83,7 +83,8 @@ impl OAuth2 {
 
     fn log_in(&self, client: &Client) -> Result<Issued, Box<Reply>> {
         let encoded = |text: &str| utf8_percent_encode(text, ENCODED).to_string();
-        let (id, secret) = (self.client_id.reveal(), self.client_secret.reveal());
+        let id = self.client_id.reveal();
+        let secret = self.client_secret.reveal();
         let authorization = basic(&encoded(id), &encoded(secret));
         let mut headers = vec![
             ("Content-Type", "application/x-www-form-urlencoded"),
@@ -145,7 +146,8 @@ fn issued(answer: &Answer) -> Option<Issued> {
 }
 
 fn refusal(answer: &Answer) -> Outcome {
-    let (status, json) = (answer.status, answer.json().unwrap_or(Value::Null));
+    let status = answer.status;
+    let json = answer.json().unwrap_or(Value::Null);
     let error = ERRORS.into_iter().find(|error| json["error"] == *error);
     let (kind, code) = match (status, error) {
         (429, _) => (

@@ -185,7 +185,8 @@ fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
         .bare_statuses()
         .find(|status| other.bare_statuses().any(|other| other == *status))
     {
-        let (one, other) = (one.verdict.key(), other.verdict.key());
+        let one = one.verdict.key();
+        let other = other.verdict.key();
         let what = format!(
             "status {status} matches both {one} and {other}; set both rules explicitly, and list the status in only one"
         );

@@ -167,7 +167,8 @@ impl Webhook {
 
     fn report(&self, entry: &Value) -> Option<VendorReport> {
         let field = |pointer: &Option<String>| short_text(entry.pointer(pointer.as_deref()?)?);
-        let (message_id, vendor_ref) = (field(&self.message_id), field(&self.vendor_ref));
+        let message_id = field(&self.message_id);
+        let vendor_ref = field(&self.vendor_ref);
         let state = entry.pointer(&self.state)?;
         let meaning = self.meanings(state).next();
         let code = short_text(state).or_else(|| Some(state.as_bool()?.to_string()))?;

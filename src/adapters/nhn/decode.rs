@@ -29,10 +29,8 @@ pub(super) fn outcome(product: Product, has_fallback: bool, answer: &Answer) -> 
         Product::Sms => (&body["body"]["data"], "sendResultList"),
         Product::Alimtalk => (&body["message"], "sendResults"),
     };
-    let (request, recipient) = (
-        header_code(&body),
-        rest::code(&receipt[recipients][0]["resultCode"]),
-    );
+    let request = header_code(&body);
+    let recipient = rest::code(&receipt[recipients][0]["resultCode"]);
     let has_failed = rest::code(&receipt["statusCode"]).as_deref() == Some("3");
     match (request.as_deref(), recipient.as_deref()) {
         (Some(SUCCESS), Some(SUCCESS)) if !has_failed => {

@@ -50,7 +50,8 @@ impl Nhn {
         filter: &[(&str, &str)],
         page: u32,
     ) -> Result<Answer, NoReports> {
-        let (page, size) = (page.to_string(), PAGE_SIZE.to_string());
+        let page = page.to_string();
+        let size = PAGE_SIZE.to_string();
         let query =
             rest::url_encoded(&[filter, &[("pageNum", &page), ("pageSize", &size)]].concat());
         let url = app.product.url(self.api.url(), &app.key, endpoint);
@@ -126,7 +127,8 @@ impl Nhn {
 
     /// The rows of one list that carry this message's id.
     fn search(&self, app: &App, list: &str, query: &LookupQuery) -> Result<Vec<Value>, NoReports> {
-        let (id, search) = (query.message.message_id.as_str(), Search::of(query));
+        let id = query.message.message_id.as_str();
+        let search = Search::of(query);
         let earliest = search
             .end
             .checked_sub(SEARCH_PERIOD_MAX)
@@ -193,7 +195,8 @@ impl Queries for Nhn {
         now_ms: i64,
     ) -> Result<Page<VendorReport>, NoReports> {
         let mut cursor = Cursor::resume(cursor, now_ms);
-        let (mut items, mut is_full) = (Vec::new(), false);
+        let mut items = Vec::new();
+        let mut is_full = false;
         for app in self.settings.apps() {
             let answer = self.results(app, cursor.start_ms, cursor.end_ms, cursor.page)?;
             let rows = decode::rows(app.product, &answer)?;

@@ -53,10 +53,8 @@ fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
     };
     // The guide describes this as the code of the request for the text, but a network's code is
     // understood too.
-    let (code, refusals) = (
-        rest::code(&row["resendResultCode"]),
-        codes::refusals(Product::Sms),
-    );
+    let code = rest::code(&row["resendResultCode"]);
+    let refusals = codes::refusals(Product::Sms);
     let sms = code.as_deref().map(|code| match refusals.has(code) {
         true => Progress::Failed,
         false => {

@@ -63,7 +63,8 @@ pub(super) struct Kakao {
 
 impl Kakao {
     fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Option<Self> {
-        let (channel, table) = (keys::kakao_channel(section), section.table("alimtalk"));
+        let channel = keys::kakao_channel(section);
+        let table = section.table("alimtalk");
         if channel.is_none() && !section.has("alimtalk") {
             return None;
         }

@@ -157,7 +157,8 @@ impl Queries for Solapi {
 
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
         let search = Search::of(query);
-        let (start, end) = (format!("{:.0}", search.start), format!("{:.0}", search.end));
+        let start = format!("{:.0}", search.start);
+        let end = format!("{:.0}", search.end);
         let to = search.to.map(|to| to.national());
         let mut filter = vec![
             ("dateType", "CREATED"),
@@ -167,7 +168,8 @@ impl Queries for Solapi {
         filter.extend(to.as_deref().map(|to| ("to", to)));
 
         let ids = || query.related_ids.iter().chain([&query.message.message_id]);
-        let (mut ours, mut next) = (Vec::new(), None);
+        let mut ours = Vec::new();
+        let mut next = None;
         for _ in 0..LOOKUP_PAGES_MAX {
             let page = self.page(LIST, &filter, next.as_deref())?;
             let is_ours =

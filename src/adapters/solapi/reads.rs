@@ -34,7 +34,8 @@ mod tests {
 
     #[test]
     fn a_burst_goes_at_once_and_the_rest_in_later_periods() {
-        let (limit, now) = (ReadLimit::default(), Instant::now());
+        let limit = ReadLimit::default();
+        let now = Instant::now();
         let waits = Vec::from_iter((0..=2 * READS).map(|_| limit.reserve(now).as_secs()));
         assert_eq!(waits, [vec![0; READS], vec![5; READS], vec![10]].concat());
         assert_eq!(limit.reserve(now + 4 * PERIOD), Duration::ZERO);

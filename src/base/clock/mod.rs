@@ -111,7 +111,8 @@ pub fn now() -> Now {
         return now;
     }
     let mut watch = WATCH.lock().unwrap_or_else(PoisonError::into_inner);
-    let (mono, wall_ms) = (mono(), wall_ms());
+    let mono = mono();
+    let wall_ms = wall_ms();
     let watch = watch.get_or_insert_with(|| Watch::new(mono, wall_ms));
     let trusted = watch.trusts(mono, wall_ms, kernel_clock::is_synchronised);
     let steady_for = mono.saturating_duration_since(watch.steady_since);
@@ -260,7 +261,8 @@ mod tests {
 
     #[test]
     fn a_clock_is_trusted_when_it_is_synchronised_or_has_been_steady() {
-        let (begin, wall) = (Instant::now(), built_ms() + 86_400_000);
+        let begin = Instant::now();
+        let wall = built_ms() + 86_400_000;
         let minutes = |minutes: u64| Duration::from_secs(60 * minutes);
         let mut watch = Watch::new(begin, wall);
         for (passed, off_ms, synchronised, trusted) in [

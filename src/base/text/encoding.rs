@@ -56,7 +56,8 @@ pub(super) fn decode_line(line: &[u8], is_cp949_file: bool) -> Option<String> {
 
 /// Western text and damaged UTF-8 can be valid CP949 too, but decode to Hanja and rare syllables.
 fn looks_korean(mut bytes: &[u8]) -> bool {
-    let (mut common, mut rare) = (0, 0);
+    let mut common = 0;
+    let mut rare = 0;
     loop {
         bytes = match bytes {
             [] => return common > rare,

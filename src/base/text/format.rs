@@ -33,7 +33,8 @@ pub fn count(number: u32, one: &str, many: &str) -> String {
 
 /// A local time as short as it can be: `15:04`, `tomorrow 08:00`, `2026-12-31 15:04`.
 pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
-    let (at, now) = (clock::local(ms, zone), clock::local(now_ms, zone));
+    let at = clock::local(ms, zone);
+    let now = clock::local(now_ms, zone);
     let clock = at.strftime("%H:%M").to_string();
     match now
         .date()

@@ -52,7 +52,8 @@ mod tests {
 
     #[test]
     fn rounds_become_rarer_while_messages_stay_in_doubt() {
-        let (mut comparison, mut now) = (Comparison::default(), crate::base::clock::mono());
+        let mut comparison = Comparison::default();
+        let mut now = crate::base::clock::mono();
         comparison.advance(None, now);
         for pause in [15, 60, 240].map(Duration::from_secs) {
             assert_eq!(comparison.position(now), Some(0));

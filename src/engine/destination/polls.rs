@@ -69,7 +69,8 @@ impl Fetching {
 impl Polls {
     pub(super) fn new(settings: &DestinationSettings, now: Instant) -> Self {
         let can = settings.capabilities();
-        let (every, trusted_after) = (can.poll_interval(), can.never_received_after);
+        let every = can.poll_interval();
+        let trusted_after = can.never_received_after;
         let reports = every.map(|every| Fetching {
             every,
             pause: every,

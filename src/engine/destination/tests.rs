@@ -245,7 +245,9 @@ fn f21_unknown_outcomes_close_it_and_messages_go_alone_each_of_another_kind() {
 #[test]
 fn f21_after_three_days_one_success_opens_it() {
     let mut table = vec![(0, Send("A"), "4"), (1, End("A", Unknown), "at 61")];
-    let (mut now, mut pause, mut tries) = (61, 60, 0);
+    let mut now = 61;
+    let mut pause = 60;
+    let mut tries = 0;
     while now < 3 * 86_400 {
         pause = (pause * 2).min(3_600);
         let next: &'static str = format!("at {}", now + pause).leak();
@@ -387,7 +389,9 @@ fn the_rate_holds_in_every_second_however_late_the_agent_looks() {
     for rate in [1, 7, 20, 50, 100, 1_000, 5_000] {
         let start = Instant::now();
         let mut destination = destination(&format!("threads = 256\nrate = '{rate}/s'"), start);
-        let (mut now, mut begun, mut seed) = (start, Vec::new(), 1_u64);
+        let mut now = start;
+        let mut begun = Vec::new();
+        let mut seed = 1_u64;
         while now < start + Duration::from_secs(5) {
             if let Permit::Messages(limit) = destination.permit(now) {
                 (0..limit).for_each(|_| {

@@ -77,10 +77,8 @@ impl Failover {
         };
         let both_directions =
             |fallback: &Fallback| {
-                let (primary, other) = (
-                    index(&fallback.route.destination)?,
-                    index(&fallback.destination)?,
-                );
+                let primary = index(&fallback.route.destination)?;
+                let other = index(&fallback.destination)?;
                 Some([(primary, other, false), (other, primary, true)].map(
                     |(from, to, is_return)| Direction {
                         fallback: fallback.clone(),
@@ -163,7 +161,8 @@ impl Planner<'_> {
         destination: &mut Destination,
         done: &FinishedRequest,
     ) -> rusqlite::Result<Option<Outcome>> {
-        let (reply, settings) = (&done.finished.reply, self.rules.policy.settings());
+        let reply = &done.finished.reply;
+        let settings = self.rules.policy.settings();
         if destination.track_availability(reply, self.mono)
             && let Outcome::NotSent {
                 kind: NotSentKind::Refused,
@@ -252,7 +251,8 @@ impl Planner<'_> {
         waiting: &Waiting,
         to: &DestinationName,
     ) -> rusqlite::Result<Option<(Rendered, Message)>> {
-        let (turn, settings) = (self.turn, self.rules.policy.settings());
+        let turn = self.turn;
+        let settings = self.rules.policy.settings();
         let may_move = render::is_neutral(settings, &waiting.message)
             && turn.was_never_received(waiting.id)?;
         if !may_move {
@@ -404,7 +404,8 @@ impl Direction {
 
         let is_news = !self.is_return || !is_returning;
         if is_news && !std::mem::replace(&mut self.has_moved, true) {
-            let (from, kind) = (&waiting.message.destination, &self.fallback.route.kind);
+            let from = &waiting.message.destination;
+            let kind = &self.fallback.route.kind;
             log::warn!("{from} is down: neutral messages of the route {kind:?} go to {to}");
         }
         Ok(Placement::Moved)
@@ -421,11 +422,9 @@ impl Direction {
         plan: &Plan,
         waiting: &Waiting,
     ) -> rusqlite::Result<Option<Rendered>> {
-        let (turn, settings, to) = (
-            planner.turn,
-            planner.rules.policy.settings(),
-            &plan.destinations[self.to],
-        );
+        let turn = planner.turn;
+        let settings = planner.rules.policy.settings();
+        let to = &plan.destinations[self.to];
         let message = &waiting.message;
         let has_lost_lease = plan
             .leases

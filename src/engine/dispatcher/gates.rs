@@ -223,7 +223,8 @@ fn not_in_doubt(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    let (turn, id) = (planner.turn, candidate.waiting.id);
+    let turn = planner.turn;
+    let id = candidate.waiting.id;
     match turn.doubt(id)? {
         None => Ok(Decision::Pass),
         Some(Cause::Retry) => match planner.retry_window(id, candidate.destination)? {
@@ -264,7 +265,8 @@ fn can_be_rendered(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    let (settings, waiting) = (planner.rules.policy.settings(), &mut candidate.waiting);
+    let settings = planner.rules.policy.settings();
+    let waiting = &mut candidate.waiting;
     if !render::is_needed(settings, &waiting.message, waiting.message_type) {
         return Ok(Decision::Pass);
     }
@@ -375,7 +377,8 @@ fn within_limits(
     let Some(limiter) = &planner.limiter else {
         return Ok(Decision::Pass);
     };
-    let (waiting, settings) = (&candidate.waiting, planner.rules.policy.settings());
+    let waiting = &candidate.waiting;
+    let settings = planner.rules.policy.settings();
     let unmoved = planner.before_failover(waiting)?;
     Ok(Decision::pass_unless(!limiter.admit(
         waiting.id,

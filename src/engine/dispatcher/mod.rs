@@ -125,7 +125,8 @@ impl Dispatcher {
         sends: bool,
         wakers: Wakers,
     ) -> Result<(Self, ToDispatcher), DbError> {
-        let (now, mono) = (clock::now(), clock::mono());
+        let now = clock::now();
+        let mono = clock::mono();
         inbox.region = settings.agent.region;
         let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
         let Recovered { closed, shared } =

@@ -80,7 +80,8 @@ mod tests {
 
     #[test]
     fn it_closes_at_the_start_and_after_a_freeze_until_a_read_or_the_deadline() {
-        let (start, reads) = (crate::base::clock::mono(), PauseReads::default());
+        let start = crate::base::clock::mono();
+        let reads = PauseReads::default();
         let at = |second| start + Duration::from_secs(second);
         let mut gate = PauseGate::new(["shop".to_owned()].into_iter(), start);
         let mut is_open = |second| {

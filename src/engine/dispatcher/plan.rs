@@ -306,7 +306,8 @@ impl<'a> Planner<'a> {
     /// During the quiet hours, only a fresh message can be the trial. A late one is just postponed,
     /// so its kind is not worth a search.
     fn due_of_another_kind(&self, destination: &Destination) -> rusqlite::Result<Vec<Waiting>> {
-        let (name, kinds) = (&destination.name, destination.unclear_kinds());
+        let name = &destination.name;
+        let kinds = destination.unclear_kinds();
         if self.rules.policy.quiet_until(self.now.ms).is_none() {
             return self.turn.due_of_another_kind(name, &kinds);
         }

@@ -222,12 +222,10 @@ impl Dispatcher {
         }: Claim,
         began: Instant,
     ) -> Job {
-        let (handle, id, attempt, kind) = (
-            self.handle.clone(),
-            waiting.id,
-            waiting.attempts + 1,
-            waiting.message.kind.clone(),
-        );
+        let handle = self.handle.clone();
+        let id = waiting.id;
+        let attempt = waiting.attempts + 1;
+        let kind = waiting.message.kind.clone();
         let mut sending = Sending::committed(waiting.message.message_id.clone(), move |finished| {
             handle.send(Event::Finished(FinishedRequest {
                 destination,

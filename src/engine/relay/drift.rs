@@ -124,7 +124,7 @@ impl Link {
             held.iter()
                 .try_for_each(|(id, what_happened)| turn.hold_for_drift(*id, what_happened))?;
             for (arrival, name) in &corrections {
-                let id = turn.take_over(&source, arrival)?;
+                let id = turn.ingest(&source, arrival, None)?;
                 if let Some(name) = name {
                     turn.note_named_destination(&id, name)?;
                 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::intake::Judged;
+use super::ingest::Judged;
 use super::{BATCH, CHANGES_WAIT, Link, NextRound, RETRY, RelayError};
 use crate::base::{clock, disk, kill};
 use crate::model::message::MessageId;
@@ -167,7 +167,7 @@ impl Link {
 
     /// Ingests rows. The next exchange marks them PUBLISHED; if it fails to, they are ingested
     /// again.
-    pub(super) fn hand_over(
+    pub(super) fn ingest_rows(
         &mut self,
         mut rows: Vec<Row>,
         ingest: impl Fn(&Turn<'_>, &str, &[Judged]) -> rusqlite::Result<Vec<MessageId>> + Send + 'static,

@@ -1,7 +1,7 @@
 //! One round of the relay, for an outbox that belongs to this agent alone.
 
 use super::follow::Mirrored;
-use super::intake::Judged;
+use super::ingest::Judged;
 use super::{BATCH, Link, NextRound, RelayError};
 use crate::engine::dispatcher::{Event, RequestProgress};
 use crate::model::message::MessageId;
@@ -88,15 +88,14 @@ impl Link {
                 .is_some_and(|initial| initial.implies_doubt())
         });
 
-        self.hand_over(rows, |turn, source, arrivals| {
+        self.ingest_rows(rows, |turn, source, arrivals| {
             let ingest = |new: &Judged| {
                 if new.keeps_first
                     && let Some(first) = turn.keep_first(source, &new.arrival)?
                 {
                     return Ok(first);
                 }
-                let take_over =
-                    || turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());
+                let take_over = || turn.ingest(source, &new.arrival, new.rendered.as_ref());
                 if new.arrival.initial.implies_doubt() {
                     turn.adopt_late(take_over)
                 } else {

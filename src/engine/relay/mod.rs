@@ -9,7 +9,7 @@ mod drift;
 mod error;
 mod exchange;
 mod follow;
-mod intake;
+mod ingest;
 mod local;
 mod named_destination;
 mod requests;
@@ -24,7 +24,7 @@ use rusqlite::Connection;
 
 use self::error::RelayError;
 use self::follow::Follower;
-pub use self::intake::Intake;
+pub use self::ingest::Intake;
 use self::shared::Membership;
 use crate::base::clock;
 use crate::base::current::Current;

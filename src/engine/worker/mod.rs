@@ -53,7 +53,8 @@ impl Worker {
 
     /// Runs one job and reports its result.
     pub fn work(&self, job: Job) {
-        let (destination, queries) = (self.destination, self.reports.queries.as_deref());
+        let destination = self.destination;
+        let queries = self.reports.queries.as_deref();
         match job {
             // After a panic, dropping `sending` reports an unknown outcome.
             Job::Send(sending, message, begin_before) => {

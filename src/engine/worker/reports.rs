@@ -89,10 +89,8 @@ impl Fetcher {
         queries: &dyn Queries,
         dispatcher: &ToDispatcher,
     ) -> Result<bool, NoReports> {
-        let (can, mut timers) = (
-            &self.capabilities,
-            self.timers.lock().unwrap_or_else(PoisonError::into_inner),
-        );
+        let can = &self.capabilities;
+        let mut timers = self.timers.lock().unwrap_or_else(PoisonError::into_inner);
         let interval = can.poll_reports_early().or(can.poll_reports);
         let results = [
             timers
@@ -184,7 +182,8 @@ impl Fetcher {
             }
         };
         for part in items.chunks(ITEMS_IN_A_TURN) {
-            let (part, region) = (part.to_vec(), dispatcher.opt_outs.region);
+            let part = part.to_vec();
+            let region = dispatcher.opt_outs.region;
             self.write(dispatcher, move |turn, name| {
                 turn.take_vendor_opt_outs(name, &part, region)
             })?;

@@ -39,7 +39,8 @@ pub(super) struct History<'a> {
 
 impl<'a> History<'a> {
     pub(super) fn read(plan: &Plan<'a>, rows: &[Entry]) -> Self {
-        let (number, fallback) = (rows[0].key.number(), Fallback::new(plan, rows));
+        let number = rows[0].key.number();
+        let fallback = Fallback::new(plan, rows);
         let mut history = Self::default();
 
         for (key, marks) in plan.marks.range(number.siblings()) {

@@ -133,8 +133,9 @@ impl<'a> Pairs<'a> {
         let mut rows = Vec::from_iter(rows.iter().filter(|row| row.text.is_some()));
         rows.sort_by_key(|row| (!self.own.contains_key(&row.row), row.row));
 
-        let (mut texts, mut values, mut people) =
-            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let mut texts = BTreeMap::new();
+        let mut values = BTreeMap::new();
+        let mut people = BTreeMap::new();
         for &Entry {
             row,
             time,

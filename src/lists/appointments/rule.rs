@@ -159,7 +159,8 @@ impl Rule {
 
     /// Rules 4 and 5. Only a cancellation in a batch with a key column has a key cell.
     fn apply_stops(&self, row: &Entry, keeps_its_own: bool, verdict: &mut Verdict) {
-        let (name, key_cell) = (row.identity.name, row.identity.key_cell);
+        let name = row.identity.name;
+        let key_cell = row.identity.key_cell;
         let in_place = || {
             [None, name]
                 .into_iter()

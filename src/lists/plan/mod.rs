@@ -349,7 +349,8 @@ impl<'a> Plan<'a> {
 }
 
 fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Remark> {
-    let (visible, sheet) = (composer.mailing.rows().count(), composer.mailing.sheet());
+    let visible = composer.mailing.rows().count();
+    let sheet = composer.mailing.sheet();
     if visible > ROWS_MAX {
         return Err(remark!(
             "TOO_MANY_ROWS",

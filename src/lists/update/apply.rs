@@ -215,7 +215,8 @@ impl Plan<'_> {
         };
         let rendered = render::predict(self.settings, &mut message);
 
-        let (known, identity) = (&self.members[&row.key], self.identity(row));
+        let known = &self.members[&row.key];
+        let identity = self.identity(row);
         let is_changed = row.has_moved || known.may_return || known.identity.name != identity.name;
         Step::Change(Box::new(Change {
             message,
@@ -251,8 +252,10 @@ impl Writer<'_> {
         items: &'a [T],
         step: impl Fn(&T) -> (String, Step),
     ) -> Result<Vec<&'a T>, Refusal> {
-        let (mut outbox, mut results) = (OwnOutbox::open(self.operator)?, Vec::new());
-        let (mut steps, mut turn) = (items.iter().map(step).peekable(), Vec::new());
+        let mut outbox = OwnOutbox::open(self.operator)?;
+        let mut results = Vec::new();
+        let mut steps = items.iter().map(step).peekable();
+        let mut turn = Vec::new();
         while let Some((key, step)) = steps.next() {
             // A household's reminders change together, so that none goes from a slot into which
             // another has moved.
@@ -284,7 +287,8 @@ impl Writer<'_> {
         &mut self,
         steps: Vec<(String, Option<Message>, Step)>,
     ) -> Result<Vec<bool>, Refusal> {
-        let (by, known) = (self.by.clone(), std::mem::take(&mut self.reached));
+        let by = self.by.clone();
+        let known = std::mem::take(&mut self.reached);
         let (results, reached) = self.operator.write(move |turn| {
             let mut reached = known.clone();
             for (key, in_outbox, step) in &steps {

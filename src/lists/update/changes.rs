@@ -38,7 +38,8 @@ impl Plan<'_> {
         let all = groups
             .into_iter()
             .flat_map(|(action, keys)| keys.into_iter().map(move |key| (action, key)));
-        let (mut outbox, mut changes) = (OwnOutbox::open(operator)?, Vec::new());
+        let mut outbox = OwnOutbox::open(operator)?;
+        let mut changes = Vec::new();
         for (action, key) in all.take(UpdateReport::LISTED_MAX) {
             changes.push(self.describe(operator, &mut outbox, action, key)?);
         }
@@ -83,11 +84,9 @@ impl Plan<'_> {
         action: RowAction,
         key: RowKey,
     ) -> Result<RowChange, Refusal> {
-        let (dedup_key, known, in_file) = (
-            self.composer.dedup_key(key),
-            self.members.get(&key),
-            self.in_file.get(&key),
-        );
+        let dedup_key = self.composer.dedup_key(key);
+        let known = self.members.get(&key);
+        let in_file = self.in_file.get(&key);
         let listed = self
             .left_out
             .calls

@@ -68,7 +68,8 @@ impl Button {
     }
 
     pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
-        let (name, kind) = (fields.required_text("name")?, fields.text("type")?);
+        let name = fields.required_text("name")?;
+        let kind = fields.text("type")?;
         let (kind, names, (first, needed)) = TYPES
             .into_iter()
             .find(|(known, ..)| known.eq_ignore_ascii_case(kind.as_deref().unwrap_or(WEB_LINK)))

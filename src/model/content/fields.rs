@@ -86,7 +86,8 @@ impl<'a> Fields<'a> {
         let Some((key, _)) = self.remaining().next() else {
             return Ok(());
         };
-        let (path, key) = (&self.path, quoted_name(key));
+        let path = &self.path;
+        let key = quoted_name(key);
         Err(ContentError::invalid(format_args!(
             "{path} has an unexpected field {key}; it takes {expected}"
         )))

@@ -61,10 +61,8 @@ impl Sms {
         } else {
             normalize::for_unicode
         };
-        let (text, subject) = (
-            normalize(text),
-            subject.filter(|_| lms_max.is_some()).map(normalize),
-        );
+        let text = normalize(text);
+        let subject = subject.filter(|_| lms_max.is_some()).map(normalize);
         if let Some(subject) = &subject {
             check_size(
                 "the subject",

@@ -56,7 +56,8 @@ impl ReasonCode {
 
 impl<'a> Holds<'a> {
     pub(crate) fn parse(stored: Option<&'a str>) -> Self {
-        let (mut rest, mut reasons) = (stored.unwrap_or_default(), Vec::new());
+        let mut rest = stored.unwrap_or_default();
+        let mut reasons = Vec::new();
         while !rest.is_empty() {
             let end = start_of_next(rest).filter(|_| !Reason::parse(rest).code.quotes_a_note());
             reasons.push(Reason::parse(&rest[..end.unwrap_or(rest.len())]));

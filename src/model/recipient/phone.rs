@@ -93,7 +93,8 @@ pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
     let groups = digit_groups(clean);
     let joins = |character: char| character.is_ascii_alphanumeric() || "_@".contains(character);
     let phone_at = |span: Range<usize>| {
-        let (before, after) = (&clean[..span.start], &clean[span.end..]);
+        let before = &clean[..span.start];
+        let after = &clean[span.end..];
         let has_extension = ["x", "X", "ext"]
             .iter()
             .any(|label| after.starts_with(label))
@@ -127,7 +128,8 @@ pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
             .then(|| best(&digits, origin))?
             .filter(|phone| phone.confidence >= required)
     };
-    let (mut phones, mut first) = (Vec::new(), 0);
+    let mut phones = Vec::new();
+    let mut first = 0;
     while first < groups.len() {
         let mut longest_first = (first..groups.len().min(first + GROUPS_MAX)).rev();
         if let Some((last, phone)) = longest_first

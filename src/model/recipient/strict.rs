@@ -66,7 +66,8 @@ pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec
         let is_list = !parts[0].starts_with(['0', '+']) && parts.iter().any(is_phone);
         !is_series && !is_list && is_phone(&parts.join(" "))
     };
-    let (mut kept, mut split) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
+    let mut split = Vec::new();
     for run in words.chunk_by(|word, next| is_part(word) && is_part(next)) {
         if (2..=GROUPS_MAX).any(|length| run.windows(length).any(is_number)) {
             split.push(run.join(" "));

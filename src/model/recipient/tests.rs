@@ -13,10 +13,8 @@ fn overlap(a: &[String], b: &[String]) -> bool {
 
 /// The keys of a number in many spellings, read at home and abroad.
 fn spellings(metadata: &Metadata, national: &str) -> Vec<(String, Vec<String>)> {
-    let (code, trunk) = (
-        metadata.country_code(),
-        metadata.national_prefix().unwrap_or_default(),
-    );
+    let code = metadata.country_code();
+    let trunk = metadata.national_prefix().unwrap_or_default();
     let e164 = format!("+{code}{national}");
     let full_width = e164
         .chars()
@@ -88,7 +86,9 @@ fn spellings(metadata: &Metadata, national: &str) -> Vec<(String, Vec<String>)> 
 
 #[test]
 fn example_numbers_of_all_regions_match_in_every_pair_of_spellings() {
-    let (mut leaks, mut owners, mut pairs) = (Vec::new(), HashMap::new(), 0);
+    let mut leaks = Vec::new();
+    let mut owners = HashMap::new();
+    let mut pairs = 0;
     for metadata in (1..1000u16)
         .filter_map(|code| DATABASE.by_code(&code))
         .flatten()

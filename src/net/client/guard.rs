@@ -88,7 +88,8 @@ impl Call {
     }
 
     pub(super) fn timing(&self) -> Timing {
-        let (record, now) = (self.record(), Instant::now());
+        let record = self.record();
+        let now = Instant::now();
         match record.first_byte {
             None => Timing {
                 connecting: now - self.begun,
@@ -303,8 +304,9 @@ mod tests {
         let count = seen.clone();
         std::thread::spawn(move || {
             for stream in listener.incoming() {
-                let (mut stream, count, location) =
-                    (stream.unwrap(), count.clone(), location.clone());
+                let mut stream = stream.unwrap();
+                let count = count.clone();
+                let location = location.clone();
                 std::thread::spawn(move || {
                     let mut buffer = [0; 4096];
                     let mut text = Vec::new();

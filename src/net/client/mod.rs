@@ -221,7 +221,8 @@ impl Client {
         let agent = self.build_agent();
         let call = Call::begin(self.connect_timeout(), true);
         let result = catch_unwind(AssertUnwindSafe(|| agent.get(url).call()));
-        let (wire, took) = (call.record(), call.begun.elapsed());
+        let wire = call.record();
+        let took = call.begun.elapsed();
         drop(call);
         match result {
             _ if wire.refused > 0 => {
@@ -281,7 +282,8 @@ impl Client {
             status = Some(response.status().as_u16());
             read_answer(&mut response, self.answer_bytes_max)
         }));
-        let (wire, timing) = (call.record(), call.timing());
+        let wire = call.record();
+        let timing = call.timing();
         drop(call);
 
         let exchange = match result {

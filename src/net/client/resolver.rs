@@ -128,7 +128,8 @@ impl CachedResolver {
     }
 
     fn start_lookup(&self, name: &str) -> std::io::Result<()> {
-        let (resolver, name) = (self.clone(), name.to_owned());
+        let resolver = self.clone();
+        let name = name.to_owned();
         std::thread::Builder::new()
             .name("lookup".to_owned())
             .stack_size(STACK_BYTES)

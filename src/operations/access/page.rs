@@ -158,7 +158,8 @@ impl Operator {
     /// Consumes a link and returns the session cookie. `None` if the link is used or expired.
     pub fn open_link(&self, code: &str) -> Result<Option<String>, Refusal> {
         let cookie = random::<16>();
-        let (link, browser) = (digest_of(code), digest_of(&cookie));
+        let link = digest_of(code);
+        let browser = digest_of(&cookie);
         let lifetime_ms = lifetime_ms(code);
         let opened = self
             .write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + lifetime_ms))?;

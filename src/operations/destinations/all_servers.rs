@@ -100,7 +100,8 @@ fn broadcast(operator: &Operator, order: &PauseOrder) -> AllServersState {
     let published: Vec<_> = sources
         .map(|source| (source, publish(operator, source, order.clone())))
         .collect();
-    let (mut state, deadline) = (AllServersState::default(), clock::mono() + TIMEOUT);
+    let mut state = AllServersState::default();
+    let deadline = clock::mono() + TIMEOUT;
     for (source, published) in published {
         match published.and_then(|published| published.unconfirmed_at(deadline)) {
             Ok(agents) => state.unconfirmed.extend(agents),
@@ -133,7 +134,8 @@ fn publish(operator: &Operator, source: &str, order: PauseOrder) -> Result<Publi
             "its outbox needs `onceward migrate {source}`"
         )));
     };
-    let (source, orders) = (source.to_owned(), [PauseOrder { revision, ..order }]);
+    let source = source.to_owned();
+    let orders = [PauseOrder { revision, ..order }];
     let clock_offset_ms = clock::wall_ms() - revision;
     operator.write(move |turn| turn.apply_pause_orders(&source, &orders, clock_offset_ms))?;
     Ok(Published {

@@ -71,7 +71,10 @@ impl Review {
             unadopted: unadopted::all(reader)?,
             ..Self::default()
         };
-        let (now, mut after, mut shared, mut count) = (clock::now(), 0, 0, 0);
+        let now = clock::now();
+        let mut after = 0;
+        let mut shared = 0;
+        let mut count = 0;
         while let Some(records) = inbox::held_for(reader, ReasonCode::Adopted, &mut after)? {
             review.is_cut = count >= limit;
             if review.is_cut {

@@ -172,7 +172,8 @@ impl Request for BeginContact {
                 ));
             }
         };
-        let (by, target) = (By::new(who, Did::SendOne, None), message_id.clone());
+        let by = By::new(who, Did::SendOne, None);
+        let target = message_id.clone();
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         if let Some(dispatcher) = &operator.dispatcher {
             dispatcher.send(Event::TryNow(Some(destination.name.clone())));
@@ -238,10 +239,8 @@ impl Request for FollowContact {
                 return Ok(None);
             }
         }
-        let (mut verdicts, vendor) = (
-            Verdicts::default(),
-            adapters::build(progress.destination).map_err(Refusal::try_again)?,
-        );
+        let mut verdicts = Verdicts::default();
+        let vendor = adapters::build(progress.destination).map_err(Refusal::try_again)?;
         progress.judge_senders(&mut verdicts);
         if progress.judge_acceptance(&mut verdicts) {
             if self.has_test_credentials {
@@ -266,7 +265,8 @@ impl Request for FollowContact {
 impl FollowContact {
     /// `None` while waiting could still change a verdict.
     fn progress<'a>(&self, operator: &'a Operator) -> Result<Option<Progress<'a>>, Refusal> {
-        let (reader, now_ms) = (operator.read()?, clock::wall_ms());
+        let reader = operator.read()?;
+        let now_ms = clock::wall_ms();
         let Some(record) =
             inbox::records(&reader, &inbox::named(&reader, &self.message_id, None)?)?.pop()
         else {
@@ -279,10 +279,8 @@ impl FollowContact {
                 Ok(None)
             };
         };
-        let (name, rows) = (
-            record.message.destination.as_str(),
-            inbox::destinations(&reader)?,
-        );
+        let name = record.message.destination.as_str();
+        let rows = inbox::destinations(&reader)?;
         let progress = Progress {
             destination: destination(operator, name)?,
             attempts: inbox::attempts(&reader, record.id)?,

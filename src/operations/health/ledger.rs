@@ -99,7 +99,9 @@ fn compare(
     findings: &mut Findings,
 ) -> Result<u32, Refusal> {
     let name = &source.state().name.clone();
-    let (outbox, mut after, mut late) = (words::outbox(name), 0, 0);
+    let outbox = words::outbox(name);
+    let mut after = 0;
+    let mut late = 0;
     loop {
         let page = match source.page(after, PAGE) {
             Ok(page) => page,

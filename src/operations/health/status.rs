@@ -310,7 +310,8 @@ fn tell(
         (many, None) => format!("{many} queued."),
     };
     if let Some(next_ms) = total.next_ms {
-        let (later, are) = (total.later, if total.later == 1 { "is" } else { "are" });
+        let later = total.later;
+        let are = if total.later == 1 { "is" } else { "are" };
         counts += &format!(
             " {later}{plus} {are} scheduled, the first at {}.",
             obstacles.time(next_ms)

@@ -20,10 +20,8 @@ struct Gap {
 
 /// Reports every gap.
 pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings, problems: &[Problem]) {
-    let (alert, offsite) = (
-        &settings.alert,
-        offsite(verdicts, &settings.agent.state_dir),
-    );
+    let alert = &settings.alert;
+    let offsite = offsite(verdicts, &settings.agent.state_dir);
     report(
         verdicts,
         [

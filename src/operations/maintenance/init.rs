@@ -274,7 +274,8 @@ pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
         .find(|aside| !aside.exists())
         .expect("the names never run out");
     for suffix in ["-wal", "-shm", ""] {
-        let (old, aside) = (db::beside(path, suffix), db::beside(&aside, suffix));
+        let old = db::beside(path, suffix);
+        let aside = db::beside(&aside, suffix);
         // A link leaves the database in place until the new one replaces it, so that a restore
         // after a crash still finds one to merge.
         if old.exists() && !(suffix.is_empty() && std::fs::hard_link(&old, &aside).is_ok()) {

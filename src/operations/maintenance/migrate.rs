@@ -113,11 +113,9 @@ impl Migrate {
 
 impl Target<'_> {
     fn migrate(&mut self, operator: &Operator, who: &str) -> Result<String, Refusal> {
-        let (name, drift, latest) = (
-            &self.name,
-            self.source.migrate()?,
-            self.source.migrations()?.latest(),
-        );
+        let name = &self.name;
+        let drift = self.source.migrate()?;
+        let latest = self.source.migrations()?.latest();
         let previous = drift.version;
         let change = match (drift.is_empty(), previous == latest) {
             (true, true) => return Ok(format!("{name}: up to date (format version {latest}).")),
@@ -158,7 +156,8 @@ impl Target<'_> {
 
     /// Records a change in the audit log, and returns it as a line for the user.
     fn audit(&self, operator: &Operator, who: &str, change: String) -> Result<String, Refusal> {
-        let (name, line) = (self.name.clone(), format!("{}: {change}.", self.name));
+        let name = self.name.clone();
+        let line = format!("{}: {change}.", self.name);
         let by = By::new(who, Did::Migrate, Some(change));
         operator.write(move |turn| turn.audit(&by, &name, None, None))?;
         Ok(line)

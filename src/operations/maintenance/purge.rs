@@ -82,7 +82,8 @@ fn end_undecided(operator: &Operator) -> Result<(), Refusal> {
 pub(crate) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
-    let (mut awaited, mut since) = (0, clock::mono());
+    let mut awaited = 0;
+    let mut since = clock::mono();
     while let Some(change) = files.awaited_change(erasure)? {
         if change != awaited {
             (awaited, since) = (change, clock::mono());

@@ -237,11 +237,9 @@ impl Changes<'_> {
         let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
             moves.iter().map(|_| Written::Done).collect()
         } else {
-            let (moves, by, policy) = (
-                moves.clone(),
-                self.by.clone(),
-                Policy::new(&self.operator.settings),
-            );
+            let moves = moves.clone();
+            let by = self.by.clone();
+            let policy = Policy::new(&self.operator.settings);
             self.operator.write(move |turn| {
                 let versions = Versions::new(rule);
                 moves
@@ -397,7 +395,8 @@ impl Changed {
     /// Prepends the summary to `text`. `one` and `many` are predicates such as `is held` and
     /// `are held`.
     pub fn say(&mut self, one: &str, many: &str) {
-        let (one, many) = (format!("message {one}"), format!("messages {many}"));
+        let one = format!("message {one}");
+        let many = format!("messages {many}");
         let said = match (self.changed, self.left - self.retries_stopped) {
             (0, _) if self.retries_stopped + self.still_held == 0 => {
                 "No status was changed.".into()

@@ -137,7 +137,9 @@ impl<'a> Canceller<'a> {
             if ids.is_empty() {
                 return Ok(());
             }
-            let (by, reason, is_impersonal) = (self.by.clone(), self.reason(), self.is_impersonal);
+            let by = self.by.clone();
+            let reason = self.reason();
+            let is_impersonal = self.is_impersonal;
             self.operator.write(move |turn| {
                 let mut still_removed = inbox::records(turn, &ids)?
                     .into_iter()
@@ -173,10 +175,8 @@ impl<'a> Canceller<'a> {
             if self.dry_run || records.is_empty() {
                 return Ok(());
             }
-            let (ids, by) = (
-                Vec::from_iter(records.iter().map(|record| record.id)),
-                self.by.clone(),
-            );
+            let ids = Vec::from_iter(records.iter().map(|record| record.id));
+            let by = self.by.clone();
             self.operator.write(move |turn| {
                 inbox::records(turn, &ids)?
                     .iter()
@@ -207,8 +207,10 @@ impl<'a> Canceller<'a> {
                 .map(|target| target.visit(&reader, |record| Ok(Cancellation::of(record))))
                 .collect::<Result<_, _>>()?
         } else {
-            let (targets, by) = (targets.clone(), self.by.clone());
-            let (reason, is_impersonal) = (self.reason(), self.is_impersonal);
+            let targets = targets.clone();
+            let by = self.by.clone();
+            let reason = self.reason();
+            let is_impersonal = self.is_impersonal;
             self.operator.write(move |turn: &Turn<'_>| {
                 targets
                     .iter()
@@ -239,10 +241,8 @@ impl<'a> Canceller<'a> {
             .map(|(record, _)| record.message.message_id.as_str())
             .collect();
         for (record, effect) in outcomes {
-            let (is_target, id) = (
-                record.id == target.record.id,
-                record.message.message_id.as_str(),
-            );
+            let is_target = record.id == target.record.id;
+            let id = record.message.message_id.as_str();
             match effect {
                 None => self.conflicts.push(id.to_owned()),
                 Some(_) if !self.seen.insert(record.id) => {}

@@ -156,7 +156,8 @@ impl<'a> Run<'a> {
     pub(super) fn new(change: &'a Change, operator: &'a Operator, who: &str, lift: Lift) -> Self {
         let by = By::new(who, change.action.did(), change.note.clone());
         let canceller = Canceller::new(operator, by.clone(), change.dry_run);
-        let (vendors, edits) = (VendorCheck::new(operator), EditCheck::default());
+        let vendors = VendorCheck::new(operator);
+        let edits = EditCheck::default();
         let rule = match lift {
             Lift::All => VersionRule::Independent,
             Lift::InBulk | Lift::Only(_) => VersionRule::Newest(lift),
@@ -194,7 +195,8 @@ impl<'a> Run<'a> {
 
     /// Applies the action to all matching messages, in the inbox and in outboxes.
     fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
-        let (change, operator) = (self.change, self.operator);
+        let change = self.change;
+        let operator = self.operator;
         self.selection = Some(filter.clone());
         self.canceller.is_impersonal = is_impersonal(filter);
         let wanted = |states: &[Status]| -> Vec<Status> {
@@ -388,7 +390,8 @@ impl Change {
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(&filter.clone().into())?,
             (None, [_, ..]) => {
-                let (mut names, source) = (self.messages.clone(), self.source.as_deref());
+                let mut names = self.messages.clone();
+                let source = self.source.as_deref();
                 if self.stops() {
                     operator.fetch_named(&mut names, source, self.dry_run, &mut run.changed)?;
                 }
@@ -502,10 +505,8 @@ impl Change {
         if record.has_incomplete_history() && !self.dry_run {
             vendors.allows_sending(record)?;
         }
-        let (at_once, destination) = (
-            self.action == Action::ReleaseNow,
-            check_sendable(record, operator)?,
-        );
+        let at_once = self.action == Action::ReleaseNow;
+        let destination = check_sendable(record, operator)?;
         check_expiry(record, at_once, policy)?;
         Ok(Move {
             at_once,

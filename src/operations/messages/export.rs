@@ -167,7 +167,8 @@ impl ExportMessages {
     }
 
     fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
-        let (mut page, reader) = (self.next_page(operator)?, operator.read()?);
+        let mut page = self.next_page(operator)?;
+        let reader = operator.read()?;
         page.rows
             .iter_mut()
             .try_for_each(|row| row.message.add_sheet_row(&reader))?;
@@ -235,7 +236,8 @@ fn outbox_page(
         source: source.to_owned(),
         before: *id,
     });
-    let (reader, mut rows) = (operator.read()?, Vec::new());
+    let reader = operator.read()?;
+    let mut rows = Vec::new();
     for (_, SharedRow { record, agent }) in found {
         if !inbox::has_key(&reader, source, &record.message.dedup_key)? {
             let mut row = ExportRow::from(record);

@@ -70,7 +70,8 @@ impl Operator {
         dry_run: bool,
         changed: &mut Changed,
     ) -> Result<(), Refusal> {
-        let (mut unknown, mut found) = (Vec::new(), Vec::new());
+        let mut unknown = Vec::new();
+        let mut found = Vec::new();
         for name in names.iter() {
             if inbox::named(&*self.read()?, name, source)?.is_empty() {
                 unknown.push(name.clone());

@@ -55,7 +55,8 @@ impl MarkHandled {
     }
 
     fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
-        let (open, mut changed) = (self.open_problems(operator)?, Changed::default());
+        let open = self.open_problems(operator)?;
+        let mut changed = Changed::default();
         let by = By::new(who, Did::Handled, self.note.clone());
         // An unusable outbox is no reason to refuse the rest.
         let _ = operator.collect_unused();
@@ -181,7 +182,8 @@ impl MarkHandled {
             };
             let mut event = event_group::named_by(&reader, &record, record.is_named_by_key(name))?;
             event.push(record); // a damaged key does not find its own message
-            let (before, mut was_handled) = (ids.len(), false);
+            let before = ids.len();
+            let mut was_handled = false;
             for member in &event {
                 ids.extend(open.contains_key(&member.id).then_some(member.id));
                 was_handled |=

@@ -198,7 +198,8 @@ fn change_held(
     operator: &Operator,
     who: &str,
 ) -> Result<Changed, Refusal> {
-    let (mut ids, mut after) = (Vec::new(), 0);
+    let mut ids = Vec::new();
+    let mut after = 0;
     let reader = operator.read()?;
     let snapshot = reader.unchecked_transaction()?;
     while let Some(records) = inbox::held_for(&snapshot, code, &mut after)? {

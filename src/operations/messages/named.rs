@@ -99,7 +99,8 @@ impl Operator {
         let record = self.find_event(reader, name, source)?;
         match inbox::other_content(reader, &record)? {
             Some(other) if record.message.message_id.as_str() != name => {
-                let (first, status) = (&record.message.message_id, record.status);
+                let first = &record.message.message_id;
+                let status = record.status;
                 let mut text = format!(
                     "two messages have this key: {first}, which is {status}, and {other} with different content, which \
                      is HELD. Specify a message ID"

@@ -140,7 +140,8 @@ impl Request for QueueSelection {
         } else {
             self.limit.min(LIMIT_MAX)
         };
-        let (obstacles, reader) = (Obstacles::now(operator)?, operator.read()?);
+        let obstacles = Obstacles::now(operator)?;
+        let reader = operator.read()?;
         let mut page = Page {
             remarks: Vec::new(),
             messages: Vec::new(),
@@ -231,7 +232,8 @@ impl Page {
         after: Option<i64>,
         limit: u32,
     ) -> Result<Self, Refusal> {
-        let (obstacles, reader) = (Obstacles::now(operator)?, operator.read()?);
+        let obstacles = Obstacles::now(operator)?;
+        let reader = operator.read()?;
         let rest = &ids[ids.partition_point(|id| after.is_some_and(|after| *id >= after))..];
         let (shown, later) = rest.split_at(rest.len().min(limit as usize));
         let records = inbox::records(&reader, shown)?;

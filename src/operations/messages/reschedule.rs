@@ -40,7 +40,8 @@ impl Request for Reschedule {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
-        let (settings, reader) = (&operator.settings, operator.read()?);
+        let settings = &operator.settings;
+        let reader = operator.read()?;
         let class = match operator.find(&reader, &self.message, self.source.as_deref())? {
             Found::Taken(record) => record.outgoing().class,
             Found::InOutbox(mut message, ..)
@@ -73,7 +74,8 @@ impl Request for Reschedule {
 impl Reschedule {
     /// Applies the request, unless the message's state forbids it.
     pub(crate) fn decide(&self, operator: &Operator, who: &str) -> Result<Decision, Refusal> {
-        let (not_before_ms, source) = (self.not_before_ms, self.source.as_deref());
+        let not_before_ms = self.not_before_ms;
+        let source = self.source.as_deref();
         if !VALID_TIMES.contains(&not_before_ms)
             || not_before_ms < clock::wall_ms() - PAST_TOLERANCE_MS
         {

@@ -213,7 +213,8 @@ impl Run<'_> {
     fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
         let mut planned = Vec::new();
         for record in records {
-            let (operator, id) = (self.operator, record.message.message_id.as_str());
+            let operator = self.operator;
+            let id = record.message.message_id.as_str();
             let before = eligibility(&*operator.read()?, &record)?;
             match before.allows_copy().then(|| self.prepare(&record)) {
                 None => self.count(id, &before),

@@ -16,7 +16,8 @@ use crate::store::inbox::Record;
 /// Fails if the message would expire as soon as it is queued. With `at_once`, its age counts from
 /// now.
 pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> Result<(), Remark> {
-    let (message, now) = (record.outgoing(), clock::now());
+    let message = record.outgoing();
+    let now = clock::now();
     let fresh = Message {
         not_before_ms: now.ms,
         ..message.clone()
@@ -69,7 +70,8 @@ pub(super) fn check_sendable(
             "읽을 수 없는 값이 들어 있어 보낼 수 없습니다. 취소하고 새로 보내 주세요"
         ));
     }
-    let (settings, mut message) = (&operator.settings, record.message.clone());
+    let settings = &operator.settings;
+    let mut message = record.message.clone();
     let is_known = |name: &str| settings.destination(name).is_some();
     let mut new = None;
     if !is_known(message.destination.as_str()) {

@@ -73,7 +73,8 @@ impl Settle {
         }
         let reports = VendorCheck::new(operator);
         let edits = EditCheck::default();
-        let (policy, expiring) = (Policy::new(&operator.settings), Cell::new(0));
+        let policy = Policy::new(&operator.settings);
+        let expiring = Cell::new(0);
         let changes = Changes {
             operator,
             by: By::new(who, Did::Settle, self.note.clone()),

@@ -54,15 +54,14 @@ pub(super) fn stop_in_outbox(
         dry_run: change.dry_run,
         is_impersonal: is_impersonal(filter),
     };
-    let (mut outbox, mut stopped) = (OwnOutbox::open(operator)?, 0);
+    let mut outbox = OwnOutbox::open(operator)?;
+    let mut stopped = 0;
     for ids in outbox
         .run(|outbox| batches::waiting_ids(outbox, filter, operator.settings.agent.region))?
         .chunks(ROWS_PER_TURN)
     {
-        let (mut rows, stop) = (
-            outbox.run(|outbox| batches::rows(outbox, ids))?,
-            stop.clone(),
-        );
+        let mut rows = outbox.run(|outbox| batches::rows(outbox, ids))?;
+        let stop = stop.clone();
         // The relay parks a damaged row.
         rows.retain(|row| row.initial.is_none());
         stopped += operator.write(move |turn| {
@@ -90,12 +89,13 @@ impl Stop {
         if !is_new || self.dry_run {
             return Ok(is_new);
         }
-        let message_id = turn.take_over(
+        let message_id = turn.ingest(
             OWN,
             &Arrival {
                 message: message.clone(),
                 initial: InitialStatus::Wait,
             },
+            None,
         )?;
         let id = inbox::named(turn, message_id.as_str(), None)?
             .pop()

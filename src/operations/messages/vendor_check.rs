@@ -124,7 +124,8 @@ impl<'a> VendorCheck<'a> {
         &'r self,
         record: &'r Record,
     ) -> Result<BTreeSet<&'r str>, Refusal> {
-        let (settings, own) = (&self.operator.settings, record.message.destination.as_str());
+        let settings = &self.operator.settings;
+        let own = record.message.destination.as_str();
         let is_certain = record.doubt.is_none()
             && settings.destination(own).is_some()
             && !may_have_moved_unrecorded(&*self.operator.read()?, record.id)?;
@@ -252,8 +253,10 @@ impl<'a> VendorCheck<'a> {
     }
 
     fn look_up(&self, destination: &DestinationSettings, record: &Record) -> Result<(), String> {
-        let (id, message_id) = (record.id, record.message.message_id.clone());
-        let (name, mut lookups) = (&destination.name, self.lookups.borrow_mut());
+        let id = record.id;
+        let message_id = record.message.message_id.clone();
+        let name = &destination.name;
+        let mut lookups = self.lookups.borrow_mut();
         let client = lookups
             .entry(name.clone())
             .or_insert_with(|| self.connect(name).map_err(|refusal| refusal.text));

@@ -101,7 +101,9 @@ impl ImportOptOuts {
         result: &mut OptOutsChanged,
     ) -> Vec<String> {
         let region = settings.agent.region;
-        let (mut valid, mut has_doubtful, mut has_numeric_ids) = (Vec::new(), false, false);
+        let mut valid = Vec::new();
+        let mut has_doubtful = false;
+        let mut has_numeric_ids = false;
         for (at, text) in self.recipients.iter().enumerate() {
             match recipient::strict::parse(text, region) {
                 Ok(Recipient::Phone(Phone { confidence, .. })) => {
@@ -166,9 +168,11 @@ impl ImportOptOuts {
         scope: &Covers,
         operator: &Operator,
     ) -> Result<u32, Refusal> {
-        let (at_ms, region) = (clock::wall_ms(), operator.settings.agent.region);
+        let at_ms = clock::wall_ms();
+        let region = operator.settings.agent.region;
         let known = find(operator, recipients)?;
-        let (mut new, mut spellings) = (HashSet::new(), recipients.to_vec());
+        let mut new = HashSet::new();
+        let mut spellings = recipients.to_vec();
         for text in recipients {
             let keys = recipient::keys(text, region);
             if known.exact(text, scope).is_empty() {

@@ -31,7 +31,8 @@ impl Request for RemoveOptOuts {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
         let scope = scope::normalize(&self.covers, operator)?;
-        let (mut result, mut valid) = (OptOutsChanged::default(), Vec::new());
+        let mut result = OptOutsChanged::default();
+        let mut valid = Vec::new();
         for (at, text) in self.recipients.iter().enumerate() {
             match Recipient::parse(text, operator.settings.agent.region) {
                 Err(error @ (RecipientError::Empty | RecipientError::TooLong)) => {

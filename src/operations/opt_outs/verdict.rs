@@ -16,7 +16,8 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
     if messages.is_empty() {
         return Vec::new();
     }
-    let (region, inbox) = (operator.settings.agent.region, operator.read().ok());
+    let region = operator.settings.agent.region;
+    let inbox = operator.read().ok();
     let keys = messages
         .iter()
         .flat_map(|message| consent::keys(message, region));

@@ -43,7 +43,8 @@ impl Request for FollowSource {
     type Answer = Followed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Followed, Refusal> {
-        let (name, state_dir) = (&self.name, &operator.settings.agent.state_dir);
+        let name = &self.name;
+        let state_dir = &operator.settings.agent.state_dir;
         check_name(name)?;
         let path = real_path(&self.path, state_dir, with_advice)?;
         check_not_registered(operator, name, &path)?;
@@ -58,10 +59,8 @@ impl Request for FollowSource {
         }
         check_table(name, &path, &table)?;
 
-        let (agent, mirror) = (
-            inbox::agent_id(&*operator.read()?)?,
-            files::of(state_dir, name),
-        );
+        let agent = inbox::agent_id(&*operator.read()?)?;
+        let mirror = files::of(state_dir, name);
         let named = with_its_links(&self.path).unwrap_or_else(|| path.clone());
         let mut lines = vec![format!(
             "The agent now follows the table {TABLE} in {named}, and never writes to that file."
@@ -117,7 +116,8 @@ impl Request for FollowSource {
             lines.extend(describe(&copied));
         }
         let by = By::new(who, Did::AddSource, None);
-        let (source, file) = (name.clone(), path.clone());
+        let source = name.clone();
+        let file = path.clone();
         operator.write(move |turn| {
             turn.follow_source(&source, &files::stored_path(&source), &named)?;
             turn.remember_link_target(

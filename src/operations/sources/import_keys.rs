@@ -44,7 +44,8 @@ impl Request for ImportKeys {
                 "the agent has not ingested all messages of {from} yet. Stop the application, check `onceward source list`, and try again"
             )));
         }
-        let (mut counts, mut last) = (ImportCounts::default(), None);
+        let mut counts = ImportCounts::default();
+        let mut last = None;
         while let ids @ [.., end] =
             &inbox::by_key_after(&reader, from, last, KEYS_PER_TRANSACTION)?[..]
         {
@@ -62,10 +63,8 @@ impl Request for ImportKeys {
                 "this agent has no keys from a source {from:?}"
             )));
         }
-        let (by, target) = (
-            By::new(who, Did::ImportKeys, Some(from.clone())),
-            source.clone(),
-        );
+        let by = By::new(who, Did::ImportKeys, Some(from.clone()));
+        let target = source.clone();
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         let mut text = format!(
             "Keys from {from}: {added} added to {source}, {} already known.",

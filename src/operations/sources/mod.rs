@@ -117,7 +117,9 @@ impl Request for AddSourceTable {
                 .iter()
                 .any(|known| known.name == *name);
         let by = By::new(who, Did::AddSource, None);
-        let (source, file, table) = (name.clone(), path.clone(), installed.table.to_string());
+        let source = name.clone();
+        let file = path.clone();
+        let table = installed.table.to_string();
         operator.write(move |turn| {
             turn.add_source(&source, &file)?;
             turn.remember_table(&source, &table)?;

@@ -73,7 +73,8 @@ impl Request for Reassign {
             .map(|one| one.timeout)
             .max()
             .unwrap_or_default();
-        let (from, last_seen) = (&agent.id, agent.seen_at_ms.unwrap_or_default());
+        let from = &agent.id;
+        let last_seen = agent.seen_at_ms.unwrap_or_default();
         let last_seen = clock::local(last_seen, &settings.agent.timezone)
             .strftime("%Y-%m-%d %H:%M")
             .to_string();
@@ -93,10 +94,8 @@ impl Request for Reassign {
                 ));
             }
         };
-        let (by, target) = (
-            By::new(who, Did::Reassign, Some(from.clone())),
-            self.source.clone(),
-        );
+        let by = By::new(who, Did::Reassign, Some(from.clone()));
+        let target = self.source.clone();
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         let free = words::count(free, "message was", "messages were");
         let mut text = format!(
@@ -131,7 +130,8 @@ impl Operator {
         source: &SourceSettings,
         ask: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
     ) -> Result<T, String> {
-        let (name, begun) = (&source.name, clock::mono());
+        let name = &source.name;
+        let begun = clock::mono();
         let backoffs = || self.backoffs.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, why)) = backoffs().get(name).filter(|(until, _)| begun < *until) {
             return Err(why.clone());

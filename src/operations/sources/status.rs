@@ -144,7 +144,8 @@ pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatu
 }
 
 fn status(operator: &Operator, reader: &Connection, mut source: AnySource<'_>) -> SourceStatus {
-    let (mut state, backlog) = (source.state().clone(), source.backlog(reader));
+    let mut state = source.state().clone();
+    let backlog = source.backlog(reader);
     let may_have_drifted = backlog.as_ref().map_or_else(
         |error| error.may_be_drift,
         |_| may_be_stale(operator, &state),

@@ -274,7 +274,8 @@ fn import(
         names.update(message);
         route::assign(message, &operator.settings.routes);
     }
-    let (name, by) = (source.name.clone(), by.doing(Did::Erase));
+    let name = source.name.clone();
+    let by = by.doing(Did::Erase);
     let new_ids = operator.write(move |turn| {
         let mut new_ids = Vec::new();
         for row @ AdoptedRow { message, .. } in &rows {

@@ -68,7 +68,8 @@ fn refuse(why: &str) -> Refusal {
 
 /// Fails if there is evidence against the operator's statement.
 fn check_unused(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
-    let (reader, retired) = (operator.read()?, &mark.retirement);
+    let reader = operator.read()?;
+    let retired = &mark.retirement;
     if inbox::agent_id(&reader)? != retired.agent {
         return Err(refuse("a plain `adopt` has been started already"));
     }

@@ -46,7 +46,8 @@ fn read_back(
     let workspace = Workspace::with_room_for(snapshot.label.bytes)?;
     let read = || {
         restic.fetch(snapshot, &workspace, locking)?;
-        let (turn, expected) = (state::verify(&workspace.databases())?, snapshot.label.turn);
+        let turn = state::verify(&workspace.databases())?;
+        let expected = snapshot.label.turn;
         if turn != expected {
             return Err(Refusal::new(
                 Kind::BadData,

@@ -55,10 +55,8 @@ struct SetupFile {
 impl Setup {
     pub(super) fn collect(settings: &Settings) -> Result<Self, Refusal> {
         let folder = settings.file.parent().unwrap_or(Path::new("/"));
-        let (drop_ins, is_default) = (
-            DropIns::read(&settings.file),
-            settings.file == Path::new(DEFAULT_PATH),
-        );
+        let drop_ins = DropIns::read(&settings.file);
+        let is_default = settings.file == Path::new(DEFAULT_PATH);
         let mut paths =
             BTreeSet::from_iter(drop_ins.files.iter().cloned().chain(drop_ins.named_files()));
         let is_current_file =
@@ -389,10 +387,8 @@ mod tests {
     /// Root gives the files to a made-up service user, and any other user to itself.
     #[test]
     fn a_file_and_its_missing_folder_get_their_modes_and_the_new_group() {
-        let (root, own) = (
-            tempfile::tempdir().expect("a folder"),
-            fs::metadata("/proc/self").expect("it exists"),
-        );
+        let root = tempfile::tempdir().expect("a folder");
+        let own = fs::metadata("/proc/self").expect("it exists");
         let (uid, gid) = if user::is_root() {
             (4_241, 4_242)
         } else {

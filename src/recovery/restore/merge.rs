@@ -42,10 +42,8 @@ impl Replaced {
         restored: &Path,
         report: &mut Restored,
     ) -> Result<Option<Self>, Refusal> {
-        let (name, path) = (
-            database.name.as_str(),
-            db::beside(&database.path, ".replaced"),
-        );
+        let name = database.name.as_str();
+        let path = db::beside(&database.path, ".replaced");
         remove(&path)?;
         let mut replaced = Self {
             path,
@@ -269,7 +267,8 @@ pub(super) fn inbox(
             complete_after_ms,
             ..
         }) => {
-            let (agent, continues_backup) = (agent.clone(), trust.continues_backup);
+            let agent = agent.clone();
+            let continues_backup = trust.continues_backup;
             Witnessed {
                 agent,
                 turn: *number,
@@ -302,10 +301,8 @@ pub(super) fn outbox(
     attach_replaced(&restored, &replaced.path).map_err(failed)?;
     let mut tx = restored.transaction().map_err(failed)?;
     let triggers = drop_triggers(&tx).map_err(failed)?;
-    let (is_newer, rows_before) = (
-        is_later_state(&tx).unwrap_or(false),
-        count_rows(&tx).map_err(failed)?,
-    );
+    let is_newer = is_later_state(&tx).unwrap_or(false);
+    let rows_before = count_rows(&tx).map_err(failed)?;
     for table in tables {
         let merged = tx.savepoint().and_then(|step| {
             table

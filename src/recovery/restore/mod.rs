@@ -49,10 +49,8 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
         ..Restored::default()
     };
     report.lacks_outbox = !contents.has_outbox;
-    let (old_outbox, old_inbox) = (
-        Replaced::read(outbox, new_outbox, &mut report)?,
-        Replaced::read(inbox, new_inbox, &mut report)?,
-    );
+    let old_outbox = Replaced::read(outbox, new_outbox, &mut report)?;
+    let old_inbox = Replaced::read(inbox, new_inbox, &mut report)?;
     let mark = FinalMark::read(&db::open(new_inbox, Use::Reading)?)?;
     let retirement = old_inbox
         .as_ref()

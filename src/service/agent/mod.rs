@@ -125,7 +125,8 @@ impl Agent {
 
         // The agent owns each thread from its start, so an error below stops them all before the
         // lock is released.
-        let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
+        let gate = to_dispatcher.requests.clone();
+        let outbox_files = relays.files();
         let (background_runs, stop) = bounded(0);
         let mut agent = Self {
             dispatcher: Some(spawn("dispatcher", move || {
@@ -202,11 +203,10 @@ impl Drop for Agent {
         // From here on every reload is refused, so the lock below is soon free.
         self.to_dispatcher.send(Event::Stop);
         let mut services = self.reloader.services();
-        let (settings, workers) = (
-            services.settings.clone(),
-            std::mem::take(&mut services.workers),
-        );
-        let (mut alerts, event_webhook) = (services.alerts.take(), services.event_webhook.take());
+        let settings = services.settings.clone();
+        let workers = std::mem::take(&mut services.workers);
+        let mut alerts = services.alerts.take();
+        let event_webhook = services.event_webhook.take();
         drop(services);
         alerts.iter_mut().for_each(Alerts::stop);
         workers.into_iter().for_each(|worker| drop(worker.join()));

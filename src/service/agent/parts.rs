@@ -38,7 +38,8 @@ impl Parts {
     pub(super) fn new(settings: &Settings, sends: bool) -> Result<Self, String> {
         let exchange =
             Arc::new(ReportExchange::new(settings).map_err(|error| format!("[[source]] {error}"))?);
-        let (mut queues, mut destinations) = (Vec::new(), Vec::new());
+        let mut queues = Vec::new();
+        let mut destinations = Vec::new();
         for destination in &settings.destinations {
             let queries = adapters::build(destination)
                 .map_err(|why| format!("[[destination]] {}: {why}", destination.name))?;

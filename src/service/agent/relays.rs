@@ -189,7 +189,8 @@ impl Relays {
         let inbox = Inbox::reopen_reader(&inbox::path(&self.state_dir), &self.inbox_place)?;
         let relay = Relay::new(source.clone(), outbox, waker.clone(), inbox, context)
             .following(self.context.clone());
-        let (dispatcher, name) = (self.dispatcher.clone(), source.name.clone());
+        let dispatcher = self.dispatcher.clone();
+        let name = source.name.clone();
         let thread = spawn("relay", move || {
             if dispatcher
                 .health

@@ -148,17 +148,16 @@ impl Reloader {
     }
 
     fn apply(&self, services: &mut Services, settings: Settings) -> Result<(), ReloadError> {
-        let (settings, dispatcher) = (Arc::new(settings), &self.dispatcher);
+        let settings = Arc::new(settings);
+        let dispatcher = &self.dispatcher;
         let parts = Parts::new(&settings, true).map_err(ReloadError::Unusable)?;
         let opt_outs = self.relay_context.get().intake.opt_outs.clone();
         let mut workers = Vec::new();
         parts
             .start_workers(dispatcher, &opt_outs, &mut workers)
             .map_err(|error| ReloadError::NotNow(error.to_string()))?;
-        let (current, context) = (
-            self.relay_context.clone(),
-            parts.relay_context(dispatcher, &opt_outs),
-        );
+        let current = self.relay_context.clone();
+        let context = parts.relay_context(dispatcher, &opt_outs);
         let on_switch = Box::new(move || current.set(context));
         let reload = Reload {
             settings: settings.clone(),

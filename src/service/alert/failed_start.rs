@@ -68,7 +68,8 @@ fn tell(alert: &AlertSettings, line: &str) -> bool {
         })
         .unwrap_or_default();
     hooks.retain(|hook| !matches!(hook, Hook::Log));
-    let ((_running, stop), mut is_told) = (bounded(0), false);
+    let (_running, stop) = bounded(0);
+    let mut is_told = false;
     let end = clock::mono()
         + if std::env::var_os("NOTIFY_SOCKET").is_some() {
             RETRY_FOR

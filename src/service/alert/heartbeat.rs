@@ -80,7 +80,8 @@ pub(super) struct Heartbeat {
 
 impl Heartbeat {
     pub(super) fn run(self) {
-        let (interval, mut next) = (self.settings.alert.heartbeat_interval, clock::mono());
+        let interval = self.settings.alert.heartbeat_interval;
+        let mut next = clock::mono();
         loop {
             let now = clock::mono();
             if next <= now {
@@ -109,7 +110,8 @@ impl Heartbeat {
         }
         // The call has its own thread, so that a monitor that hangs delays neither a stop nor a
         // reload.
-        let ((done, result), monitor) = (bounded(1), self.monitor.clone());
+        let (done, result) = bounded(1);
+        let monitor = self.monitor.clone();
         let _ = std::thread::Builder::new()
             .name(NAME.into())
             .spawn(move || done.send(monitor.call()));

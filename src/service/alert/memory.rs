@@ -149,10 +149,8 @@ impl Memory {
             .collect();
         self.differs.retain(|what, _| all.contains(what));
         for what in all {
-            let (known, lasts) = (
-                self.known.get(&what),
-                lasting.iter().find(|one| one.what == what),
-            );
+            let known = self.known.get(&what);
+            let lasts = lasting.iter().find(|one| one.what == what);
             if known.is_some_and(|known| known.lasts) == lasts.is_some() {
                 self.differs.remove(&what);
                 let silent_ms = known
@@ -220,7 +218,8 @@ mod tests {
     #[test]
     fn a_hook_hears_at_once_and_then_once_in_an_interval_also_after_a_restart() {
         let interval = Duration::from_secs(900);
-        let (begin, mut memory) = (Instant::now(), Memory::default());
+        let begin = Instant::now();
+        let mut memory = Memory::default();
         let closed = [Lasting {
             what: "gateway is closed".into(),
             why: "no connection".into(),

@@ -261,11 +261,9 @@ impl Notifier {
     }
 
     fn deliver(&mut self) {
-        let (now, now_ms, interval) = (
-            clock::mono(),
-            clock::wall_ms(),
-            self.settings.alert.interval,
-        );
+        let now = clock::mono();
+        let now_ms = clock::wall_ms();
+        let interval = self.settings.alert.interval;
         let news = self.memory.news(&self.problems, interval, now, now_ms);
         let rejected = self.memory.rejected;
         if news.is_empty() && rejected == 0 {
@@ -296,7 +294,8 @@ impl Notifier {
 
     /// Backs off, and gives up on `news` if the error is permanent.
     fn record_failure(&mut self, error: &DeliveryError, news: &[News], now_ms: i64) {
-        let (name, reason) = (self.hook.name(), &error.reason);
+        let name = self.hook.name();
+        let reason = &error.reason;
         let next_step = if error.is_permanent {
             for one in news {
                 log::error!(
@@ -328,7 +327,8 @@ impl Notifier {
         };
         let memory = serde_json::to_string(&self.memory).unwrap_or_default();
         if memory != *stored {
-            let (name, text) = (self.hook.name(), memory.clone());
+            let name = self.hook.name();
+            let text = memory.clone();
             if self
                 .dispatcher
                 .write(move |turn| turn.note_heard(name, &text))

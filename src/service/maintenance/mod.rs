@@ -190,10 +190,8 @@ pub(crate) struct Maintenance {
 
 impl Maintenance {
     pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
-        let (places, inbox) = (
-            files.both().map(FilePlace::of),
-            Inbox::open_reader(&files.inbox)?,
-        );
+        let places = files.both().map(FilePlace::of);
+        let inbox = Inbox::open_reader(&files.inbox)?;
         Ok(Self {
             files,
             places,

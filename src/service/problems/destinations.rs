@@ -102,7 +102,8 @@ impl Survey<'_> {
     }
 
     fn state(&mut self, row: &DestinationRow) {
-        let (name, code) = (&row.name, reason::code(row.reason.as_deref()));
+        let name = &row.name;
+        let code = reason::code(row.reason.as_deref());
         let has_fallback = self
             .settings
             .fallbacks
@@ -149,10 +150,8 @@ impl Survey<'_> {
     pub(super) fn vendor_accounts(&mut self) -> rusqlite::Result<()> {
         let rows = inbox::destinations(self.inbox)?;
         for destination in &self.settings.destinations {
-            let (name, facts) = (
-                &destination.name,
-                AccountFacts::read(self.inbox, destination)?,
-            );
+            let name = &destination.name;
+            let facts = AccountFacts::read(self.inbox, destination)?;
             if let Some(balance) = facts.balance.filter(|balance| balance.low) {
                 self.add(
                     BalanceLow,
@@ -230,10 +229,8 @@ impl Survey<'_> {
         if destination.capabilities().distrusts_html
             && let Some(series) = html::HtmlResponses::read(self.inbox, destination, self.now_ms)?
         {
-            let (name, count) = (
-                &destination.name,
-                format::count(series.count, "message", "messages"),
-            );
+            let name = &destination.name;
+            let count = format::count(series.count, "message", "messages");
             let severity = if series.ended_ms.is_none() {
                 Critical
             } else {
@@ -295,11 +292,9 @@ impl Survey<'_> {
                 .is_some_and(|one| one.content.advertiser.is_some())
         };
         for fallback in &settings.fallbacks {
-            let (kind, first, second) = (
-                &fallback.route.kind,
-                &fallback.route.destination,
-                &fallback.destination,
-            );
+            let kind = &fallback.route.kind;
+            let first = &fallback.route.destination;
+            let second = &fallback.destination;
             if advertises(first) && !advertises(second) {
                 self.add(
                     FallbackIncomplete,

@@ -41,11 +41,9 @@ impl OutageTracker {
         inbox: &Connection,
         dispatcher: &ToDispatcher,
     ) -> rusqlite::Result<()> {
-        let (now, rows, stored) = (
-            clock::now(),
-            inbox::destinations(inbox)?,
-            Outage::current(inbox)?,
-        );
+        let now = clock::now();
+        let rows = inbox::destinations(inbox)?;
+        let stored = Outage::current(inbox)?;
         let mut outage = stored.clone();
         // A paused destination and an idle fallback stay closed, because they try nothing. They
         // would keep an outage from ever ending.
@@ -168,15 +166,13 @@ impl Survey<'_> {
         let Some(summary) = Summary::recent(self.inbox, self.now_ms)? else {
             return Ok(());
         };
-        let (
-            Outage {
-                began_ms,
-                destinations,
-                was_agent_down,
-                ..
-            },
-            ended_ms,
-        ) = (&summary.outage, summary.ended_ms());
+        let Outage {
+            began_ms,
+            destinations,
+            was_agent_down,
+            ..
+        } = &summary.outage;
+        let ended_ms = summary.ended_ms();
         let Counts {
             sent_late,
             expired,

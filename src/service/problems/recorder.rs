@@ -36,7 +36,8 @@ impl Recorder {
         inbox: &Connection,
         dispatcher: &ToDispatcher,
     ) -> rusqlite::Result<()> {
-        let (new, stored) = (rows(problems), stored_problems(inbox)?);
+        let new = rows(problems);
+        let stored = stored_problems(inbox)?;
         let is_minor_due =
             clock::mono().saturating_duration_since(self.last_write) >= MINOR_CHANGES_EVERY;
         if (essence(&new) != essence(&stored) || is_minor_due && new != stored)

@@ -35,7 +35,8 @@ fn from_url(url: &str) -> Result<Keywords, String> {
         .split(',')
         .map(host_and_port)
         .collect::<Result<_, _>>()?;
-    let (hosts, ports) = (hosts.join(","), ports.join(","));
+    let hosts = hosts.join(",");
+    let ports = ports.join(",");
     let mut keywords = from_query(query)?;
     for (key, value) in [
         ("user", user),
@@ -89,7 +90,8 @@ fn from_pairs(text: &str) -> Result<Keywords, String> {
         Regex::new(r"^(\w+)\s*=\s*(?:'((?:\\.|[^\\'])*)'|((?:\\.|[^\\\s'])(?:\\.|[^\\\s])*))\s*")
             .expect("a valid pattern");
     let escape = Regex::new(r"\\(.)").expect("a valid pattern");
-    let (mut keywords, mut rest) = (Keywords::new(), text.trim_start());
+    let mut keywords = Keywords::new();
+    let mut rest = text.trim_start();
     loop {
         let found = pair.captures(rest).ok_or(NOT_A_URL)?;
         let value = found

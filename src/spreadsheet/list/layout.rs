@@ -229,7 +229,8 @@ impl<'a> Layout<'a> {
 
 /// The last row with a known heading before the data starts.
 fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
-    let (mut known, mut has_data_above) = (None, false);
+    let mut known = None;
+    let mut has_data_above = false;
     for row in sheet.rows().take(TOP_ROWS) {
         let is_data = |text: &&str| {
             !matches!(

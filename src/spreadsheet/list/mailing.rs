@@ -170,7 +170,8 @@ impl<'a> Mailing<'a> {
         else {
             return Ok(());
         };
-        let (name, title) = (self.describe(column), self.name_of(column));
+        let name = self.describe(column);
+        let title = self.name_of(column);
         Err(remark!(
             "CONSENT_COLUMN",
             "column {name} seems to say who wants messages. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",

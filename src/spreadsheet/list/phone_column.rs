@@ -113,10 +113,8 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
                 .map(|(index, _)| *index),
         )
     };
-    let (filled, empty) = (
-        having(competes),
-        having(|column| column.heading == Some(Heading::Phone) && !competes(column)),
-    );
+    let filled = having(competes);
+    let empty = having(|column| column.heading == Some(Heading::Phone) && !competes(column));
     let is_hidden = |index: &u32| {
         layout
             .sheet
@@ -143,7 +141,8 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
             ))
         }
         (_, [first, ..]) => {
-            let (name, is_empty) = (layout.describe(*first), layout.columns[first].cells == 0);
+            let name = layout.describe(*first);
+            let is_empty = layout.columns[first].cells == 0;
             let (english, korean) = if is_empty {
                 ("is empty", "비어 있습니다")
             } else {

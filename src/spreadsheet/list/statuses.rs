@@ -47,10 +47,8 @@ pub(crate) fn of(
     // Dates, ids and addresses also have few values in a short list. A code such as `90` or `C1`
     // may be a status.
     let is_data = |value: &str| {
-        let (digits, all) = (
-            value.chars().filter(char::is_ascii_digit).count(),
-            value.chars().filter(|c| c.is_alphanumeric()).count(),
-        );
+        let digits = value.chars().filter(char::is_ascii_digit).count();
+        let all = value.chars().filter(|c| c.is_alphanumeric()).count();
         value.contains('@')
             || digits > 1 && value.contains([':', '/'])
             || all > 3 && 2 * digits >= all

@@ -58,8 +58,10 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
 
 /// The text with LF after each line.
 fn decode(input: impl Read) -> io::Result<String> {
-    let (mut all, mut overlong) = (String::new(), None);
-    let (mut text_lines, mut binary_lines) = (0, 0);
+    let mut all = String::new();
+    let mut overlong = None;
+    let mut text_lines = 0;
+    let mut binary_lines = 0;
     for line in Lines::new(input, limits::TABLE_FILE)? {
         let Line { number, text } = line.map_err(|error| match overlong {
             Some(number) => invalid(format!("line {number} {}; {error}", LineError::TooLong)),
@@ -124,7 +126,8 @@ fn without_spaces_before_quotes(text: &str, separator: u8) -> Cow<'_, str> {
         return text.into();
     }
     let is_end = |c: char| c == char::from(separator) || c == '\n';
-    let (mut result, mut rest) = (String::with_capacity(text.len()), text);
+    let mut result = String::with_capacity(text.len());
+    let mut rest = text;
     while !rest.is_empty() {
         let trimmed = rest.trim_start_matches(' ');
         let is_whole_field = |length: &usize| {
@@ -188,7 +191,8 @@ impl Parser {
             .flexible(true)
             .delimiter(self.separator)
             .from_reader(text.as_bytes());
-        let (mut record, mut start) = (StringRecord::new(), 0);
+        let mut record = StringRecord::new();
+        let mut start = 0;
         while reader.read_record(&mut record)? {
             let end = reader.position().byte() as usize;
             let raw = text[start..end].trim_start_matches('\n');

@@ -321,7 +321,8 @@ impl Sheet {
 
     fn rows_of<'a>(&'a self, cells: &'a [StoredCell]) -> impl Iterator<Item = Row<'a>> {
         let cell = |stored: &StoredCell| {
-            let (start, end) = (stored.text.start as usize, stored.text.end as usize);
+            let start = stored.text.start as usize;
+            let end = stored.text.end as usize;
             Cell {
                 column: stored.column,
                 text: &self.text[start..end],

@@ -20,7 +20,8 @@ fn cells(bytes: &[u8]) -> io::Result<Vec<String>> {
 fn cells_keep_their_spreadsheet_address_in_every_dialect() {
     for_seeds(300, |random| {
         let separator = [",", ";", "\t", "|"][random.usize(..4)];
-        let (mut text, mut expected) = (String::new(), Vec::new());
+        let mut text = String::new();
+        let mut expected = Vec::new();
         for row in 1..random.u32(2..20) {
             if random.u8(..4) > 0 {
                 let note = ["예약 확인", "a,b;c|d", "two\n\nlines", "5\" disk"][random.usize(..4)];

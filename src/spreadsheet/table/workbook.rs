@@ -104,7 +104,8 @@ fn display(value: &Data) -> String {
 /// size can be wrong.
 pub(super) fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
-    let (mut total, mut chunk) = (0_u64, Vec::new());
+    let mut total = 0_u64;
+    let mut chunk = Vec::new();
     for index in 0..archive.len() {
         let mut part = archive.by_index(index).map_err(unreadable)?;
         let name = String::from_utf8_lossy(part.name_raw()).to_lowercase();
@@ -156,9 +157,12 @@ pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()>
             usize::from(u16::from_le_bytes([word[0], word[1]]))
         })
     };
-    let (mut at, mut rows, mut columns) = (0, 0_usize, 0);
+    let mut at = 0;
+    let mut rows = 0_usize;
+    let mut columns = 0;
     while at < records.len() {
-        let (kind, end) = (word(at), at + 4 + word(at + 2));
+        let kind = word(at);
+        let end = at + 4 + word(at + 2);
         if kind == ROW_OF_NUMBERS || CELLS.contains(&kind) {
             rows = rows.max(word(at + 4) + 1);
             columns = columns.max(

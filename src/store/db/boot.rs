@@ -26,10 +26,8 @@ pub(crate) enum LastWrite {
 /// state directory's lock.
 pub(crate) fn record(database: &Path) -> Result<LastWrite, DbError> {
     let path = database.with_file_name("boot-id");
-    let (former, current) = (
-        fs::read_to_string(&path).ok().filter(|id| is_boot_id(id)),
-        kernel_boot_id(),
-    );
+    let former = fs::read_to_string(&path).ok().filter(|id| is_boot_id(id));
+    let current = kernel_boot_id();
     if former.is_some() && former.as_deref() == current {
         return Ok(LastWrite::PossiblyThisBoot);
     }

@@ -164,7 +164,8 @@ impl Guard {
     }
 
     fn copy_aside(&self, connection: &Connection) -> rusqlite::Result<()> {
-        let (rescued, new) = (rescued_path(&self.path), beside(&self.path, ".rescuing"));
+        let rescued = rescued_path(&self.path);
+        let new = beside(&self.path, ".rescuing");
         let _ = std::fs::remove_file(&new);
         connection.execute("VACUUM INTO ?1", [new.to_string_lossy()])?;
         let sync = |path: &Path| std::fs::File::open(path)?.sync_all();

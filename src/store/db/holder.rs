@@ -109,7 +109,8 @@ fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
 fn file_id(text: &str) -> Option<(u64, u64)> {
     let mut parts = text.split(':');
     let mut hex = || u32::from_str_radix(parts.next()?, 16).ok();
-    let (major, minor) = (hex()?, hex()?);
+    let major = hex()?;
+    let minor = hex()?;
     Some((
         rustix::fs::makedev(major, minor),
         parts.next()?.parse().ok()?,

@@ -51,14 +51,10 @@ fn is_mount_point(path: &Path) -> bool {
 /// lock its owner out.
 pub(crate) fn group_warning(path: &Path) -> Option<String> {
     const SET_GROUP_ID: u32 = 0o2000;
-    let (file, folder) = (
-        std::fs::metadata(path).ok()?,
-        std::fs::metadata(path.parent()?).ok()?,
-    );
-    let (user, group) = (
-        rustix::process::geteuid().as_raw(),
-        rustix::process::getegid().as_raw(),
-    );
+    let file = std::fs::metadata(path).ok()?;
+    let folder = std::fs::metadata(path.parent()?).ok()?;
+    let user = rustix::process::geteuid().as_raw();
+    let group = rustix::process::getegid().as_raw();
     let new_group = if folder.mode() & SET_GROUP_ID == 0 {
         group
     } else {

@@ -236,7 +236,8 @@ impl Store {
 
     /// Applies all pending migrations in one transaction. Returns the previous version.
     pub(crate) fn migrate(&self, connection: &mut Connection, path: &Path) -> Result<u32, DbError> {
-        let (version, latest) = (self.check(connection, path)?, self.migrations.latest());
+        let version = self.check(connection, path)?;
+        let latest = self.migrations.latest();
         if version == latest {
             return Ok(version);
         }

@@ -13,7 +13,8 @@ pub(crate) struct Token {
 
 pub(crate) fn tokens(sql: &str) -> Vec<Token> {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
-    let (mut tokens, mut start) = (Vec::new(), 0);
+    let mut tokens = Vec::new();
+    let mut start = 0;
     while let Some(first) = sql[start..].chars().next() {
         let rest = &sql[start..];
         let through = |skip: usize, end: &str| {
@@ -62,7 +63,9 @@ pub(crate) fn source<'a>(sql: &'a str, tokens: &[Token]) -> &'a str {
 /// The comma-separated items in the first pair of parentheses, such as the columns of a CREATE
 /// TABLE.
 pub(crate) fn list_items(tokens: &[Token]) -> Vec<&[Token]> {
-    let (mut items, mut depth, mut start) = (Vec::new(), 0, 0);
+    let mut items = Vec::new();
+    let mut depth = 0;
+    let mut start = 0;
     for (at, token) in tokens.iter().enumerate() {
         match (token.text.as_str(), depth) {
             ("(", 0) => (depth, start) = (1, at + 1),

@@ -99,7 +99,8 @@ fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
     };
     wal.write_at(&header.0, 0)?;
     let mut frame = vec![0; FRAME_HEADER_BYTES + header.page_bytes()];
-    let (mut offset, mut checksum) = (HEADER_BYTES as i64, header.checksum());
+    let mut offset = HEADER_BYTES as i64;
+    let mut checksum = header.checksum();
     for number in 1.. {
         wal.read_at(&mut frame, offset)?;
         let Some(next) = header.verify(&frame, checksum) else {

@@ -76,8 +76,8 @@ pub use self::queue::due::{Waiting, next_due_ms};
 pub(crate) use self::queue::epoch::last_row;
 pub use self::queue::holds::on_hold;
 pub(crate) use self::queue::holds::{has_restore_holds, held_for};
-pub(crate) use self::queue::intake::known_key;
-pub use self::queue::intake::{Arrival, InitialStatus, new_message_id};
+pub(crate) use self::queue::ingest::known_key;
+pub use self::queue::ingest::{Arrival, InitialStatus, new_message_id};
 pub(crate) use self::queue::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
 pub(crate) use self::queue::signal::Signal;
 pub(crate) use self::recovery::adopt::last_adoption_ms;
@@ -316,10 +316,8 @@ impl Turn<'_> {
     /// Runs `work` in a savepoint, so that its failure does not roll back the rest of the turn.
     pub fn alone<T>(&self, work: impl FnOnce(&Self) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
         self.prepare_cached("SAVEPOINT one")?.execute([])?;
-        let (signals_before, tallies_before) = (
-            self.signals.borrow().len(),
-            self.tally_deltas.borrow().clone(),
-        );
+        let signals_before = self.signals.borrow().len();
+        let tallies_before = self.tally_deltas.borrow().clone();
         let done = work(self);
         if let Err(error) = &done {
             if db::is_about_the_file(error) {

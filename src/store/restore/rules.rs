@@ -64,10 +64,8 @@ impl Rule {
 }
 
 fn key_rule(key: Meta, is_newer: bool) -> String {
-    let (is_key, into) = (
-        key.sql(),
-        "INTO main.meta SELECT key, value FROM replaced.meta WHERE",
-    );
+    let is_key = key.sql();
+    let into = "INTO main.meta SELECT key, value FROM replaced.meta WHERE";
     match key.on_restore() {
         OnRestore::Union => format!("INSERT OR IGNORE {into} {is_key};"),
         OnRestore::Newer if is_newer => format!("INSERT OR REPLACE {into} {is_key};"),

@@ -75,7 +75,8 @@ fn copy_table(from: &Connection, to: &Connection, name: &str) -> rusqlite::Resul
         }
         return Ok(!rows.has_lost_some);
     }
-    let (mut after, mut failures) = (Some(i64::MIN), 0_u32);
+    let mut after = Some(i64::MIN);
+    let mut failures = 0_u32;
     while let Some(start) = after {
         if rows.copy(&format!(
             "SELECT rowid, * FROM {table} NOT INDEXED WHERE rowid > {start} ORDER BY rowid"

@@ -116,7 +116,8 @@ fn upload_route() -> Route {
 }
 
 fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
-    let (mut options, mut confirmation) = (ListOptions::default(), None);
+    let mut options = ListOptions::default();
+    let mut confirmation = None;
     for (name, value) in call.head.parameters() {
         let text = Some(value.to_string());
         match &*name {

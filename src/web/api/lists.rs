@@ -80,7 +80,8 @@ fn export(call: &Call<'_>) -> Result<Answer, Refusal> {
 /// `others` are the parameters that the caller reads itself.
 fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
     let mut queue = Queue::default();
-    let (filter, zone) = (&mut queue.filter, &call.operator.settings.agent.timezone);
+    let filter = &mut queue.filter;
+    let zone = &call.operator.settings.agent.timezone;
     for (name, value) in call.head.parameters() {
         let text = Some(value.to_string());
         match &*name {

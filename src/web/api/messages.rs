@@ -73,7 +73,8 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
         .inspect_err(|refusal| call.note_unused(vec![refusal.as_unused(ORIGIN, None)]))?;
 
     let mut results: Vec<Option<Put>> = Vec::new();
-    let (mut messages, mut keys) = (Vec::new(), Vec::new());
+    let mut messages = Vec::new();
+    let mut keys = Vec::new();
     for message in parsed {
         match message {
             Ok(message) => {

@@ -151,7 +151,8 @@ impl Route {
 
     /// The values of the path's parameters, if the segments match the path.
     pub fn arguments<'a>(&self, segments: &'a [Cow<'_, str>]) -> Option<Vec<&'a str>> {
-        let (mut patterns, mut arguments) = (self.path.split('/'), Vec::new());
+        let mut patterns = self.path.split('/');
+        let mut arguments = Vec::new();
         for segment in segments {
             let pattern = patterns.next()?;
             if pattern.starts_with('{') {

@@ -31,9 +31,12 @@ impl Visit<'_> {
             reveal: false,
         };
         let story = show.answer(self.operator, &self.login.who)?;
-        let (words, path, one) = (self.words, self.head.path(), &story.message);
+        let words = self.words;
+        let path = self.head.path();
+        let one = &story.message;
         // A stale page can still have the button. A dry run finds the reason.
-        let (messages, who) = (vec![one.message_id.clone()], &self.login.who);
+        let messages = vec![one.message_id.clone()];
+        let who = &self.login.who;
         let is_offered = |action| story.you_can.iter().any(|choice| choice.action == action);
         let plan = match path {
             "/release" | "/now" if !is_offered("release") => {
@@ -82,11 +85,10 @@ impl Visit<'_> {
             words.label(one),
             words.day_at(self.send_time(one)?)
         );
-        let (then, back) = (
-            full_stop(&words.waits(&free, &self.overview)),
-            self.message_url(&one.message_id),
-        );
-        let (to, fate) = (one.recipient.as_str(), self.field("fate"));
+        let then = full_stop(&words.waits(&free, &self.overview));
+        let back = self.message_url(&one.message_id);
+        let to = one.recipient.as_str();
+        let fate = self.field("fate");
         let sends = matches!(path, "/release" | "/now" | "/replace");
         let conflict = if sends {
             self.conflict(&story, false)?
@@ -147,7 +149,8 @@ impl Visit<'_> {
     }
 
     pub(super) fn ask_to_start(&self) -> Result<Answer, Refusal> {
-        let (one, all) = (self.field("to"), &self.overview);
+        let one = self.field("to");
+        let all = &self.overview;
         // Resuming everything does not resume a destination that has its own pause.
         let stay = all
             .destinations
@@ -177,10 +180,8 @@ impl Visit<'_> {
         if self.means_all_servers() {
             return self.switch_all_servers(true);
         }
-        let (destination, note) = (
-            self.field("to").map(Into::into),
-            self.field("note").map(Into::into),
-        );
+        let destination = self.field("to").map(Into::into);
+        let note = self.field("note").map(Into::into);
         Pause { destination, note }
             .answer(self.operator, &self.login.who)
             .map(|_| redirect("/"))
@@ -244,7 +245,8 @@ impl Visit<'_> {
             }
         };
         let id = self.field("id").unwrap_or_default();
-        let (messages, note) = (vec![id.to_owned()], Some(legacy::ASKED.to_owned()));
+        let messages = vec![id.to_owned()];
+        let note = Some(legacy::ASKED.to_owned());
         let settle = Settle {
             messages,
             source: None,

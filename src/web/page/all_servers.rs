@@ -13,10 +13,8 @@ impl Visit<'_> {
     }
 
     pub(super) fn switch_all_servers(&self, pause: bool) -> Result<Answer, Refusal> {
-        let (destination, note) = (
-            self.field("to").map(Into::into),
-            self.field("note").map(Into::into),
-        );
+        let destination = self.field("to").map(Into::into);
+        let note = self.field("note").map(Into::into);
         let state = SwitchAllServers {
             pause,
             destination,

@@ -82,7 +82,8 @@ impl Visit<'_> {
     }
 
     pub(super) fn ask_if_handled(&self) -> Result<Answer, Refusal> {
-        let (words, who) = (self.words, &self.login.who);
+        let words = self.words;
+        let who = &self.login.who;
         // The action covers only what was wrong when the question was asked.
         let Some(id) = self.field("id") else {
             let Some(kind) = self.problem_to_handle() else {
@@ -130,7 +131,8 @@ impl Visit<'_> {
     }
 
     pub(super) fn mark_handled(&self) -> Result<Answer, Refusal> {
-        let (who, note) = (&self.login.who, self.field("note").map(Into::into));
+        let who = &self.login.who;
+        let note = self.field("note").map(Into::into);
         if let Some(id) = self.field("id") {
             let problems = self
                 .lines("only")

@@ -49,7 +49,8 @@ struct Row {
 
 impl Visit<'_> {
     pub(super) fn home(&self) -> Result<Answer, Refusal> {
-        let (words, all) = (self.words, &self.overview);
+        let words = self.words;
+        let all = &self.overview;
         let destinations = all.destinations.iter().map(|one| {
             let (icon, state) = words.destination(one);
             let oldest = one.load.oldest_ms.map(|ms| words.span(words.now_ms.saturating_sub(ms)));
@@ -74,10 +75,8 @@ impl Visit<'_> {
         let names: Vec<&str> = names.map(String::as_str).collect();
         let mut cards = Vec::new();
         for problem in &all.problems {
-            let (card, rows) = (
-                Value::from(Serde(words.problem(problem))),
-                self.card_rows(problem)?,
-            );
+            let card = Value::from(Serde(words.problem(problem)));
+            let rows = self.card_rows(problem)?;
             cards.push(context! { messages => rows, ..card });
         }
         let is_other_warning =
@@ -101,7 +100,8 @@ impl Visit<'_> {
 
     /// The agent's fault, or the time and note of a global pause.
     fn why_nothing_goes(&self) -> Option<String> {
-        let (words, all) = (self.words, &self.overview);
+        let words = self.words;
+        let all = &self.overview;
         if let Some(fault) = all.problems.iter().find(|problem| problem.kind.suspends()) {
             return Some(full_stop(&words.problem(fault).title));
         }
@@ -119,7 +119,8 @@ impl Visit<'_> {
     }
 
     fn causes(&self) -> Result<Vec<Cause>, Refusal> {
-        let (words, mut causes) = (self.words, Vec::new());
+        let words = self.words;
+        let mut causes = Vec::new();
         // Query each state separately: after a restore, thousands of HELD messages would hide the
         // others.
         for status in states_of("needs") {
@@ -147,7 +148,8 @@ impl Visit<'_> {
                     .position(|cause| cause.reason == reason)
                     .unwrap_or_else(|| {
                         let (icon, state) = words.state(status, None);
-                        let (state, rows) = (state.to_lowercase(), Vec::new());
+                        let state = state.to_lowercase();
+                        let rows = Vec::new();
                         same.push(Cause {
                             status,
                             icon,
@@ -169,7 +171,8 @@ impl Visit<'_> {
                 );
                 if cause.rows.len() < ROWS_PER_CAUSE {
                     let way = self.way_to_send(&message.message_id)?;
-                    let (can_go, is_overdue) = (way.is_some(), way == Some(Action::ReleaseNow));
+                    let can_go = way.is_some();
+                    let is_overdue = way == Some(Action::ReleaseNow);
                     cause.can_go |= can_go;
                     cause.rows.push(Row {
                         time: words.at(self.send_time(&message)?),

@@ -26,8 +26,10 @@ const PAGE_SIZE: u32 = 100;
 
 impl Visit<'_> {
     pub(super) fn list(&self) -> Result<Answer, Refusal> {
-        let (words, who) = (self.words, &self.login.who);
-        let (q, show) = (self.field("q").unwrap_or_default(), self.shown());
+        let words = self.words;
+        let who = &self.login.who;
+        let q = self.field("q").unwrap_or_default();
+        let show = self.shown();
         let after = self.field("after").and_then(|after| after.parse().ok());
         let mut filter = self.filter();
         let is_number = filter.to.is_some();
@@ -211,7 +213,8 @@ impl Visit<'_> {
     }
 
     fn list_row(&self, one: &Summary) -> Result<Value, Refusal> {
-        let (words, reader) = (self.words, self.operator.read()?);
+        let words = self.words;
+        let reader = self.operator.read()?;
         let (icon, state) = words.state(one.status, one.delivery.as_deref());
         let mut happened = words.happened(one, &self.overview);
         let is_undelivered = one.delivery.as_deref() == Some("UNDELIVERED");

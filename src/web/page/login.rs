@@ -45,10 +45,8 @@ pub(super) fn cookie_attributes(operator: &Operator, head: &Head) -> String {
 }
 
 fn set_session(operator: &Operator, head: &Head, value: &str, lifetime_ms: i64) -> String {
-    let (name, attributes) = (
-        cookie_name(operator, head),
-        cookie_attributes(operator, head),
-    );
+    let name = cookie_name(operator, head);
+    let attributes = cookie_attributes(operator, head);
     format!(
         "{name}={value}; {attributes}; Max-Age={}",
         lifetime_ms / 1_000
@@ -161,7 +159,8 @@ fn describe(login: &StoredLogin, words: &Words) -> Value {
 impl Visit<'_> {
     /// The warning that this login is about to end.
     pub(super) fn login_ends(&self) -> Option<String> {
-        let (words, at) = (self.words, self.words.day_at(self.login.expires_at_ms));
+        let words = self.words;
+        let at = self.words.day_at(self.login.expires_at_ms);
         (self.login.expires_at_ms - words.now_ms <= WARNING_MS).then(|| {
             say!(
                 words,

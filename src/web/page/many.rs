@@ -23,7 +23,8 @@ impl Visit<'_> {
             "/cancel" => Action::Cancel,
             _ => Action::Hold,
         };
-        let (all, who) = (Some(self.held_filter(action)?), &self.login.who);
+        let all = Some(self.held_filter(action)?);
+        let who = &self.login.who;
         let counted = Change {
             action,
             all,
@@ -57,10 +58,8 @@ impl Visit<'_> {
         let kinds = kinds.into_iter().take(3).collect::<Vec<_>>().join(", ") + more;
         let then = self.words.all_stopped(&self.overview).map(full_stop);
         let cancels = action == Action::Cancel;
-        let (fields, back) = (
-            [("as_of", as_of.unwrap_or(0)), ("of", count.into())],
-            self.list_url(),
-        );
+        let fields = [("as_of", as_of.unwrap_or(0)), ("of", count.into())];
+        let back = self.list_url();
         let values = context! { count, cancels, left => left - passed_over, passed_over, still_held, oldest_days, kinds, then, back, fields => fields.to_vec() };
         Ok(self.render(
             "many.html",
@@ -103,7 +102,8 @@ impl Visit<'_> {
         let done = number("done").unwrap_or(0) + i64::from(step.changed);
         let left = number("left").unwrap_or(0) + i64::from(step.left + step.still_held);
         let of = number("of").unwrap_or(done).max(done);
-        let (goes_on, after) = (page.next.is_some(), page.next.unwrap_or(0));
+        let goes_on = page.next.is_some();
+        let after = page.next.unwrap_or(0);
         let fields = [
             ("as_of", as_of),
             ("of", of),

@@ -584,11 +584,9 @@ fn render(template: &str, words: &Words, values: Value) -> String {
         });
         all.add_function("fact", |sign: &str, text: &str, detail: Option<&str>| {
             let detail = detail.map(|detail| format!("<small>{}</small>", HtmlEscape(detail)));
-            let (sign, text, detail) = (
-                icons::svg(sign),
-                HtmlEscape(text),
-                detail.unwrap_or_default(),
-            );
+            let sign = icons::svg(sign);
+            let text = HtmlEscape(text);
+            let detail = detail.unwrap_or_default();
             Value::from_safe_string(format!("<li>{sign}<div>{text}{detail}</div></li>"))
         });
         // Lets a long name wrap after an underscore.

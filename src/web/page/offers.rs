@@ -54,7 +54,8 @@ impl Visit<'_> {
     }
 
     fn any(&self, filter: Filter, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
-        let (region, reader) = (self.operator.settings.agent.region, self.operator.read()?);
+        let region = self.operator.settings.agent.region;
+        let reader = self.operator.read()?;
         let found = Selection::from(filter).find_in(region, &reader, i64::MAX, READ_MAX)?;
         drop(reader);
         let is_current = |record: &&Record| {

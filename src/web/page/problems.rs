@@ -35,7 +35,8 @@ impl Words {
 
     pub(super) fn problem(&self, problem: &Problem) -> Card {
         use ProblemKind::*;
-        let (name, count) = (&problem.subject, problem.count.unwrap_or(0));
+        let name = &problem.subject;
+        let count = problem.count.unwrap_or(0);
         let cause = problem
             .reason_code
             .map(|code| full_stop(self.reason_code(code)) + " ")

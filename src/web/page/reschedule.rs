@@ -20,7 +20,9 @@ impl Visit<'_> {
             reveal: false,
         }
         .answer(self.operator, &self.login.who)?;
-        let (words, one, details) = (self.words, &story.message, &story.details);
+        let words = self.words;
+        let one = &story.message;
+        let details = &story.details;
         let current = words.time(details.not_before_ms.max(words.now_ms), INPUT_FORMAT);
         Ok(self.render(
             "reschedule.html",
@@ -33,7 +35,8 @@ impl Visit<'_> {
     }
 
     pub(super) fn reschedule(&self) -> Result<Answer, Refusal> {
-        let (words, id) = (self.words, self.field("id").unwrap_or_default());
+        let words = self.words;
+        let id = self.field("id").unwrap_or_default();
         let chosen = future(self.field("at").unwrap_or_default(), &words.zone).ok();
         let Some(not_before_ms) = chosen.filter(|ms| VALID_TIMES.contains(ms)) else {
             let problem = words.say(

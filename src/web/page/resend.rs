@@ -77,7 +77,8 @@ impl Visit<'_> {
                 context! { is_done => true, ..self.resend_facts(&changed) },
             ));
         }
-        let (id, who) = (self.field("id").unwrap_or_default(), &self.login.who);
+        let id = self.field("id").unwrap_or_default();
+        let who = &self.login.who;
         let resend = Resend {
             messages: vec![id.to_owned()],
             ..Resend::default()

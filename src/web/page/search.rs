@@ -20,7 +20,8 @@ pub(super) fn last_two(q: &str) -> Option<&str> {
 impl Visit<'_> {
     /// The messages that `q` finds, newest first. `None` if it may be a pattern of keys instead.
     pub(super) fn customers(&self, q: &str) -> Result<Option<Candidates>, Refusal> {
-        let (reader, batch) = (self.operator.read()?, self.batch_pattern());
+        let reader = self.operator.read()?;
+        let batch = self.batch_pattern();
         let prefix = batch
             .as_deref()
             .map(|pattern| pattern.trim_end_matches('*'));

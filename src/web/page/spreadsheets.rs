@@ -182,7 +182,8 @@ impl Spreadsheet {
     }
 
     fn message(&self, row: &ExportRow) -> Vec<Cell> {
-        let (words, message) = (&self.words, &row.message);
+        let words = &self.words;
+        let message = &row.message;
         let time =
             |ms: Option<i64>| Cell::Value(ms.map(|ms| words.time(ms, "%F %T")).unwrap_or_default());
         let optional = |text: &Option<String>| Cell::Text(text.clone().unwrap_or_default());

@@ -118,7 +118,8 @@ impl Visit<'_> {
         let mut last = words.day(words.now_ms);
         let mut rows: Vec<Value> = Vec::new();
         for (at_ms, icon, text, details) in steps {
-            let (time, day) = (words.time(at_ms, "%H:%M:%S"), words.day(at_ms));
+            let time = words.time(at_ms, "%H:%M:%S");
+            let day = words.day(at_ms);
             let new_day = (day != last).then(|| day.clone());
             last = day;
             rows.push(context! { time, new_day, icon, text, details });
@@ -160,7 +161,8 @@ impl Visit<'_> {
     }
 
     fn request(&self, to: &str, attempt: &Attempt) -> [Step<'static>; 2] {
-        let (words, reason) = (self.words, attempt.reason.as_deref());
+        let words = self.words;
+        let reason = attempt.reason.as_deref();
         let took_ms = (attempt.connect_us + attempt.answer_us) / 1_000;
         let waited = words.long_span(took_ms);
         let why = || Some(words.reason(reason));
@@ -225,7 +227,8 @@ impl Visit<'_> {
     }
 
     fn action(&self, action: &AuditEntry) -> Step<'static> {
-        let (words, known) = (self.words, Did::parse(&action.did));
+        let words = self.words;
+        let known = Did::parse(&action.did);
         if let (Some(Did::Failover), Some(from), Some(to)) = (known, &action.before, &action.after)
         {
             let text = say!(

@@ -91,7 +91,8 @@ impl Words {
     pub fn weekday_and_date(&self, date: Date) -> String {
         let korean = ["월", "화", "수", "목", "금", "토", "일"]
             [date.weekday().to_monday_zero_offset() as usize];
-        let (english, date) = (date.strftime("%a"), self.date(date));
+        let english = date.strftime("%a");
+        let date = self.date(date);
         say!(self, "{english} {date}", "{date}({korean})")
     }
 

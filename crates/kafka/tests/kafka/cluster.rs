@@ -175,7 +175,8 @@ impl Cluster {
     /// only the mock accepts it.
     pub fn produce_with_wrong_checksum(&self) {
         let sized = |bytes: &[u8]| [&(bytes.len() as i32).to_be_bytes(), bytes].concat();
-        let (one, record) = (1_i32.to_be_bytes(), [12, 0, 0, 0, 1, 1, 0]);
+        let one = 1_i32.to_be_bytes();
+        let record = [12, 0, 0, 0, 1, 1, 0];
         // Leader epoch and format version 2; checksum, attributes, last offset and timestamps; no
         // producer id, epoch or sequence.
         let body = [&[0, 0, 0, 0, 2][..], &[0; 26], &[0xff; 14], &one, &record].concat();
@@ -204,7 +205,8 @@ impl Cluster {
         let mut partitions = self.partitions(suffix);
         partitions.set_all_offsets(Offset::Offset(0)).expect("set");
         reader.assign(&partitions).expect("assigned");
-        let (mut records, mut ended) = (Vec::new(), [false; PARTITIONS as usize]);
+        let mut records = Vec::new();
+        let mut ended = [false; PARTITIONS as usize];
         while ended.contains(&false) {
             match reader.poll(SOON).expect("a record or the end") {
                 Err(KafkaError::PartitionEOF(partition)) => ended[partition as usize] = true,

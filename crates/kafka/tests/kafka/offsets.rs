@@ -13,12 +13,12 @@ fn binding(world: &World, partitions: i32) -> String {
 
 #[test]
 fn the_start_is_chosen_once_and_binds_the_group_to_one_outbox() {
-    let (cluster, world, other_world) = (Cluster::start(), World::new(), World::new());
+    let cluster = Cluster::start();
+    let world = World::new();
+    let other_world = World::new();
     let _agents = (world.start(), other_world.start());
-    let (program, other) = (
-        Program::new(&cluster, &world, ""),
-        Program::new(&cluster, &other_world, ""),
-    );
+    let program = Program::new(&cluster, &world, "");
+    let other = Program::new(&cluster, &other_world, "");
     cluster.produce(0, message("old"));
     program.refuses("run", "no offsets");
     program.succeeds("init --from latest");
@@ -40,8 +40,10 @@ fn sent_nothing(world: &World) {
 
 #[test]
 fn adopt_keeps_the_offsets_of_another_program_or_outbox() {
-    let (cluster, world) = (Cluster::start(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     cluster.produce(0, [message("old"), message("new")].join("\n"));
     cluster.commit(&[0], 1, "foreign");
     cluster.commit(&[1, 2, 3], 0, r#"{"outbox": "previous", "partitions": 4}"#);
@@ -53,8 +55,10 @@ fn adopt_keeps_the_offsets_of_another_program_or_outbox() {
 
 #[test]
 fn an_added_partition_is_read_from_its_beginning_but_a_lost_offset_stops() {
-    let (cluster, world) = (Cluster::start(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     cluster.produce(3, message("a"));
     cluster.commit(&[0, 1, 2], 0, &binding(&world, 4));
     program.refuses("run", "partition 3 is missing");
@@ -67,8 +71,10 @@ fn an_added_partition_is_read_from_its_beginning_but_a_lost_offset_stops() {
 
 #[test]
 fn an_offset_beyond_the_end_stops_until_the_operator_chooses() {
-    let (cluster, world) = (Cluster::start(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     cluster.produce(0, message("a"));
     cluster.commit(&[0, 1, 2, 3], 50, &binding(&world, 4));
     program.refuses("run", "offset 50 of partition 0 is out of range");
@@ -84,8 +90,10 @@ fn an_offset_beyond_the_end_stops_until_the_operator_chooses() {
 
 #[test]
 fn another_record_at_a_consumed_offset_stops_until_the_operator_chooses() {
-    let (cluster, world) = (Cluster::start(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     cluster.produce(0, [message("a"), message("b")].join("\n"));
     cluster.commit(&[1, 2, 3], 0, &binding(&world, 4));
     cluster.commit(
@@ -109,8 +117,10 @@ fn another_record_at_a_consumed_offset_stops_until_the_operator_chooses() {
 
 #[test]
 fn records_that_retention_deletes_under_a_running_consumer_stop_it() {
-    let (cluster, world) = (Cluster::start_mock(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start_mock();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     cluster.commit(&[0, 1, 2, 3], 0, &binding(&world, 4));
     cluster.produce(0, message("a"));
     let running = program.spawn("run");

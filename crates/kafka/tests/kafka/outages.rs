@@ -11,8 +11,10 @@ use crate::{message, sent_once};
 
 #[test]
 fn partitions_pause_while_the_agent_is_down() {
-    let (cluster, world) = (Cluster::start(), World::new());
-    let (agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start();
+    let world = World::new();
+    let agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     program.succeeds("init --from earliest");
     let mut running = program.spawn("run");
     cluster.produce(0, message("a"));
@@ -31,8 +33,10 @@ fn partitions_pause_while_the_agent_is_down() {
 
 #[test]
 fn rejected_writes_and_commits_are_retried() {
-    let (cluster, world) = (Cluster::start_mock(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start_mock();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     let mock = cluster.mock.as_ref().expect("a mock");
     program.succeeds("init --from earliest");
     cluster.produce(0, format!("{}\nbad\n{}", message("a"), message("b")));
@@ -61,8 +65,10 @@ fn rejected_writes_and_commits_are_retried() {
 
 #[test]
 fn a_damaged_batch_is_reported_and_only_the_records_before_it_are_committed() {
-    let (cluster, world) = (Cluster::start_mock(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start_mock();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     program.succeeds("init --from earliest");
     cluster.produce(0, message("before"));
     cluster.produce_with_wrong_checksum();

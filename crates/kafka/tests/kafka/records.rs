@@ -14,8 +14,10 @@ const TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-
 
 #[test]
 fn invalid_records_are_parked_and_block_nothing() {
-    let (cluster, world) = (Cluster::start(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     let with = |field: &str| {
         message("bad")
             .replacen('{', &format!("{{{field},"), 1)
@@ -68,8 +70,10 @@ fn invalid_records_are_parked_and_block_nothing() {
 
 #[test]
 fn results_carry_key_and_trace_context_and_continue_from_a_checked_cursor() {
-    let (cluster, world) = (Cluster::start(), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::start();
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     cluster.produce_with(
         0,
         message("주문:1"),

@@ -37,7 +37,8 @@ fn each_event_is_sent_once_with_a_result_and_each_invalid_record_is_parked() {
         .map(String::as_bytes)
         .partition(|value| value.starts_with(b"invalid"));
 
-    let (cluster, server) = (Cluster::start(), Server::start());
+    let cluster = Cluster::start();
+    let server = Server::start();
     let worlds = [(); 2].map(|()| World::with(&Server::settings(server.port)));
     let outbox = format!(
         "outbox = 'postgres://postgres@127.0.0.1:{}/postgres'",
@@ -50,7 +51,8 @@ fn each_event_is_sent_once_with_a_result_and_each_invalid_record_is_parked() {
     programs[0].succeeds("init --from earliest");
     let mut consumers = Vec::from(programs.each_ref().map(|program| program.spawn("run")));
 
-    let (mut produced, mut kills) = (0, 0);
+    let mut produced = 0;
+    let mut kills = 0;
     for (round, chunk) in values.chunks((count / 5).min(800)).enumerate() {
         let victim = round % 2;
         for partition in 0..PARTITIONS {
@@ -109,7 +111,8 @@ fn each_event_is_sent_once_with_a_result_and_each_invalid_record_is_parked() {
         invalid
     );
     drop(consumers);
-    let (sent, errors) = (server.count("SENT"), server.count("ERROR"));
+    let sent = server.count("SENT");
+    let errors = server.count("ERROR");
     assert!(
         errors as usize <= kills * IN_FLIGHT_MAX,
         "only a request in flight at a kill may become ERROR"
@@ -123,7 +126,8 @@ fn each_event_is_sent_once_with_a_result_and_each_invalid_record_is_parked() {
 
 /// Checks the number of requests for each message, and returns the status of each key.
 fn check_vendors(server: &Server, worlds: &[World]) -> BTreeMap<String, String> {
-    let (mut statuses, mut total) = (BTreeMap::new(), 0);
+    let mut statuses = BTreeMap::new();
+    let mut total = 0;
     for row in server
         .sql("SELECT dedup_key, message_id, status FROM onceward.outbox")
         .lines()

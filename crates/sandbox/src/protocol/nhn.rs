@@ -46,7 +46,8 @@ impl Protocol for Nhn {
 
     fn validate(&self, request: &Request, account: &Account) -> Result<(), Refusal> {
         let fields = request.fields();
-        let (to, body) = (&fields["recipientList"][0], &fields["body"]);
+        let to = &fields["recipientList"][0];
+        let body = &fields["body"];
         let is_abroad = !matches!(text(&to["countryCode"]), "" | "82");
         let has_content = match (self, endpoint(&request.head)) {
             (Self::Sms, "sender/sms" | "sender/ad-sms") => is_abroad || fits(body, 90),
@@ -155,10 +156,8 @@ impl Nhn {
     }
 
     fn receipt(self, serial: u64, code: i32) -> Value {
-        let (id, results) = (
-            serial.to_string(),
-            json!([{"recipientSeq": 1, "resultCode": code}]),
-        );
+        let id = serial.to_string();
+        let results = json!([{"recipientSeq": 1, "resultCode": code}]);
         match self {
             Self::Sms => {
                 json!({"body": {"data": {"requestId": id, "statusCode": "2", "sendResultList": results}}})
@@ -176,7 +175,8 @@ impl Nhn {
                 .to_timestamp(DateTime::strptime(format, &*text).ok()?)
                 .ok()
         };
-        let (start, end) = (time("start")?, time("end")?);
+        let start = time("start")?;
+        let end = time("end")?;
         (start <= end && end.duration_since(start) <= SignedDuration::from_hours(24 * days_max))
             .then_some(start..=end)
     }
@@ -204,7 +204,8 @@ impl Nhn {
 
     fn messages(self, head: &Head, account: &Account) -> Option<Value> {
         let period = self.period(head, "CreateDate", 30)?;
-        let (key, list) = (head.parameter("senderGroupingKey"), endpoint(head));
+        let key = head.parameter("senderGroupingKey");
+        let list = endpoint(head);
         let records = account.search(
             self.name(),
             |Record {

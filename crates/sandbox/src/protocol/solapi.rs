@@ -62,11 +62,9 @@ impl Protocol for Solapi {
 
     fn validate(&self, request: &Request, account: &Account) -> Result<(), Refusal> {
         let message = &request.fields()["messages"][0];
-        let (body, subject, kakao) = (
-            &message["text"],
-            &message["subject"],
-            &message["kakaoOptions"],
-        );
+        let body = &message["text"];
+        let subject = &message["subject"];
+        let kakao = &message["kakaoOptions"];
         let has_content = match text(&message["type"]) {
             "ATA" => kakao["pfId"].is_string() && kakao["templateId"].is_string(),
             "SMS" if !matches!(text(&message["country"]), "" | "82") => body.is_string(),
@@ -179,10 +177,8 @@ fn page<T, Row>(head: &Head, name: &str, all: &[T], row: impl Fn(&T) -> Row) -> 
 where
     Value: FromIterator<Row>,
 {
-    let (start, limit) = (
-        number(head, "startKey", 0).min(all.len()),
-        number(head, "limit", 20).min(500),
-    );
+    let start = number(head, "startKey", 0).min(all.len());
+    let limit = number(head, "limit", 20).min(500);
     let rows: Value = all[start..].iter().take(limit).map(row).collect();
     json!({name: rows, "limit": limit, "nextKey": (start + limit < all.len()).then(|| (start + limit).to_string())})
 }

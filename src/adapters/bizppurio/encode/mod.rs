@@ -207,7 +207,8 @@ fn fallbacks(
             "\"resend\" has only \"first\" and \"second\"",
         ));
     }
-    let (first, second) = (text(resend, "first")?, text(resend, "second")?);
+    let first = text(resend, "first")?;
+    let second = text(resend, "second")?;
     let Some(first) = first else {
         return if second.is_some() {
             Err(Unfit::payload("resend has a second and no first"))

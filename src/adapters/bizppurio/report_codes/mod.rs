@@ -85,7 +85,8 @@ pub const REPORT_CODES: &[ReportCode] = &{
         delivery: UNCERTAIN,
         meaning: "",
     }; count()];
-    let (mut range, mut at) = (0, 0);
+    let mut range = 0;
+    let mut at = 0;
     while range < RANGES.len() {
         let (codes, delivery, meaning) = &RANGES[range];
         let mut code = *codes.start();
@@ -103,7 +104,8 @@ pub const REPORT_CODES: &[ReportCode] = &{
 };
 
 const fn count() -> usize {
-    let (mut range, mut count) = (0, 0);
+    let mut range = 0;
+    let mut count = 0;
     while range < RANGES.len() {
         let (codes, ..) = &RANGES[range];
         count += (*codes.end() - *codes.start()) as usize + 1;

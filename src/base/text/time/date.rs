@@ -103,7 +103,8 @@ fn written(text: &str) -> Result<Option<Written>, TimeError> {
     ) {
         let (year, first, second): (i16, i8, i8) =
             (number(&found, 3), number(&found, 1), number(&found, 2));
-        let (month, day) = (first.min(second), first.max(second));
+        let month = first.min(second);
+        let day = first.max(second);
         if year == 0 || (day <= 12 && day != month) {
             return Err(TimeError::AmbiguousDate);
         }
@@ -125,10 +126,8 @@ fn written(text: &str) -> Result<Option<Written>, TimeError> {
         )
     });
     Ok(named.and_then(|found| {
-        let (month, day) = (
-            position(MONTHS, &found["month"])?,
-            found["day"].parse().ok()?,
-        );
+        let month = position(MONTHS, &found["month"])?;
+        let day = found["day"].parse().ok()?;
         Some(Written {
             year: number(&found, 3),
             month,

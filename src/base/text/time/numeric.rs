@@ -35,7 +35,8 @@ impl<'a> Numeric<'a> {
             text
         )?;
         let part = |group| found.get(group).map(|part| part.as_str());
-        let (year, rest) = (part(5), part(6)?);
+        let year = part(5);
+        let rest = part(6)?;
         // `10.30` may be a time, and `9-12` a range.
         let is_date = year.is_some() || &found[3] == "/" || is_match!(r"\(|:|[0-9] ?시", rest);
         is_date.then_some(Self {

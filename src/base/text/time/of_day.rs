@@ -42,7 +42,8 @@ pub(super) fn since_midnight(text: &str) -> Result<SignedDuration, TimeError> {
     .ok_or(TimeError::Unrecognized)?;
     let text_of = |group| found.get(group).map_or("", |part| part.as_str());
     let period = [text_of(1), text_of(9)].concat().replace('.', "");
-    let (has_colon, is_korean) = (found.get(3).is_some(), found.get(5).is_some());
+    let has_colon = found.get(3).is_some();
+    let is_korean = found.get(5).is_some();
     let hour = match (period.as_str(), number(&found, 2)) {
         ("", _) if !has_colon && !is_korean => return Err(TimeError::Unrecognized),
         // In everyday speech, `3시` is in the afternoon.

@@ -22,10 +22,8 @@ pub(super) fn parse(text: &str, is_past: bool) -> Option<Span> {
         return Some(Span::new());
     }
     let found = captures!(r"^(in )?(.+?) ?(?:(후|뒤|later|from now)|(전))?에?$", text)?;
-    let (is_later, is_earlier) = (
-        found.get(1).or(found.get(3)).is_some(),
-        found.get(4).is_some(),
-    );
+    let is_later = found.get(1).or(found.get(3)).is_some();
+    let is_earlier = found.get(4).is_some();
     // `18:00:00` is a time of day, and `3일` may be a day of the month.
     let has_unit = found[2].contains(char::is_alphabetic) || text.starts_with(['+', '-']);
     if !is_later && !is_earlier && (!has_unit || text.replace("주일", "").contains('일')) {

@@ -30,7 +30,9 @@ pub(super) fn without_end(text: &str) -> Option<String> {
         text
     )?;
     let part = |name| found.name(name).map_or("", |part| part.as_str());
-    let (date, start, end) = (part("date"), part("start"), part("end"));
+    let date = part("date");
+    let start = part("start");
+    let end = part("end");
 
     let is_bare = |time: &str| is_match!(r"^\d{0,2}$", time);
     let is_time = is_match!(

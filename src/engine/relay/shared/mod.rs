@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use self::lease::{Lease, Next};
 use self::prefetch::{Demand, Prefetch};
-use super::intake::Judged;
+use super::ingest::Judged;
 use super::{CHANGES_WAIT, Link, NextRound, RelayError};
 use crate::base::clock;
 use crate::model::message::MessageId;
@@ -186,11 +186,10 @@ impl Membership {
     fn confirm_and_ingest(&mut self, link: &mut Link, rows: Vec<Row>) -> Result<(), RelayError> {
         let confirmed = self.confirmed.clone();
         let reports = reports::about_doubtful(link, &rows)?;
-        link.hand_over(rows, move |turn, source, arrivals| {
+        link.ingest_rows(rows, move |turn, source, arrivals| {
             turn.confirm(&confirmed)?;
-            let ingest = |new: &Judged| {
-                turn.take_over_shared_rendered(source, &new.arrival, new.rendered.as_ref())
-            };
+            let ingest =
+                |new: &Judged| turn.ingest_shared(source, &new.arrival, new.rendered.as_ref());
             let ids = arrivals.iter().map(ingest).collect::<Result<_, _>>()?;
             turn.take_shared_reports(&reports)?;
             Ok(ids)

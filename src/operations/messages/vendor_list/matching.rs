@@ -44,7 +44,8 @@ impl<'a> Matcher<'a> {
         inbox: &'a Connection,
         messages: &'a [Unsettled],
     ) -> Self {
-        let (mut by_id, mut by_recipient) = (HashMap::new(), HashMap::<_, Vec<_>>::new());
+        let mut by_id = HashMap::new();
+        let mut by_recipient = HashMap::<_, Vec<_>>::new();
         for (index, message) in messages.iter().enumerate() {
             by_id.insert(message.message_id.as_str(), index);
             by_id.extend(message.vendor_ref.as_deref().map(|id| (id, index)));

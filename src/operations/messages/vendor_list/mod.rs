@@ -192,7 +192,8 @@ impl SettleFromList {
         operator: &Operator,
         who: &str,
     ) -> Result<(), Refusal> {
-        let (planned, by) = (batch.to_vec(), By::new(who, Did::Settle, self.note.clone()));
+        let planned = batch.to_vec();
+        let by = By::new(who, Did::Settle, self.note.clone());
         let statuses: Vec<_> = operator.write(move |turn| {
             planned
                 .iter()

@@ -106,7 +106,9 @@ impl<'a> FileSource<'a> {
         &self,
         work: impl FnOnce(&Migration<'_>) -> Result<T, DbError>,
     ) -> Result<T, Refusal> {
-        let (reader, path, source) = (self.operator.read()?, self.path(), &self.state.name);
+        let reader = self.operator.read()?;
+        let path = self.path();
+        let source = &self.state.name;
         let table = inbox::sources::drift::table_of(&reader, source)?
             .and_then(|name| name.parse().ok())
             .unwrap_or_default();

@@ -125,14 +125,12 @@ impl SourceStore for SharedSource<'_> {
         before: i64,
         limit: u32,
     ) -> Result<Vec<(i64, SharedRow)>, Refusal> {
-        let (operator, among) = (
-            self.operator,
-            if filter.is_specific() {
-                Among::All
-            } else {
-                Among::Waiting
-            },
-        );
+        let operator = self.operator;
+        let among = if filter.is_specific() {
+            Among::All
+        } else {
+            Among::Waiting
+        };
         let page = SearchPage {
             among,
             before,

@@ -38,7 +38,8 @@ impl CellFormat {
         let stored = code.or(ssfmt::format_code_from_id(id));
         let id = Some(id).filter(|_| code.is_none_or(|code| STANDARD_CODES.contains(&code)));
         let known = regional(id, stored.unwrap_or_default(), region).or(stored);
-        let (code, supported) = (known.unwrap_or("General"), known.and_then(supported::check));
+        let code = known.unwrap_or("General");
+        let supported = known.and_then(supported::check);
         let quoted = supported.as_ref().map_or(code, |supported| &supported.code);
         let date_system = if is_1904 {
             DateSystem::Date1904
@@ -175,7 +176,8 @@ impl CellFormat {
 
     /// Strict Open XML stores dates and times as ISO text.
     fn serial_number(&self, text: &str) -> Option<f64> {
-        let (text, epoch) = (text.trim_end_matches('Z'), self.epoch());
+        let text = text.trim_end_matches('Z');
+        let epoch = self.epoch();
         let time = text
             .parse()
             .or_else(|_| text.parse().map(|time| epoch.date().to_datetime(time)))
@@ -248,7 +250,8 @@ fn with_standard_weekdays(code: &str) -> String {
 }
 
 fn locale(code: &str) -> Locale {
-    let (mut locale, code) = (Locale::en_us(), code.to_lowercase());
+    let mut locale = Locale::en_us();
+    let code = code.to_lowercase();
     let is_korean = code.contains("412]") || code.contains("-ko-kr");
     if is_korean {
         (locale.am_string, locale.pm_string) = ("오전", "오후");

@@ -24,7 +24,8 @@ enum Token {
 
 /// `None` if the format is not supported.
 pub(super) fn check(code: &str) -> Option<Supported> {
-    let (tokens, mut format) = (tokens(code)?, Supported::default());
+    let tokens = tokens(code)?;
+    let mut format = Supported::default();
     let sections: Vec<&[Token]> = tokens
         .split(|token| matches!(token, Token::Symbol(';')))
         .collect();
@@ -36,7 +37,8 @@ pub(super) fn check(code: &str) -> Option<Supported> {
 }
 
 fn tokens(code: &str) -> Option<Vec<Token>> {
-    let (mut all, mut rest) = (Vec::new(), code.chars());
+    let mut all = Vec::new();
+    let mut rest = code.chars();
     while let Some(character) = rest.next() {
         all.push(match character {
             '"' => Token::Literal(rest.by_ref().take_while(|c| *c != '"').collect()),

@@ -59,11 +59,11 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
         .collect();
     let offsets =
         globals(SHEET).map(|data| usize::from(word(data, 0)) | usize::from(word(data, 2)) << 16);
-    let (is_1904, listed) = (
-        workbook.has_1904_epoch(),
-        workbook.sheets_metadata().to_vec(),
-    );
-    let (mut sheets, mut usage, mut formats) = (Vec::new(), Usage::in_agent(), HashMap::new());
+    let is_1904 = workbook.has_1904_epoch();
+    let listed = workbook.sheets_metadata().to_vec();
+    let mut sheets = Vec::new();
+    let mut usage = Usage::in_agent();
+    let mut formats = HashMap::new();
     for (listed, offset) in listed
         .into_iter()
         .zip(offsets)
@@ -74,7 +74,8 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
         let (top, left) = range.start().unwrap_or_default();
         let mut sheet = Sheet::named(listed.name);
         for (row, column, value) in range.used_cells() {
-            let (row, column) = (top + row as u32, left + column as u32);
+            let row = top + row as u32;
+            let column = left + column as u32;
             let place = (row as u16, column as u16);
             let style = appearance
                 .styles
@@ -116,7 +117,8 @@ impl Appearance {
     fn read(stream: &[u8], offset: usize) -> Self {
         let mut sheet = Self::default();
         for (kind, data) in records(stream, offset) {
-            let (row, column) = (word(data, 0), word(data, 2));
+            let row = word(data, 0);
+            let column = word(data, 2);
             if kind == ROW && word(data, 12) & ROW_IS_HIDDEN != 0 {
                 sheet.hidden_rows.insert(row);
             } else if kind == COLUMNS && word(data, 8) & COLUMNS_ARE_HIDDEN != 0 {
@@ -152,7 +154,8 @@ impl Appearance {
 /// The type and data of each record of the substream that starts at `offset`.
 fn records(stream: &[u8], mut offset: usize) -> impl Iterator<Item = (u16, &[u8])> {
     std::iter::from_fn(move || {
-        let (kind, start) = (word(stream, offset), offset + 4);
+        let kind = word(stream, offset);
+        let start = offset + 4;
         offset = start + usize::from(word(stream, offset + 2));
         (kind != END).then_some((kind, stream.get(start..offset)?))
     })

@@ -17,11 +17,11 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     check_loaded_parts(bytes)?;
     check_unpacked_size(bytes)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
-    let (mut sheets, mut usage, mut formats) = (Vec::new(), Usage::in_agent(), HashMap::new());
-    let (is_1904, listed) = (
-        workbook.has_1904_epoch(),
-        workbook.sheets_metadata().to_vec(),
-    );
+    let mut sheets = Vec::new();
+    let mut usage = Usage::in_agent();
+    let mut formats = HashMap::new();
+    let is_1904 = workbook.has_1904_epoch();
+    let listed = workbook.sheets_metadata().to_vec();
     let book = BookMarks::read(&mut archive)?;
     for calamine::Sheet { name, .. } in listed.into_iter().filter(is_visible) {
         let marks = book.of_sheet(&mut archive, &name)?;

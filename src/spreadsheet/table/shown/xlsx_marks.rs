@@ -64,8 +64,11 @@ impl BookMarks {
 
     pub(super) fn of_sheet(&self, archive: &mut Archive<'_>, name: &str) -> io::Result<SheetMarks> {
         let path = sheet_path(archive, name)?;
-        let (mut sheet, mut cell) = (SheetMarks::default(), OpenCell::default());
-        let (mut row, mut next_column, mut merged_cells) = (0_u32, 0_u32, 0);
+        let mut sheet = SheetMarks::default();
+        let mut cell = OpenCell::default();
+        let mut row = 0_u32;
+        let mut next_column = 0_u32;
+        let mut merged_cells = 0;
         for_each_event(archive, &path, |event| match event {
             Event::Start(element) | Event::Empty(element) => match element.local_name().as_ref() {
                 "row" => {
@@ -150,7 +153,8 @@ impl BookMarks {
 
 /// The indexes of the elements with this name that contain a `strike`. The part is optional.
 fn struck_items(archive: &mut Archive<'_>, path: &str, item: &str) -> io::Result<BTreeSet<u32>> {
-    let (mut found, mut count) = (BTreeSet::new(), 0_u32);
+    let mut found = BTreeSet::new();
+    let mut count = 0_u32;
     if archive.index_for_name(path).is_some() {
         for_each_event(archive, path, |event| {
             let (Event::Start(element) | Event::Empty(element)) = event else {
@@ -192,7 +196,8 @@ fn cells_of(range: &str) -> impl Iterator<Item = (u32, u32)> + use<> {
 }
 
 fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {
-    let (mut id, mut target) = (None, None);
+    let mut id = None;
+    let mut target = None;
     for_each_element(archive, "xl/workbook.xml", "sheet", |sheet| {
         if attribute(sheet, "name").as_deref() == Some(name) {
             id = attribute(sheet, "id");
@@ -234,10 +239,8 @@ fn for_each_event(
     mut visit: impl FnMut(&Event<'_>),
 ) -> io::Result<()> {
     let part = archive.by_name(path).map_err(unreadable)?;
-    let (mut xml, mut buffer) = (
-        quick_xml::Reader::from_reader(BufReader::new(part)),
-        Vec::new(),
-    );
+    let mut xml = quick_xml::Reader::from_reader(BufReader::new(part));
+    let mut buffer = Vec::new();
     loop {
         match xml.read_event_into(&mut buffer).map_err(unreadable)? {
             Event::Eof => return Ok(()),

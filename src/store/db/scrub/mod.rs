@@ -61,7 +61,8 @@ impl From<rusqlite::Error> for ScrubError {
 /// Old frames stay in the WAL until the caller truncates it.
 pub(crate) fn scrub(path: &Path, pause: Pause<'_>) -> Result<(), ScrubError> {
     let open = |purpose| super::open(path, purpose).map_err(ScrubError::Open);
-    let (mut writer, reader) = (open(Use::Own)?, open(Use::Reading)?);
+    let mut writer = open(Use::Own)?;
+    let reader = open(Use::Reading)?;
     let mut scrub = Scrub {
         path,
         place: FilePlace::of(path),
@@ -149,10 +150,12 @@ impl Scrub<'_, '_> {
     /// clearing it could then destroy a row.
     fn survey(&mut self) -> Result<Pending, ScrubError> {
         let damaged = || rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_CORRUPT), None);
-        let (reader, pause) = (&self.reader, &mut self.pause);
+        let reader = &self.reader;
+        let pause = &mut self.pause;
         let page_count = page_count(reader)?;
-        let (mut pending, mut is_seen, mut seen) =
-            (Pending::default(), vec![false; page_count as usize + 1], 0);
+        let mut pending = Pending::default();
+        let mut is_seen = vec![false; page_count as usize + 1];
+        let mut seen = 0;
         let mut visit = |number: u32, tail: Option<usize>| {
             let mut page = read(reader, number)?.ok_or_else(damaged)?;
             if std::mem::replace(&mut is_seen[number as usize], true) {
@@ -204,7 +207,8 @@ impl Scrub<'_, '_> {
         transaction: Transaction<'_>,
         pending: &mut Pending,
     ) -> Result<(), ScrubError> {
-        let (began, mut writes) = (clock::mono(), 0);
+        let began = clock::mono();
+        let mut writes = 0;
         page_count(&transaction)?; // an administrator may have changed the format meanwhile
         for _ in 0..READS_MAX {
             let Some(number) = pending.pages.pop_first() else {

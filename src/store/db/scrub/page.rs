@@ -65,7 +65,9 @@ pub(super) fn unused_in_btree(page: &[u8]) -> Option<Vec<Range<usize>>> {
         .step_by(2)
         .map(short)
         .collect::<Option<Vec<_>>>()?;
-    let (mut block, mut end, mut unused) = (short(1)?, gap.end, vec![gap]);
+    let mut block = short(1)?;
+    let mut end = gap.end;
+    let mut unused = vec![gap];
     while block != 0 {
         let size = short(block + 2)?;
         if block < end || size < 4 || block + size > page.len() {

@@ -51,8 +51,11 @@ impl Twins {
     fn write(&mut self, words: &[&str], rows: usize) {
         let mut sql = String::from("BEGIN;");
         for _ in 0..rows {
-            let (word, dice) = (words[self.dice.usize(..words.len())], &mut self.dice);
-            let (id, name, other) = (dice.u16(..20_000), dice.u32(..), dice.u16(..20_000));
+            let word = words[self.dice.usize(..words.len())];
+            let dice = &mut self.dice;
+            let id = dice.u16(..20_000);
+            let name = dice.u32(..);
+            let other = dice.u16(..20_000);
             let longest = if dice.u8(..8) == 0 { 400 } else { 30 };
             let body = word.repeat(dice.usize(1..longest));
             sql += &format!(
@@ -113,7 +116,8 @@ fn remnants_go_and_rows_stay_while_another_connection_writes_in_every_pause() {
 fn a_free_page_that_is_reused_after_the_snapshot_keeps_its_new_content() {
     let mut twins = Twins::new(512, false, 0);
     twins.run("INSERT INTO t VALUES (1, '', replace(hex(zeroblob(100000)), '0', 'PRIVATE')); DELETE FROM t");
-    let (path, mut is_reused) = (twins.path.clone(), false);
+    let path = twins.path.clone();
+    let mut is_reused = false;
     let mut traces = twins.traces();
     scrub(&path, &mut |_| {
         if !is_reused && traces > twins.traces() {

@@ -114,10 +114,8 @@ mod tests {
 
     #[test]
     fn an_applications_own_key_has_no_relation() {
-        let (conflict, shared) = (
-            format!("A#3:{}", "a".repeat(32)),
-            format!("A#0:{}", "a".repeat(32)),
-        );
+        let conflict = format!("A#3:{}", "a".repeat(32));
+        let shared = format!("A#0:{}", "a".repeat(32));
         for (key, id, expected) in [
             ("A#resend", "ow-r1", Some(Role::Copy)),
             ("A#resend", "ow-1", None),

@@ -157,7 +157,7 @@ impl Turn<'_> {
             role: Role::Copy,
             parent: parent.message.dedup_key.clone(),
         };
-        let copy = self.take_over_as(
+        let copy = self.ingest_as(
             &parent.source,
             &Arrival { message, initial },
             None,

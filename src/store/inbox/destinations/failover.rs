@@ -169,7 +169,8 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE inbox SET destination = ?2, reason = NULL, vendor_code = NULL WHERE id = ?1 AND status = 'PENDING'")?
             .execute(params![waiting.id, to])?;
         self.store_rendered(waiting.id, rendered)?;
-        let (by, message) = (By::new("agent", Did::Failover, None), &waiting.message);
+        let by = By::new("agent", Did::Failover, None);
+        let message = &waiting.message;
         self.audit(
             &by,
             message.message_id.as_str(),

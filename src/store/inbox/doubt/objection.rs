@@ -74,7 +74,8 @@ pub(crate) fn objection(
     let Some(record) = records(inbox, &[id])?.pop() else {
         return Ok(Some(Objection::Deleted));
     };
-    let (history, lineage) = (History::read(inbox, id)?, Lineage::of(inbox, &record)?);
+    let history = History::read(inbox, id)?;
+    let lineage = Lineage::of(inbox, &record)?;
     let is_proven = match grounds {
         Grounds::NeverRequested => !history.has_request,
         Grounds::Lookup { can_fail_over } => {
@@ -140,11 +141,9 @@ pub(crate) fn has_provably_failed(inbox: &Connection, record: &Record) -> rusqli
 
 impl History {
     fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
-        let (has_request, was_overruled, needs_person) = (
-            has_request_sql(),
-            Fact::Overruled.sql(),
-            Fact::NeedsPerson.sql(),
-        );
+        let has_request = has_request_sql();
+        let was_overruled = Fact::Overruled.sql();
+        let needs_person = Fact::NeedsPerson.sql();
         formats::prepare(inbox, &format!(
                 "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
                         EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure) AS has_final_failure,

@@ -181,7 +181,7 @@ impl Turn<'_> {
             message: line.message.clone(),
             initial,
         };
-        let message_id = self.take_over_rendered(OWN, &arrival, line.rendered.as_ref())?;
+        let message_id = self.ingest(OWN, &arrival, line.rendered.as_ref())?;
         let id = self.last_row()?;
         if id == last_known {
             return Ok(());

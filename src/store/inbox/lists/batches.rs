@@ -122,7 +122,8 @@ pub(crate) fn members(
     query: MemberQuery<'_>,
     visit: &mut dyn FnMut(Member),
 ) -> rusqlite::Result<()> {
-    let (doubt, has_request) = (doubt::cause_sql(inbox)?, doubt::has_request_sql());
+    let doubt = doubt::cause_sql(inbox)?;
+    let has_request = doubt::has_request_sql();
     formats::prepare(inbox, &format!(
             "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt,
                     {doubt} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,

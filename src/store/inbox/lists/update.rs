@@ -40,12 +40,13 @@ impl Turn<'_> {
     /// it. The relay later finds it to be a duplicate.
     pub(crate) fn ingest_ahead(&self, message: &Message) -> rusqlite::Result<()> {
         if !has_key(self, OWN, &message.dedup_key)? {
-            self.take_over(
+            self.ingest(
                 OWN,
                 &Arrival {
                     message: message.clone(),
                     initial: InitialStatus::Wait,
                 },
+                None,
             )?;
             self.doubt_if_restored(self.last_row()?)?;
         }
@@ -122,7 +123,8 @@ impl Turn<'_> {
             return Ok(false);
         };
         if self.mark_removed(&record)? {
-            let (before, after) = (record.status.as_str(), Status::Cancelled.as_str());
+            let before = record.status.as_str();
+            let after = Status::Cancelled.as_str();
             self.audit(
                 &by.doing(Did::RemoveRow),
                 record.message.message_id.as_str(),
@@ -202,10 +204,8 @@ impl Turn<'_> {
 
     /// Keeps an outdated message from being retried or resent, and cancels its waiting copies.
     pub(crate) fn stop_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
-        let (reason, by) = (
-            ReasonCode::Cancel.with(OUTDATED),
-            By::new(&by.who, Did::Cancel, Some(OUTDATED.to_owned())),
-        );
+        let reason = ReasonCode::Cancel.with(OUTDATED);
+        let by = By::new(&by.who, Did::Cancel, Some(OUTDATED.to_owned()));
         for record in event_group::members(self, OWN, key)?
             .iter()
             .filter(|record| !record.may_return())
@@ -235,7 +235,8 @@ impl Turn<'_> {
         if !record.may_return() {
             return Ok(());
         }
-        let (id, is_traceable) = (record.id, trace::is_traceable(self, record.id)?);
+        let id = record.id;
+        let is_traceable = trace::is_traceable(self, record.id)?;
         // A trigger lets no message in doubt become PENDING.
         self.remove_doubt(id)?;
         self.move_on(id, Status::Cancelled, Status::Pending, None)?;

@@ -55,7 +55,8 @@ impl Salts {
     /// because `;` sorts right after `:`.
     fn read(database: &Connection, sql: &str) -> rusqlite::Result<Self> {
         let mut next = database.prepare_cached(sql)?;
-        let (mut salts, mut after) = (Vec::new(), PREFIX.to_owned());
+        let mut salts = Vec::new();
+        let mut after = PREFIX.to_owned();
         while let Some(found) = next
             .query_row([&after], |row| row.lossy::<String>(0))
             .optional()?

@@ -91,7 +91,8 @@ pub(crate) fn defective_rows(
     let mut next_shape = inbox
         .prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
     let mut ids = inbox.prepare_cached("SELECT id FROM opt_out WHERE shape = ?1 LIMIT ?2")?;
-    let (mut found, mut stored) = (BTreeMap::<Defect, Vec<i64>>::new(), String::new());
+    let mut found = BTreeMap::<Defect, Vec<i64>>::new();
+    let mut stored = String::new();
     for _ in 0..SHAPES_MAX {
         let Some(next) = next_shape
             .query_row([&stored], |row| row.get(0))

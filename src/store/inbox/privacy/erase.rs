@@ -97,7 +97,8 @@ impl Turn<'_> {
         is_conflict: bool,
         by: &By,
     ) -> rusqlite::Result<Option<Record>> {
-        let (mut message, mut relation) = (message.clone(), Relation::of_arrival(message));
+        let mut relation = Relation::of_arrival(message);
+        let mut message = message.clone();
         // A key conflict must not take the plain key. That belongs to the original row, which may
         // be another customer's.
         if is_conflict && !has_key(self, source, &message.dedup_key)? {
@@ -107,7 +108,7 @@ impl Turn<'_> {
             });
             message.dedup_key = conflict_key(&message.dedup_key, &fingerprint::of(&message));
         }
-        let message_id = self.take_over_as(
+        let message_id = self.ingest_as(
             source,
             &Arrival {
                 message,

@@ -103,7 +103,8 @@ impl Turn<'_> {
         work: fn(&Self, i64) -> rusqlite::Result<bool>,
     ) -> rusqlite::Result<(usize, bool)> {
         let began = clock::mono();
-        let (mut done, mut has_advanced) = (0, false);
+        let mut done = 0;
+        let mut has_advanced = false;
         // Includes removed sources.
         let sources: Vec<String> = self
             .prepare_cached(SOURCES)?
@@ -264,7 +265,8 @@ mod tests {
     };
 
     fn on_day(inbox: &mut Inbox, day: i64, at_once: bool, work: impl FnOnce(&Turn<'_>)) -> Aged {
-        let (mut work, mut all) = (Some(work), Aged::default());
+        let mut work = Some(work);
+        let mut all = Aged::default();
         loop {
             let turn = inbox
                 .begin(day * DAY_MS, &format!("day {day}"))

@@ -23,7 +23,8 @@ pub(crate) fn open(
     now_ms: i64,
     limit: u32,
 ) -> Result<Vec<OpenProblem>> {
-    let (view, mut found) = (troubled_messages(inbox, now_ms)?, Vec::new());
+    let view = troubled_messages(inbox, now_ms)?;
+    let mut found = Vec::new();
     for &kind in kinds {
         let sql = format!(
             "SELECT id, updated_at_ms FROM ({view}) WHERE problem = '{}' LIMIT ?1",

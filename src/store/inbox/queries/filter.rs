@@ -434,7 +434,8 @@ fn first_unwiped(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
 fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusqlite::Result<i64> {
     let mut at = inbox
         .prepare_cached("SELECT id, taken_at_ms FROM inbox WHERE id >= ?1 ORDER BY id LIMIT 1")?;
-    let (mut low, mut high) = (first, last + 1);
+    let mut low = first;
+    let mut high = last + 1;
     while low < high {
         let middle = low + (high - low) / 2;
         let found: Option<(i64, i64)> = at
@@ -531,7 +532,8 @@ mod tests {
                 .and_then(|mut all| all.query_map([], |row| row.get(0))?.collect())
                 .expect("found");
             let parsed: Filter = serde_json::from_value(filter.clone()).expect("a filter");
-            let (mut found, mut before) = (Vec::new(), Some(i64::MAX));
+            let mut found = Vec::new();
+            let mut before = Some(i64::MAX);
             while let Some(last) = before {
                 let page = parsed.find(&inbox, last, 5_000).expect("found");
                 found.extend(page.ids);

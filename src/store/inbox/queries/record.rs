@@ -94,7 +94,8 @@ impl Record {
 
 /// The messages with these ids, in the same order. Omits deleted ones.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
-    let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
+    let rendered = rendered::columns(inbox)?;
+    let doubt = doubt::cause_sql(inbox)?;
     let phone = if INBOX.version(inbox)? < 12 {
         "NULL AS phone"
     } else {

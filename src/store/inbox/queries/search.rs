@@ -43,8 +43,11 @@ pub(crate) fn by_name(
     let mut messages = inbox.prepare_cached(&format!(
         "SELECT id FROM inbox WHERE source IN ({SOURCES}) AND dedup_key >= ?1 AND dedup_key < ?1 || '$'"
     ))?;
-    let (part, mut found) = (fold(part), Candidates::default());
-    let (mut rows, mut read, mut matched) = (rows.query(params![key_prefix, ROWS_READ_MAX])?, 0, 0);
+    let part = fold(part);
+    let mut found = Candidates::default();
+    let mut rows = rows.query(params![key_prefix, ROWS_READ_MAX])?;
+    let mut read = 0;
+    let mut matched = 0;
     while let Some(row) = rows.next()? {
         read += 1;
         if row

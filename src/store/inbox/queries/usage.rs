@@ -53,7 +53,8 @@ pub(crate) fn visit(
     key_pattern: Option<&str>,
     mut visitor: impl FnMut(Used),
 ) -> rusqlite::Result<()> {
-    let (rendered, requested) = (rendered::columns(inbox)?, requested_ms(inbox)?);
+    let rendered = rendered::columns(inbox)?;
+    let requested = requested_ms(inbox)?;
     let mut statement = inbox.prepare(&format!(
         "SELECT at_ms, kind, destination, status, delivery, message_type, iif(message_type IS NULL, payload, '') AS payload FROM (
            SELECT coalesce({requested}, min(max(created_at_ms, not_before_ms), updated_at_ms)) AS at_ms,

@@ -73,7 +73,8 @@ pub(crate) fn queue_heads(
             due_ms: row.lossy("due_ms")?,
         })
     };
-    let (mut heads, mut from) = (Vec::new(), *VALID_URGENCIES.start());
+    let mut heads = Vec::new();
+    let mut from = *VALID_URGENCIES.start();
     while let Some(head) = next
         .query_row(params![destination, from, VALID_URGENCIES.end()], read)
         .optional()?

@@ -2,7 +2,7 @@
 
 use rusqlite::{Connection, Result};
 
-use super::intake::{Arrival, InitialStatus, known_key};
+use super::ingest::{Arrival, InitialStatus, known_key};
 use crate::model::fingerprint;
 use crate::model::first::First;
 use crate::model::lifecycle::Status;

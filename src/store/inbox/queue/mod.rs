@@ -7,7 +7,7 @@ pub(super) mod damage;
 pub(crate) mod due;
 pub(super) mod epoch;
 pub(super) mod holds;
-pub(super) mod intake;
+pub(super) mod ingest;
 pub(crate) mod keep_first;
 pub(super) mod keys;
 pub(crate) mod limits;

@@ -97,7 +97,8 @@ impl Turn<'_> {
         knowledge: Knowledge,
         by: &By,
     ) -> rusqlite::Result<Option<MessageId>> {
-        let (key, row_id) = (&row.message.dedup_key, &row.message.message_id);
+        let key = &row.message.dedup_key;
+        let row_id = &row.message.message_id;
         let known = records(
             self,
             &Vec::from_iter(known_key(self, source, key)?.map(|known| known.id)),
@@ -135,11 +136,12 @@ impl Turn<'_> {
         } else {
             None
         };
-        let message_id = first.map_or_else(|| self.take_over(source, &arrival), Ok)?;
+        let message_id = first.map_or_else(|| self.ingest(source, &arrival, None), Ok)?;
         let Some(record) = records(self, &named(self, message_id.as_str(), None)?)?.pop() else {
             return Ok(None);
         };
-        let (id, is_new) = (record.id, record.id > last_known);
+        let id = record.id;
+        let is_new = record.id > last_known;
         let is_ingested = !matches!(
             row.state,
             RowState::Open {
@@ -230,12 +232,10 @@ impl Turn<'_> {
             RowState::Removed => true,
             RowState::Open { .. } => false,
         };
-        let (id, ours, theirs, revision) = (
-            record.id,
-            &record.message,
-            &row.message,
-            self.revision(record.id)?,
-        );
+        let id = record.id;
+        let ours = &record.message;
+        let theirs = &row.message;
+        let revision = self.revision(record.id)?;
         let has_time = row.revision.is_some() || theirs.not_before_ms > theirs.created_at_ms;
         let has_other_time = has_time && theirs.not_before_ms != ours.not_before_ms;
         let has_other_content = has_other_content(ours, theirs);

@@ -138,7 +138,8 @@ impl Witness {
     fn compare(text: &str, agent: &str, turn: i64) -> Option<&'static str> {
         let mut lines = text.lines();
         let seen: Option<i64> = lines.next().and_then(|line| line.parse().ok());
-        let (of_agent, of_machine) = (lines.next(), lines.next());
+        let of_agent = lines.next();
+        let of_machine = lines.next();
         match seen {
             None => Some(MISSING),
             Some(_) if of_agent != Some(agent) => Some("inbox.db belongs to another agent"),

@@ -60,7 +60,8 @@ impl Turn<'_> {
         &self,
         has_reports: impl Fn(&str) -> bool,
     ) -> rusqlite::Result<()> {
-        let (earliest_ms, latest_ms) = (self.now_ms - SHOWN_MS, self.now_ms - OVERDUE_MS);
+        let earliest_ms = self.now_ms - SHOWN_MS;
+        let latest_ms = self.now_ms - OVERDUE_MS;
         let stored: Option<(i64, i64)> =
             meta(self, CURSOR)?.and_then(|json| serde_json::from_str(&json).ok());
         // A cursor in the future was written under a wrong clock.

@@ -25,10 +25,8 @@ pub(crate) struct Unsettled {
 
 /// Messages in ERROR or in doubt, and those requeued from either state but not yet sent.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
-    let (requested, doubt) = (
-        requested_ms(inbox)?,
-        crate::store::inbox::doubt::cause_sql(inbox)?,
-    );
+    let requested = requested_ms(inbox)?;
+    let doubt = crate::store::inbox::doubt::cause_sql(inbox)?;
     formats::prepare(inbox, &format!(
             "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
                     coalesce({requested}, updated_at_ms) AS latest_ms
@@ -58,10 +56,8 @@ impl Turn<'_> {
         to: Status,
         by: &By,
     ) -> rusqlite::Result<Option<Status>> {
-        let (id, listed) = (
-            message.id,
-            ReasonCode::Settle.with("it is in the vendor's list"),
-        );
+        let id = message.id;
+        let listed = ReasonCode::Settle.with("it is in the vendor's list");
         self.prepare_cached(
             "INSERT INTO report (at_ms, destination, item, message_id, text)
              SELECT ?2, destination, 'list/' || message_id, message_id, ?3 FROM inbox WHERE id = ?1 ON CONFLICT DO NOTHING",

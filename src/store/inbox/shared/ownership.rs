@@ -90,13 +90,13 @@ pub fn could_be_sent(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<i
 }
 
 impl Turn<'_> {
-    pub(crate) fn take_over_shared_rendered(
+    pub(crate) fn ingest_shared(
         &self,
         source: &str,
         arrival: &Arrival,
         rendered: Option<&Rendered>,
     ) -> rusqlite::Result<MessageId> {
-        let id = self.take_over_rendered(source, arrival, rendered)?;
+        let id = self.ingest(source, arrival, rendered)?;
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
         // Restores `limit_state` after a hand-back, so that a release still overrides the limit and
         // nothing is counted twice.

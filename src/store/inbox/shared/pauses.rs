@@ -50,14 +50,14 @@ impl Turn<'_> {
         orders: &[PauseOrder],
         clock_offset_ms: i64,
     ) -> rusqlite::Result<()> {
-        let (mut known, names) = (applied(self, source)?, Names::read(self)?);
+        let mut known = applied(self, source)?;
+        let names = Names::read(self)?;
         for order in orders {
             if !order.is_newer_than(&known) {
                 continue;
             }
-            let (name, by) = (names.current(&order.destination), |did| {
-                By::new(&order.who, did, order.note.clone())
-            });
+            let name = names.current(&order.destination);
+            let by = |did| By::new(&order.who, did, order.note.clone());
             let paused_since = match self.paused()?.iter().any(|paused| paused == name) {
                 true => Some(self.last_pause_ms(name, clock_offset_ms)?),
                 false => None,

@@ -112,7 +112,8 @@ pub(crate) fn foreign_before(
     let mut select = inbox.prepare_cached(&format!(
         "{SELECT} WHERE id < ?1 ORDER BY id DESC LIMIT 1000"
     ))?;
-    let (mut rows, mut page) = (select.query([before])?, ReportPage::default());
+    let mut rows = select.query([before])?;
+    let mut page = ReportPage::default();
     while let Some(row) = rows.next()? {
         if row.lossy::<i64>("at_ms")? > now_ms - RETENTION_MS {
             page.last = Some(row.get("id")?);

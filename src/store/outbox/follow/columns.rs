@@ -41,7 +41,8 @@ pub(super) struct ColumnHistory {
 
 impl ColumnHistory {
     pub(super) fn note(&mut self, page: &Page, last_id: i64) {
-        let (columns, filled) = (&page.columns, &page.filled_columns);
+        let columns = &page.columns;
+        let filled = &page.filled_columns;
         let is_first = self.first.is_empty();
         if is_first {
             self.first.clone_from(columns);

@@ -39,7 +39,8 @@ pub(crate) struct Copied {
 
 impl Copied {
     pub(crate) fn add(&mut self, next: Self) {
-        let (queued, held) = (self.queued + next.queued, self.held + next.held);
+        let queued = self.queued + next.queued;
+        let held = self.held + next.held;
         *self = Self {
             queued,
             held,
@@ -127,7 +128,8 @@ pub(super) struct Copier<'a> {
 
 impl<'a> Copier<'a> {
     pub(super) fn new(mirror: &'a Mirror, cursor: Cursor, rules: &'a CopyRules<'a>) -> Self {
-        let (mirror, source) = (mirror.connection(), &mirror.source.name);
+        let source = &mirror.source.name;
+        let mirror = mirror.connection();
         Self {
             mirror,
             source,
@@ -427,7 +429,8 @@ impl<'a> Copier<'a> {
         key: &Value,
         original: Option<(&Value, String)>,
     ) -> Result<()> {
-        let (unreadable, now) = (UNREADABLE, Value::Integer(self.now_ms));
+        let unreadable = UNREADABLE;
+        let now = Value::Integer(self.now_ms);
         let or = |value: &'_ Value, default: &Value| {
             if *value == Value::Null {
                 default.clone()

@@ -110,8 +110,8 @@ impl Cursor {
 
     /// The review in force, or a new one.
     pub(super) fn review(&mut self) -> &mut Review {
-        let (doubt_before_ms, gaps_after) =
-            (self.last_created_ms - OUT_OF_ORDER_MS, Some(self.last_id));
+        let doubt_before_ms = self.last_created_ms - OUT_OF_ORDER_MS;
+        let gaps_after = Some(self.last_id);
         self.review.get_or_insert(Review {
             doubt_before_ms,
             gaps_after,

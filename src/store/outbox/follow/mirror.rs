@@ -43,10 +43,8 @@ impl Mirror {
         }
         let cannot =
             |error: std::io::Error| DbError::unusable(path, format!("cannot be created: {error}"));
-        let (folder, new) = (
-            path.parent().unwrap_or(Path::new(".")),
-            db::beside(path, ".new"),
-        );
+        let folder = path.parent().unwrap_or(Path::new("."));
+        let new = db::beside(path, ".new");
         if !folder.exists() {
             DirBuilder::new()
                 .mode(files::FOLDER_MODE)

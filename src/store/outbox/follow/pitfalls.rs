@@ -64,7 +64,8 @@ fn near_names(table: &Table<'_>) -> Vec<String> {
 }
 
 fn resembles(theirs: &str, ours: &str) -> bool {
-    let (their_stem, our_stem) = (stem(theirs), stem(ours));
+    let their_stem = stem(theirs);
+    let our_stem = stem(ours);
     let is_synonym = SYNONYMS
         .iter()
         .any(|(name, others)| *name == ours && others.contains(&their_stem.as_str()));

@@ -156,7 +156,9 @@ pub(super) struct Table<'a> {
 
 impl<'a> Table<'a> {
     fn find(file: &'a Connection) -> Result<Self> {
-        let (mut columns, mut keys, mut uncomputable) = (Vec::new(), Vec::new(), Vec::new());
+        let mut columns = Vec::new();
+        let mut keys = Vec::new();
+        let mut uncomputable = Vec::new();
         let mut filled = Vec::new();
         file.pragma(None, "table_xinfo", TABLE, |row| {
             let name = row.lossy::<String>("name")?.to_ascii_lowercase();

@@ -81,10 +81,8 @@ impl Server {
                    FROM onceward.outbox WHERE dedup_key = used.dedup_key LIMIT 1) AS message ON true
               ORDER BY dedup_key"
         );
-        let (mut after, end) = (
-            format!("{}:", query.batch_key),
-            format!("{};", query.batch_key),
-        );
+        let mut after = format!("{}:", query.batch_key);
+        let end = format!("{};", query.batch_key);
         loop {
             let rows = self.ask(
                 &sql,

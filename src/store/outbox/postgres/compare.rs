@@ -98,7 +98,8 @@ impl Comparing<'_> {
                 &[(self.agent, Type::TEXT), (&self.runs, Type::TEXT_ARRAY), (&self.runs.last(), Type::TEXT)],
             )
             .await?;
-        let (mut was_reassigned, mut is_same_server) = (false, false);
+        let mut was_reassigned = false;
+        let mut is_same_server = false;
         if let Some(before) = before {
             let seen_elsewhere = before
                 .get::<_, Option<i64>>("seen_elsewhere_ms")
@@ -315,12 +316,11 @@ impl Comparing<'_> {
     }
 
     pub(super) async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
-        let (message, status) = (&mine.message, mine.status.in_outbox());
-        let (key, id, class) = (
-            &message.dedup_key,
-            message.message_id.as_str(),
-            message.class.as_str(),
-        );
+        let message = &mine.message;
+        let status = mine.status.in_outbox();
+        let key = &message.dedup_key;
+        let id = message.message_id.as_str();
+        let class = message.class.as_str();
         // Blocks while the application is inserting the same key again.
         let insert_key =
             "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";

@@ -91,7 +91,8 @@ impl Server {
             client.batch_execute(BEGIN).await?;
             let sql = "UPDATE onceward.outbox SET status = $3, reason = $4, updated_at_ms = $5
                         WHERE message_id = $1 AND claimed_by = $2 AND status = 'PUBLISHED'";
-            let (id, status) = (record.message.message_id.as_str(), record.status.as_str());
+            let id = record.message.message_id.as_str();
+            let status = record.status.as_str();
             client
                 .execute_typed(
                     sql,

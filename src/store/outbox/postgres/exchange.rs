@@ -16,7 +16,9 @@ impl PostgresOutbox {
         changes: &[StatusChange],
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError> {
-        let (agent, run, claims) = (&self.agent, &self.run, wanted.most > 0 && self.clocks_agree);
+        let agent = &self.agent;
+        let run = &self.run;
+        let claims = wanted.most > 0 && self.clocks_agree;
         let mut to_write = std::mem::take(&mut self.deferred);
         for change in changes {
             to_write.retain(|known| known.message_id != change.message_id);

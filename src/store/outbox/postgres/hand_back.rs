@@ -62,7 +62,8 @@ impl SharedOutbox for PostgresOutbox {
         let expire = format!(
             "UPDATE onceward.agent SET seen_at = clock_timestamp() - interval '25 s' WHERE id = $1 AND {IS_KNOWN} AND onceward.all_known()"
         );
-        let (agent, run) = (&self.agent, &self.run);
+        let agent = &self.agent;
+        let run = &self.run;
         self.server.run(async |client| {
             client
                 .batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE"))

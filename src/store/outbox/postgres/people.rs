@@ -126,10 +126,8 @@ impl Server {
             .unzip();
         // SQL only prefilters by recipient, so a recipient search applies the limit after the exact
         // match below.
-        let (may_match, sql_limit) = (
-            may_match("recipient", "$3"),
-            search.is_none().then_some(i64::from(limit)),
-        );
+        let may_match = may_match("recipient", "$3");
+        let sql_limit = search.is_none().then_some(i64::from(limit));
         let key = like(filter.key.as_deref().unwrap_or("*"));
         // An exact key also matches its conflicts, KEY#FINGERPRINT.
         let other = if filter.key.as_ref().is_some_and(|key| !key.contains('*')) {

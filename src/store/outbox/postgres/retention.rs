@@ -12,7 +12,8 @@ impl PostgresOutbox {
         before_ms: i64,
         is_retained: &dyn Fn(&str) -> bool,
     ) -> Result<bool, DbError> {
-        let (after, keys_ms) = (self.retention_cursor, clock::ms(self.key_retention));
+        let after = self.retention_cursor;
+        let keys_ms = clock::ms(self.key_retention);
         let (next, keys) = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
             // A row's age also depends on `claimed_at_ms`, which the database's clock sets. An

@@ -50,10 +50,8 @@ impl SharedStore for Server {
         settings: &Settings,
         waker: Waker,
     ) -> Box<dyn Outbox> {
-        let (agent, own) = (
-            name_there(agent, &self.settings.name),
-            own_path(&settings.agent.state_dir),
-        );
+        let agent = name_there(agent, &self.settings.name);
+        let own = own_path(&settings.agent.state_dir);
         let server = Server::in_region(*self, settings.agent.region);
         let mut outbox = PostgresOutbox::new(server, agent, own, waker, settings.retention.keys);
         outbox.opt_outs.use_index(&settings.agent);

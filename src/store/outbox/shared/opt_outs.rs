@@ -200,10 +200,8 @@ impl OptOutReplica {
 
     fn local_row(&self, outbox: &Connection, change: &OptOutChange) -> rusqlite::Result<OptOutRow> {
         let row = |text| OptOutRow::new(text, &change.scope, change.note.as_deref(), change.at_ms);
-        let (verbatim, stored) = (
-            row(&change.recipient),
-            recipient::stored_form(&change.recipient, self.region),
-        );
+        let verbatim = row(&change.recipient);
+        let stored = recipient::stored_form(&change.recipient, self.region);
         // If an application wrote the row, keep its spelling: the application's DELETE would miss a
         // normalized copy. Also keep a blank recipient as it is, because the table refuses an empty
         // one. `onceward check` reports such rows.

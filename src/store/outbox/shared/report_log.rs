@@ -74,7 +74,8 @@ pub(crate) fn new_opt_outs<'a>(
             Some(message_id) => (message_id, entry),
             None => only_message(report, related)?,
         };
-        let (is_new_report, is_new_id) = (added.contains(&entry), added.contains(&named_by));
+        let is_new_report = added.contains(&entry);
+        let is_new_id = added.contains(&named_by);
         // Only the agent that sent a message appends its vendor id. So if the report is not new,
         // this agent is the sender.
         (is_new_report || is_new_id).then_some(MessageOptOut {

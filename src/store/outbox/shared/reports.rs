@@ -119,7 +119,8 @@ impl ReportExchange {
         &self,
         call: impl Fn(&mut dyn SharedStore, ReportLog) -> Result<T, DbError>,
     ) -> Result<Vec<T>, String> {
-        let (began, mut results) = (clock::mono(), Vec::new());
+        let began = clock::mono();
+        let mut results = Vec::new();
         for log in &self.logs {
             let Log { store, failure } = &mut *log.lock().unwrap_or_else(PoisonError::into_inner);
             if let Some((_, why)) = failure.as_ref().filter(|(at, _)| *at > began) {

@@ -49,7 +49,8 @@ impl Eraser {
             "{} WHERE id > ?1 AND {NOT_ERASED} ORDER BY id LIMIT {PAGE_ROWS}",
             select(place(0))
         ))?;
-        let (mut found, mut after) = (Vec::new(), Some(i64::MIN));
+        let mut found = Vec::new();
+        let mut after = Some(i64::MIN);
         while let Some(last) = after.take() {
             let mut rows = page.query([last])?;
             while let Some(row) = rows.next()? {

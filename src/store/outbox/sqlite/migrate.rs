@@ -116,7 +116,8 @@ impl Migration<'_> {
         if drift.needs_repair() {
             rows += ", ('repaired', 1)";
         }
-        let (table, latest) = (file.table(), OUTBOX.migrations.latest());
+        let table = file.table();
+        let latest = OUTBOX.migrations.latest();
         Ok(format!(
             "INSERT OR IGNORE INTO {table}_meta (key, value) VALUES {rows};\n\
              INSERT OR REPLACE INTO {table}_meta (key, value) VALUES ('schema', {latest});\n\

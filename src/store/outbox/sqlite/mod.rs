@@ -230,7 +230,8 @@ impl Outbox for SqliteOutbox {
         if self.connection.is_none() || !self.drift.is_empty() || self.drift.was_repaired {
             return Ok(None);
         }
-        let (own, schema_cookie) = (self.is_own(), self.schema_cookie);
+        let own = self.is_own();
+        let schema_cookie = self.schema_cookie;
         let (look, log) = self.with_connected(|file| {
             let snapshot = file.snapshot()?;
             let is_plain =
@@ -251,8 +252,11 @@ impl Outbox for SqliteOutbox {
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError> {
         let limit = wanted.most;
-        let (own, agent, known_log) = (self.is_own(), self.agent.clone(), self.opt_out_log);
-        let (is_ours, is_mirror) = (self.is_ours(), self.is_mirror);
+        let own = self.is_own();
+        let agent = self.agent.clone();
+        let known_log = self.opt_out_log;
+        let is_ours = self.is_ours();
+        let is_mirror = self.is_mirror;
         std::thread::sleep(self.pace.pause(clock::mono()));
         let (rows, activity, has_news, work_began, commit_began) = self.with(|connection| {
             if is_ours {

@@ -98,7 +98,8 @@ pub(super) fn keep_correction(
         traceparent,
         ..
     } = row.message;
-    let (class, destination) = (class.as_str().to_owned(), destination.to_string());
+    let class = class.as_str().to_owned();
+    let destination = destination.to_string();
     let problem = row
         .initial
         .as_ref()
@@ -174,11 +175,9 @@ pub(super) fn corrections(file: &OutboxFile) -> Result<Vec<Correction>> {
             traceparent,
             problem,
         } = serde_json::from_str(&json).ok()?;
-        let (message_id, class, destination) = (
-            MessageId::new(id),
-            Class::parse(&class)?,
-            DestinationName::new(destination),
-        );
+        let message_id = MessageId::new(id);
+        let class = Class::parse(&class)?;
+        let destination = DestinationName::new(destination);
         let message = Message {
             message_id,
             dedup_key,

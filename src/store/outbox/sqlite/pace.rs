@@ -86,7 +86,8 @@ mod tests {
 
     #[test]
     fn the_relay_yields_only_during_a_backlog_beside_another_writer() {
-        let (mut pace, start) = (Pace::default(), Instant::now());
+        let mut pace = Pace::default();
+        let start = Instant::now();
         for (second, activity, rows, commit_ms, limit, pause_ms) in [
             (0, 0, 128, 1, None, 0),
             (0, 1, 128, 1, Some(SMALL_BATCH), 6),
@@ -115,7 +116,8 @@ mod tests {
 
     #[test]
     fn large_batches_do_not_pass_for_a_slow_disk() {
-        let (mut pace, now) = (Pace::default(), Instant::now());
+        let mut pace = Pace::default();
+        let now = Instant::now();
         for activity in 0..10 {
             pace.record(
                 activity,

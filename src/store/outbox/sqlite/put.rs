@@ -104,7 +104,9 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
         )?
         .query_row([&message.dedup_key], |row| {
             let text = |column: &str| row.get_ref(column)?.as_str().map_err(Error::from);
-            let (kind, recipient, payload) = (text("kind")?, text("recipient")?, text("payload")?);
+            let kind = text("kind")?;
+            let recipient = text("recipient")?;
+            let payload = text("payload")?;
             Ok((
                 row.get("message_id")?,
                 fingerprint::of_parts(kind, recipient, payload),

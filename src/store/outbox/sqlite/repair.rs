@@ -117,7 +117,8 @@ fn rebuild(
         names.push(quote_identifier(&theirs.name));
         values.push(quote_identifier(&theirs.name));
     }
-    let (names, values) = (names.join(", "), values.join(", "));
+    let names = names.join(", ");
+    let values = values.join(", ");
     let mut script = vec![
         format!("CREATE TABLE {COPY} AS SELECT {values} FROM {table}"),
         format!("DROP TABLE {table}"),
@@ -216,10 +217,8 @@ fn restore_defaults(file: &OutboxFile, fresh: &OutboxFile) -> Result<[String; 4]
             .and_then(|column| column.default)
             .unwrap_or_else(|| "NULL".into()))
     };
-    let (new_id, now_ms) = (
-        default(fresh, "message_id")?,
-        default(fresh, "created_at_ms")?,
-    );
+    let new_id = default(fresh, "message_id")?;
+    let now_ms = default(fresh, "created_at_ms")?;
     let constant_id = Some(default(file, "message_id")?)
         .filter(|id| id.starts_with('\''))
         .unwrap_or_else(|| "''".into());

@@ -85,7 +85,8 @@ impl SqliteOutbox {
         &mut self,
         work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
     ) -> Result<T, DbError> {
-        let (is_ours, agent) = (self.is_ours(), self.agent.clone());
+        let is_ours = self.is_ours();
+        let agent = self.agent.clone();
         self.with(|file| {
             if is_ours {
                 file.execute_batch("PRAGMA synchronous = FULL")?;

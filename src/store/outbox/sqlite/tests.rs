@@ -14,7 +14,8 @@ struct Files {
 impl Files {
     fn new() -> Self {
         let dir = tempfile::tempdir().expect("a folder");
-        let (outbox, inbox) = (dir.path().join("outbox.db"), dir.path().join("inbox.db"));
+        let outbox = dir.path().join("outbox.db");
+        let inbox = dir.path().join("inbox.db");
         let connection = db::create(
             &outbox,
             &[db::schema("outbox"), db::schema("opt-outs")].concat(),
@@ -91,10 +92,8 @@ impl Files {
 
     fn end(&mut self, from: &str, to: &str) {
         use crate::model::lifecycle::Status;
-        let (from, to) = (
-            Status::parse(from).expect("known"),
-            Status::parse(to).expect("known"),
-        );
+        let from = Status::parse(from).expect("known");
+        let to = Status::parse(to).expect("known");
         self.write(|turn| {
             let id = turn.query_row("SELECT id FROM inbox WHERE status = ?1", [from], |row| {
                 row.get(0)

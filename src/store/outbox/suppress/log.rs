@@ -69,10 +69,8 @@ pub(crate) fn read(
         && let Some(row) = rows.next()?
     {
         batch.cursor = Some(position(row)?).filter(|next| next.seq == previous.seq + 1);
-        let (action, row) = (
-            row.lossy::<Option<String>>("action")?,
-            OptOutRow::read(row)?,
-        );
+        let action = row.lossy::<Option<String>>("action")?;
+        let row = OptOutRow::read(row)?;
         match action.as_deref() {
             Some("ADD") => batch.changes.push(Change::Add(Entry::new(row, regions))),
             Some("DELETE") => batch.changes.push(Change::Remove {

@@ -82,7 +82,8 @@ pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result
     let mut is_current = outbox.prepare_cached(
         "SELECT 1 FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4) AND at_ms >= ?5",
     )?;
-    let (mut tx, mut added) = (None, 0);
+    let mut tx = None;
+    let mut added = 0;
     for row in rows {
         if is_current.exists(row.identity.params(&[&row.at_ms]))? {
             continue;
@@ -108,7 +109,8 @@ pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result
 /// Merges the index of an inbox into `suppress`. Returns the number of added rows.
 pub(crate) fn merge_index(outbox: &Connection, inbox: &Connection) -> rusqlite::Result<usize> {
     remember_regions(outbox, &index::regions(inbox)?)?;
-    let (mut after, mut added) = (0, 0);
+    let mut after = 0;
+    let mut added = 0;
     loop {
         match &index::page(inbox, &mut after, BATCH)?[..] {
             [] => return Ok(added),

@@ -89,10 +89,8 @@ impl Matches {
     /// does not continue from the index.
     fn read_index(&mut self, outbox: &Connection, inbox: &Connection) -> rusqlite::Result<bool> {
         // The inbox's snapshot is taken first, so that its cursor is never ahead of the log.
-        let (inbox, outbox) = (
-            inbox.unchecked_transaction()?,
-            outbox.unchecked_transaction()?,
-        );
+        let inbox = inbox.unchecked_transaction()?;
+        let outbox = outbox.unchecked_transaction()?;
         let mut cursor = index::cursor(&inbox)?;
         let has_log = log::is_installed(&outbox)?;
         for (key, entries) in &mut self.by_key {

@@ -82,10 +82,8 @@ impl Visit<'_> {
     }
 
     fn message_form(&self, form: &SingleMessage, findings: Value) -> Answer {
-        let (variables, offers) = (
-            form.variables(self.operator),
-            self.offers(SingleMessage::KIND),
-        );
+        let variables = form.variables(self.operator);
+        let offers = self.offers(SingleMessage::KIND);
         self.render(
             "lists/compose.html",
             context! { form => Serde(form), variables, offers, ..findings },

@@ -74,7 +74,8 @@ impl Visit<'_> {
         let like = start
             .strip_prefix(LIKE)
             .and_then(|name| self.options_of(name));
-        let (is_again, is_first) = (again.is_some(), again.is_none() && like.is_none());
+        let is_again = again.is_some();
+        let is_first = again.is_none() && like.is_none();
         let model = again.as_ref().or(like.as_ref()).map(|options| ShowBatch {
             name: options.batch.clone(),
         });
@@ -159,7 +160,8 @@ impl Visit<'_> {
             &problems.iter().map(|problem| problem.row).collect(),
         )?;
         let questions = statuses::questions(form, &survey);
-        let (mut conditions, mut ignored) = (form.conditions.clone(), form.ignored.clone());
+        let mut conditions = form.conditions.clone();
+        let mut ignored = form.ignored.clone();
         conditions.retain(|text| {
             !questions
                 .iter()
@@ -254,7 +256,8 @@ impl Visit<'_> {
     /// What the second screen or the preview has posted.
     pub(super) fn list_options(&self) -> ListOptions {
         let field = |name| self.field(name).map(str::to_owned);
-        let (at_columns, conditions) = (self.lines("at_columns"), self.lines("conditions"));
+        let at_columns = self.lines("at_columns");
+        let conditions = self.lines("conditions");
         let mut options = ListOptions {
             batch: field("batch").unwrap_or_default(),
             template: field("template"),

@@ -106,10 +106,8 @@ impl Visit<'_> {
             *reasons.entry(self.words.reason(Some(reason))).or_default() += count;
         }
         let states = Status::ALL.into_iter().filter_map(|status| {
-            let (count, (icon, name)) = (
-                *progress.states.get(status.as_str())?,
-                self.words.state(status, None),
-            );
+            let count = *progress.states.get(status.as_str())?;
+            let (icon, name) = self.words.state(status, None);
             Some(context! { count, icon, name, status => status.as_str() })
         });
         let left_out = progress.left_out.iter().map(

@@ -118,7 +118,8 @@ pub(super) fn propose(
         .iter()
         .filter(|column| !form.ignored.contains(&column.name))
     {
-        let (name, answers) = (&column.name, answers(form, column));
+        let name = &column.name;
+        let answers = answers(form, column);
         let values = || column.values.iter().map(|one| &one.value);
         let seen = seen.filter(|seen| seen.count(name) > 0);
         let has_begun_to_vary = seen.is_some_and(|seen| {

@@ -44,10 +44,8 @@ impl Visit<'_> {
             };
             context! { text, is_urgent => leftover.code.needs_repeat() }
         });
-        let (leftovers, fields) = (
-            Vec::from_iter(leftovers),
-            vec![("number", number.to_owned()), ("confirm", "yes".into())],
-        );
+        let leftovers = Vec::from_iter(leftovers);
+        let fields = vec![("number", number.to_owned()), ("confirm", "yes".into())];
         Ok(self.render(
             "erase.html",
             context! { number, erased, messages, cancelled, complete, leftovers, fields },

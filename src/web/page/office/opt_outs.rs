@@ -17,10 +17,8 @@ const OPTIONS: [&str; 4] = ["column", "where", "class", "note"];
 
 impl Visit<'_> {
     pub(in crate::web::page) fn opt_outs(&self) -> Result<Answer, Refusal> {
-        let (number, after) = (
-            self.field("number"),
-            self.field("after").and_then(|after| after.parse().ok()),
-        );
+        let number = self.field("number");
+        let after = self.field("after").and_then(|after| after.parse().ok());
         let request = ListOptOuts {
             recipient: number.map(Into::into),
             after,
@@ -63,7 +61,8 @@ impl Visit<'_> {
     }
 
     pub(in crate::web::page) fn import_opt_outs(&self) -> Result<Answer, Refusal> {
-        let (file, dry_run) = (self.upload()?, !self.is_confirmed());
+        let file = self.upload()?;
+        let dry_run = !self.is_confirmed();
         let sheets = self.sheets(&file)?;
         let columns: Vec<String> = self
             .field("column")
@@ -85,7 +84,9 @@ impl Visit<'_> {
             ..Options::default()
         };
         let list = List::new(&sheets, &options).map_err(|error| self.unusable_opt_outs(&error))?;
-        let (mut recipients, mut places, mut problems) = (Vec::new(), Vec::new(), Vec::new());
+        let mut recipients = Vec::new();
+        let mut places = Vec::new();
+        let mut problems = Vec::new();
         let mut excluded = 0;
         for Entry { place, finding } in list.entries() {
             match finding {

@@ -17,7 +17,8 @@ const CHART_DAYS: i32 = 30;
 
 impl Visit<'_> {
     pub(in crate::web::page) fn report(&self) -> Result<Answer, Refusal> {
-        let (words, batch) = (self.words, self.field("batch"));
+        let words = self.words;
+        let batch = self.field("batch");
         let request = MonthlyReport {
             month: self.field("month").map(Into::into),
             batch: batch.map(Into::into),
@@ -53,7 +54,8 @@ impl Visit<'_> {
         };
         let period = first.strftime(words.say("%B %Y", "%Y년 %-m월")).to_string();
         let next = Some(month(1)).filter(|next| *next <= words.time(words.now_ms, "%Y-%m"));
-        let (sent, caveats) = (usage.total.sent, sheet.caveats(&usage));
+        let sent = usage.total.sent;
+        let caveats = sheet.caveats(&usage);
         Ok(self.render(
             "report.html",
             context! { month => month(0), previous => month(-1), next, period, sent, tables, caveats, batch },
@@ -62,7 +64,8 @@ impl Visit<'_> {
 
     /// Reads the daily counters, so its cost does not depend on the number of messages.
     pub(in crate::web::page) fn chart(&self) -> Result<Value, Refusal> {
-        let (words, reader) = (self.words, self.operator.read()?);
+        let words = self.words;
+        let reader = self.operator.read()?;
         let today = clock::local(words.now_ms, &words.zone).date();
         let dates: Vec<_> = (1 - CHART_DAYS..=0)
             .map(|offset| today.saturating_add(offset.days()))
@@ -71,10 +74,8 @@ impl Visit<'_> {
             .iter()
             .map(|date| sent_on(&reader, &date.to_string()))
             .collect::<Result<Vec<_>, _>>()?;
-        let (peak, total) = (
-            counts.iter().copied().max().unwrap_or(0),
-            counts.iter().sum::<u32>(),
-        );
+        let peak = counts.iter().copied().max().unwrap_or(0);
+        let total = counts.iter().sum::<u32>();
         let days = dates.iter().zip(counts).map(|(date, sent)| {
             let percent = (100 * u64::from(sent)).div_ceil(peak.max(1).into()).max(2);
             context! { label => words.date(*date), sent, percent }

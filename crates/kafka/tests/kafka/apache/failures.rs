@@ -19,8 +19,10 @@ const ROUNDS: usize = 8;
 #[test]
 #[ignore = "needs Apache Kafka"]
 fn no_record_goes_twice_or_is_lost_when_leaders_are_killed_under_load() {
-    let (mut cluster, world) = (Cluster::on(Brokers::start(3)), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let mut cluster = Cluster::on(Brokers::start(3));
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     program.succeeds("init --from earliest");
     let running = program.spawn("run");
 
@@ -78,8 +80,10 @@ enum Cut {
 /// The broker loses the end of its log, and new records pass the group's offset before the bridge
 /// looks.
 fn a_power_cut_stops_the_bridge(cut: Cut) {
-    let (mut cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let mut cluster = Cluster::on(Brokers::start(1));
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     let segment = format!("{}-0/00000000000000000000.log", cluster.topic);
     let segment = cluster
         .apache

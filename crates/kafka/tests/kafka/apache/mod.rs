@@ -41,8 +41,10 @@ fn begin(producer: &BaseProducer, cluster: &Cluster, key: &str) {
 #[test]
 #[ignore = "needs Apache Kafka"]
 fn only_the_records_of_committed_transactions_are_sent() {
-    let (cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::on(Brokers::start(1));
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     let producer = transactional(&cluster);
     let begin_with = |key| begin(&producer, &cluster, key);
 
@@ -78,8 +80,10 @@ fn only_the_records_of_committed_transactions_are_sent() {
 #[test]
 #[ignore = "needs Apache Kafka"]
 fn a_topic_that_is_created_again_stops_the_bridge_and_repeats_nothing() {
-    let (cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::on(Brokers::start(1));
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     program.succeeds("init --from earliest");
     let running = program.spawn("run");
     cluster.produce(0, [message("a"), message("b")].join("\n"));
@@ -98,8 +102,10 @@ fn a_topic_that_is_created_again_stops_the_bridge_and_repeats_nothing() {
 #[test]
 #[ignore = "needs Apache Kafka"]
 fn missing_and_fragile_topics_are_named_at_the_start() {
-    let (cluster, world) = (Cluster::on(Brokers::start(1)), World::new());
-    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    let cluster = Cluster::on(Brokers::start(1));
+    let world = World::new();
+    let _agent = world.start();
+    let program = Program::new(&cluster, &world, "");
     let [results, parked] =
         [".results", ".parked"].map(|suffix| format!("{}{suffix}", cluster.topic));
     cluster.delete_topic(&results);

@@ -94,7 +94,8 @@ impl Guarded {
 fn the_manuals_example_needs_only_the_manuals_rights_and_waits_for_each() {
     let guarded = Guarded::start();
     let Guarded { cluster, world, .. } = &guarded;
-    let (_agent, program) = (world.start(), guarded.program("", ""));
+    let _agent = world.start();
+    let program = guarded.program("", "");
 
     let init = |program: &Program| program.spawn("init --from earliest").exits_with(69);
     assert!(init(&guarded.program("PASSWORD", "wrong")).contains("Invalid username or password"));

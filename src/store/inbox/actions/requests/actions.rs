@@ -60,7 +60,8 @@ impl Turn<'_> {
         reason: Option<&str>,
         by: &By,
     ) -> rusqlite::Result<Cancellation> {
-        let (effect, message_id) = (Cancellation::of(record), &record.message.message_id);
+        let effect = Cancellation::of(record);
+        let message_id = &record.message.message_id;
         if record.status.is_waiting() || record.may_return() {
             let withdrawn = match effect {
                 Cancellation::Stops => ReasonCode::Withdrawn.with("the application cancelled it"),

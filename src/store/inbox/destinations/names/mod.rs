@@ -83,7 +83,8 @@ impl Names {
 
     /// The names as they would be after a start with these settings, for read-only commands.
     pub(crate) fn under(inbox: &Connection, settings: &Settings) -> rusqlite::Result<Self> {
-        let (names, configured) = (Self::read(inbox)?, Configured::all(settings));
+        let names = Self::read(inbox)?;
+        let configured = Configured::all(settings);
         Ok(names.after(&names.changes(&stored(inbox)?, &configured), &configured))
     }
 

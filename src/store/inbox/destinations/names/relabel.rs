@@ -51,8 +51,9 @@ impl Turn<'_> {
     /// Detects and applies renames. Call this at startup, before anything else uses a destination's
     /// name.
     pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
-        let (before, stored, configured) =
-            (Names::read(self)?, stored(self)?, Configured::all(settings));
+        let before = Names::read(self)?;
+        let stored = stored(self)?;
+        let configured = Configured::all(settings);
         let changes = before.changes(&stored, &configured);
         // Removed destinations keep their rows, so consider only those configured at the last
         // start.

@@ -3,7 +3,8 @@ use super::*;
 /// Simulates one start of the agent per entry. `a=Xs` is the destination `a` with the account `X`
 /// and the sender `s`.
 fn after_starts(starts: &[&str]) -> Names {
-    let (mut names, mut stored) = (Names::default(), Stored::new());
+    let mut names = Names::default();
+    let mut stored = Stored::new();
     for settings in starts {
         let parse = |text: &str| {
             let (name, profile) = text.split_once('=').expect("NAME=ACCOUNT");

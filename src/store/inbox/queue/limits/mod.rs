@@ -204,7 +204,8 @@ impl<'a> Limiter<'a> {
     /// a later window, because a fresh message may overtake late ones. Reads at most twice the
     /// quota.
     fn fills(&self, admission: &Admission, quota: Quota) -> rusqlite::Result<bool> {
-        let (due_ms, window_ms) = (admission.due_ms, ms(quota.window));
+        let due_ms = admission.due_ms;
+        let window_ms = ms(quota.window);
         let nearest: Vec<i64> = self
             .turn
             .prepare_cached(
@@ -229,7 +230,8 @@ impl<'a> Limiter<'a> {
     }
 
     fn admission(&self, message: &Message, settings: &Settings) -> rusqlite::Result<Admission> {
-        let (key, at_ms) = (self.turn.hash_key(HASH_KEY)?, self.steady_ms()?);
+        let key = self.turn.hash_key(HASH_KEY)?;
+        let at_ms = self.steady_ms()?;
         let Hashes { recipient, content } = Hashes::of(&key, message, settings);
         let due_ms = at_ms - lateness::age_ms(message.meant_ms(), self.reading.wall.ms);
         Ok(Admission {

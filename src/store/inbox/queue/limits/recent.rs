@@ -45,10 +45,8 @@ impl<'a> RecentTexts<'a> {
     pub(crate) fn contains(&self, rendered: &Message) -> rusqlite::Result<bool> {
         let content = Hashes::of(&self.key, rendered, self.settings).content;
         let now_ms = clock::wall_ms();
-        let (due_ms, window) = (
-            rendered.not_before_ms.max(now_ms),
-            same_text_window(self.window, rendered.not_before_ms > now_ms),
-        );
+        let due_ms = rendered.not_before_ms.max(now_ms);
+        let window = same_text_window(self.window, rendered.not_before_ms > now_ms);
         Ok(repeats::find(
             self.inbox,
             content,

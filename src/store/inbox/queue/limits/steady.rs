@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn steady_time_ignores_jumps_and_includes_downtime() {
-        let (mut clock, mut latest_ms) = (SteadyClock::default(), 0);
+        let mut clock = SteadyClock::default();
+        let mut latest_ms = 0;
         for (boot_id, uptime_s, wall_s, trusted, expected_s) in [
             ("a", 50, 1_000, true, 0),
             ("a", 60, 9_000, true, 10),  // a jump forward

@@ -27,7 +27,8 @@ impl Turn<'_> {
                    FROM {erased}.inbox AS erased JOIN {erased}.meta ON meta.key = ?1 || erased.id JOIN {other}.inbox AS other USING (source, dedup_key)
                   WHERE erased.fingerprint IS NOT NULL AND other.fingerprint IS NULL"
             ))?;
-            let (is_in_replaced, last_row) = (erased == "replaced", self.last_row()?);
+            let is_in_replaced = erased == "replaced";
+            let last_row = self.last_row()?;
             let rows = statement.query_map([Meta::ErasedEarly.of("")], |row| {
                 Ok(Erasure {
                     source: row.lossy(0)?,

@@ -192,7 +192,8 @@ impl Turn<'_> {
             copy_row: self.copy_statement()?,
         };
         let erasures = self.one_sided_erasures()?;
-        let (mut changed, mut after) = (0, i64::MIN);
+        let mut changed = 0;
+        let mut after = i64::MIN;
         let next = Stored::select(
             "replaced",
             &format!("id > ?1 AND {IS_NO_TOMBSTONE} ORDER BY id LIMIT 1"),
@@ -309,11 +310,9 @@ impl Merger<'_> {
 
     /// A copy follows its parent, if the merge has made that a key conflict.
     fn place_of(&self, theirs: &Stored) -> rusqlite::Result<Place> {
-        let (key, role, parent) = (
-            theirs.dedup_key.clone(),
-            theirs.role.clone(),
-            theirs.parent.clone(),
-        );
+        let key = theirs.dedup_key.clone();
+        let role = theirs.role.clone();
+        let parent = theirs.parent.clone();
         let Some(former) = parent
             .as_deref()
             .filter(|_| role.as_deref() == Some(Role::Copy.as_str()))

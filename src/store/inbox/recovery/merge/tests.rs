@@ -98,15 +98,14 @@ fn fates(inbox: &Inbox) -> BTreeMap<String, (Fate, Option<(String, i64)>)> {
 fn change_something(inbox: &mut Inbox, dice: &mut Rng) {
     let turn = inbox.begin(dice.i64(1..1_000), "").expect("begins");
     let record = all(&turn).swap_remove(dice.usize(..KEYS));
-    let (
-        by,
-        Message {
-            dedup_key: key,
-            message_id,
-            ..
-        },
-    ) = (By::new("test", Did::Hold, None), &record.message);
-    let (id, from) = (record.id, record.status);
+    let by = By::new("test", Did::Hold, None);
+    let Message {
+        dedup_key: key,
+        message_id,
+        ..
+    } = &record.message;
+    let id = record.id;
+    let from = record.status;
     let change = |to, reason: Option<&str>| {
         let reason = reason.map(str::to_owned);
         turn.change(
@@ -162,13 +161,11 @@ fn merging_in_any_order_or_again_leaves_the_same_keys_sendable_held_and_ended() 
         4
     };
     for seed in 0..rounds {
-        let (mut dice, files) = (
-            Rng::with_seed(seed),
-            Files {
-                folder: tempfile::tempdir().expect("a folder"),
-                count: 0.into(),
-            },
-        );
+        let mut dice = Rng::with_seed(seed);
+        let files = Files {
+            folder: tempfile::tempdir().expect("a folder"),
+            count: 0.into(),
+        };
         let path = files.folder.path().join("first");
         drop(db::create(&path, db::schema("inbox")).expect("made"));
         let mut copies = vec![open(&path)];

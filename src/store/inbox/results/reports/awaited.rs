@@ -47,7 +47,8 @@ impl Turn<'_> {
             )?
             .query_map(params![destination, self.now_ms, rule.batch], |row| {
                 // A restore by release 0.3.0 can have dropped the vendor's id.
-                let (message_id, vendor_ref) = (row.get("message_id")?, row.get::<_, Option<String>>("vendor_ref")?);
+                let message_id = row.get("message_id")?;
+let vendor_ref = row.get::<_, Option<String>>("vendor_ref")?;
                 Ok((row.get("id")?, vendor_ref.map(|vendor_ref| AwaitedReport { message_id, vendor_ref })))
             })?
             .collect::<rusqlite::Result<_>>()?;

@@ -65,7 +65,8 @@ impl Turn<'_> {
         destination: &DestinationName,
         reports: &[VendorReport],
     ) -> rusqlite::Result<ReportsTaken> {
-        let (mut taken, mut has_unknown_copy) = (ReportsTaken::default(), false);
+        let mut taken = ReportsTaken::default();
+        let mut has_unknown_copy = false;
         for report in reports {
             let message_id = match (&report.message_id, &report.vendor_ref) {
                 (None, Some(vendor_ref)) => self.message_with_ref(destination, vendor_ref)?,

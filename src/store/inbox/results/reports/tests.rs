@@ -148,7 +148,8 @@ fn f29_the_outbox_hears_that_it_did_not_arrive_and_that_it_did_after_all() {
         ("2", Some(Delivered), &[Some("any")]),
         ("3", Some(Undelivered), &[]),
     ] {
-        let (message_id, item) = (MessageId::new("ow-1"), item.into());
+        let message_id = MessageId::new("ow-1");
+        let item = item.into();
         let report = Report {
             item,
             message_id,

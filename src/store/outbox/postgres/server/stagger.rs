@@ -13,7 +13,8 @@ pub(super) async fn first_success<T>(
     head_start: Duration,
 ) -> Result<T, String> {
     let mut waiting = attempts.map(Box::pin).fuse();
-    let (mut running, mut errors) = (Vec::new(), Vec::new());
+    let mut running = Vec::new();
+    let mut errors = Vec::new();
     loop {
         running.extend(waiting.next());
         if running.is_empty() {

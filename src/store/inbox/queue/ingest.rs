@@ -72,19 +72,15 @@ pub(crate) struct Known {
 
 impl Turn<'_> {
     /// Ingests a message, and returns its id in the inbox. Idempotent.
-    pub fn take_over(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
-        self.take_over_rendered(source, arrival, None)
-    }
-
-    /// Like [`Turn::take_over`]. Without `rendered`, the message is rendered when it is released or
-    /// claimed.
-    pub(crate) fn take_over_rendered(
+    ///
+    /// Without `rendered`, the message is rendered when it is released or claimed.
+    pub(crate) fn ingest(
         &self,
         source: &str,
         arrival: &Arrival,
         rendered: Option<&Rendered>,
     ) -> rusqlite::Result<MessageId> {
-        self.take_over_as(
+        self.ingest_as(
             source,
             arrival,
             rendered,
@@ -92,7 +88,7 @@ impl Turn<'_> {
         )
     }
 
-    pub(in crate::store::inbox) fn take_over_as(
+    pub(in crate::store::inbox) fn ingest_as(
         &self,
         source: &str,
         arrival: &Arrival,
