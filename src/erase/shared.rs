@@ -72,7 +72,7 @@ impl Sweep<'_> {
                 }
                 // The request may have come too late.
                 Some(_) if status != Status::Cancelled => {
-                    drop(self.seen.insert(key, Effect::on(status)))
+                    self.seen.insert(key, Effect::on(status));
                 }
                 _ => drop(self.seen.entry(key).or_insert(Effect::on(status))),
             }

@@ -8,7 +8,6 @@ use super::run::{Findings, Run, digest_of};
 use super::{JobRun, Session, Succeeded};
 use crate::base::clock;
 use crate::lists::{ListOptions, ListReport, PreviewList, RowRemark};
-use crate::model::fingerprint::hex;
 use crate::model::job_warning;
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::table::{Cell, Row, Sheet};
@@ -118,7 +117,7 @@ impl SendJob {
         file: &[u8],
         report: &ListReport,
     ) -> Result<(), Refusal> {
-        let key = |digest: &Digest| format!("{}:{}", self.options.key(), hex(digest));
+        let key = |digest: &Digest| format!("{}:{}", self.options.key(), hex::encode(digest));
 
         // A past appointment needs no reminder, but a missed send time is a lost message.
         let late = report

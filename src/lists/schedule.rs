@@ -10,7 +10,7 @@ use jiff::tz::TimeZone;
 use super::identity::Batch;
 use super::members::Known;
 use super::{ListOptions, members};
-use crate::base::clock;
+use crate::base::clock::{self, DAY_MS};
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, Towards};
 use crate::model::mark;
@@ -23,7 +23,6 @@ const GRACE_MS: i64 = 5 * 60_000;
 pub(crate) const SENDING_DAY: &str = "sending-day";
 /// A value of `--expires` that takes back the batch's.
 pub(super) const NO_DEADLINE: &str = "none";
-const DAY_MS: i64 = 86_400_000;
 
 /// The times that all rows share.
 #[derive(Clone, Copy, Default)]

@@ -29,7 +29,7 @@ pub fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
         context.update(part.as_bytes());
         context.update(&[0]);
     }
-    format!("3:{}", hex(&context.finish().as_ref()[..16]))
+    format!("3:{}", hex::encode(&context.finish().as_ref()[..16]))
 }
 
 /// The fingerprint that a redacted outbox row stores as its payload.
@@ -54,19 +54,11 @@ pub(crate) fn original_key(stored_key: &str) -> Option<&str> {
     (hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit)).then_some(key)
 }
 
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    let digit = |value: u8| char::from_digit(u32::from(value), 16).unwrap_or('0');
-    bytes
-        .iter()
-        .flat_map(|byte| [digit(byte >> 4), digit(byte & 15)])
-        .collect()
-}
-
 /// Random bytes in hex.
 pub(crate) fn random<const BYTES: usize>() -> String {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes).expect("the system gives random numbers");
-    hex(&bytes)
+    hex::encode(&bytes)
 }
 
 /// Normalizes JSON: sorted keys, no whitespace. The text is left unchanged if it is invalid, or if

@@ -17,7 +17,6 @@ use serde::{Deserialize, Serialize};
 
 use super::backup;
 use crate::base::{clock, kill, user};
-use crate::model::fingerprint::hex;
 use crate::operations::Refusal;
 use crate::operations::maintenance::init::{cannot, make_folder, remove};
 use crate::store::inbox::{self, Inbox};
@@ -55,7 +54,7 @@ pub(crate) fn rotate(
     // Backups are made and deleted under this name, so that a dated directory is always complete.
     let scratch = parent.join(format!(
         ".incomplete-{}",
-        hex(&digest(&SHA256, agent.as_bytes()).as_ref()[..8])
+        hex::encode(&digest(&SHA256, agent.as_bytes()).as_ref()[..8])
     ));
     discard(&scratch)?;
     let found = with_manifest(parent).map_err(|error| cannot(parent, &error))?;

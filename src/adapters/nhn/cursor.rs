@@ -1,9 +1,9 @@
 //! The position in NHN's results, which are listed by the time of their last update and never
 //! acknowledged.
 
+use crate::base::clock::HOUR_MS;
 use serde::{Deserialize, Serialize};
 
-const HOUR_MS: i64 = 3_600_000;
 /// Each period reaches this far into the previous one, for rows that appear late or move between
 /// pages.
 const OVERLAP_MS: i64 = 120_000;

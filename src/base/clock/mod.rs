@@ -19,6 +19,9 @@ use rustix::time::{ClockId, clock_gettime};
 use self::test_files::TestFile;
 pub(crate) use self::test_files::next_skip;
 
+pub(crate) const HOUR_MS: i64 = 3_600_000;
+pub(crate) const DAY_MS: i64 = 24 * HOUR_MS;
+
 /// An unsynchronised clock is trusted after this long without a jump.
 pub(crate) const STEADY: Duration = Duration::from_secs(600);
 /// A larger change of the wall clock relative to [`mono`] is a jump, not a gradual correction.

@@ -6,7 +6,7 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::model::fingerprint::{hex, random};
+use crate::model::fingerprint::random;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::logins;
 use crate::store::inbox::{self, Login, StoredLogin};
@@ -197,5 +197,5 @@ pub(crate) fn lifetime_ms(code: &str) -> i64 {
 
 /// SHA-256 in hexadecimal digits.
 pub fn digest_of(text: &str) -> String {
-    hex(digest(&SHA256, text.as_bytes()).as_ref())
+    hex::encode(digest(&SHA256, text.as_bytes()).as_ref())
 }

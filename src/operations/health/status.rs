@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::count::Count;
 use super::jobs;
-use crate::base::clock;
+use crate::base::clock::{self, DAY_MS};
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
@@ -85,7 +85,6 @@ pub struct Overview {
 }
 
 const UNUSED_SHOWN: usize = 20;
-const DAY_MS: i64 = 86_400_000;
 
 impl Request for GetStatus {
     const NAME: &'static str = "status";

@@ -78,7 +78,7 @@ impl Setup {
         for reference in settings.references() {
             match reference {
                 Reference::SecretFile(path) | Reference::Certificate(path) => {
-                    drop(paths.insert(path))
+                    paths.insert(path);
                 }
                 Reference::Credential(name) if !drop_ins.has_credential(&name) => {
                     left_out.push(format!("the secret credential:{name}"))

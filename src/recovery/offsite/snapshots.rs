@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, HashSet};
 use jiff::Timestamp;
 use serde::Deserialize;
 
+use crate::base::clock::DAY_MS;
 use crate::operations::{Kind, Refusal};
 use crate::service::offsite::KEPT_DAYS;
 
 /// Other snapshots in the repository are never touched.
 pub(super) const TAG: &str = "onceward";
-const DAY_MS: i64 = 86_400_000;
 
 /// A snapshot's tags.
 #[derive(Clone, PartialEq, Eq, Debug)]

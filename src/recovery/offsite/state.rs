@@ -8,7 +8,6 @@ use std::path::Path;
 use ring::digest::{Context, SHA256};
 
 use super::setup::Setup;
-use crate::model::fingerprint::hex;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::backup::{Database, databases, mirrors};
 use crate::store::db::migrate::{INBOX, OUTBOX};
@@ -120,7 +119,7 @@ pub(super) fn digest(parts: &[Vec<u8>]) -> String {
         context.update(&(part.len() as u64).to_le_bytes());
         context.update(part);
     }
-    hex(&context.finish().as_ref()[..12])
+    hex::encode(&context.finish().as_ref()[..12])
 }
 
 /// Checks every database of a working copy, and returns the last turn of its inbox.

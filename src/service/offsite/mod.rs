@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::running_time::RunningTime;
 use super::last_backup;
-use crate::base::clock;
+use crate::base::clock::{self, HOUR_MS};
 use crate::store::inbox;
 
 pub(crate) const FILE: &str = "offsite.json";
@@ -22,7 +22,6 @@ pub(crate) const NOT_RESTORED: &str =
     "The off-site repository has another server's data under this server's name";
 pub(crate) const SAMPLE_PASSWORD: &str = "the repository's password is the one from the manual, so whoever gets a copy can read it. \
      Put a password of your own and a new repository into restic.env, and delete the old repository";
-const HOUR_MS: i64 = 3_600_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -1,7 +1,7 @@
 //! Problems of watched jobs.
 
 use super::Survey;
-use crate::base::clock;
+use crate::base::clock::{self, DAY_MS};
 use crate::base::text::format;
 use crate::model::job_warning;
 use crate::model::problem::ProblemKind::{
@@ -11,7 +11,6 @@ use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
 use crate::store::inbox::jobs::{self, Job};
 
-const DAY_MS: i64 = 86_400_000;
 /// After a start, a timer makes up for a missed run by then. A longer wait would never end on a
 /// server that is off each night.
 const CATCH_UP_MAX_MS: i64 = 3_600_000;

@@ -8,7 +8,7 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use rusqlite::{Connection, params};
 
-use crate::base::clock;
+use crate::base::clock::{self, DAY_MS};
 use crate::model::problem::Problem;
 use crate::model::recipient::{self, Region};
 use crate::store::db::Lossy;
@@ -16,7 +16,6 @@ use crate::store::inbox::{Meta, meta, remove_meta, set_meta};
 
 /// `v_agent` calls an agent SILENT after 150 seconds without a heartbeat.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(60);
-const DAY_MS: i64 = 86_400_000;
 /// The calendar is extended to 400 days ahead when fewer than 366 are left, and begins at most
 /// about ten years ago.
 const DAYS_AHEAD_MIN: i64 = 366;

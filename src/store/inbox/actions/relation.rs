@@ -102,10 +102,7 @@ pub(in crate::store::inbox) fn conflict_id(original: &MessageId, fingerprint: &s
 
 pub(in crate::store::inbox) fn derived_id(prefix: &str, text: &str) -> MessageId {
     let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
-    MessageId::new(format!(
-        "{prefix}{}",
-        fingerprint::hex(&digest.as_ref()[..13])
-    ))
+    MessageId::new(format!("{prefix}{}", hex::encode(&digest.as_ref()[..13])))
 }
 
 #[cfg(test)]

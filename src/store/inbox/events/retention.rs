@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use super::Progress;
+use crate::base::clock::HOUR_MS;
 use crate::base::clock::ms;
 use crate::config::Settings;
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
 
 const DELETE_BATCH: u32 = 2_000;
-const HOUR_MS: i64 = 3_600_000;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EventRetention {

@@ -3,6 +3,7 @@
 
 use rusqlite::{Connection, OptionalExtension, Result};
 
+use crate::base::clock::DAY_MS;
 use crate::base::clock::ms;
 use crate::config::RetentionSettings;
 use crate::model::content::Rendered;
@@ -15,8 +16,6 @@ use crate::store::inbox::actions::relation::{conflict_key, derived_id};
 use crate::store::inbox::jobs;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, meta};
-
-const DAY_MS: i64 = 86_400_000;
 
 /// A key that has a message.
 pub(crate) struct KnownKey {

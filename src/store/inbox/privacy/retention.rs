@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
+use crate::base::clock::DAY_MS;
 use crate::base::clock::{self, ms};
 use crate::config::RetentionSettings;
 use crate::model::content::Native;
@@ -22,7 +23,6 @@ use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const ROWS: u32 = 50;
 const STEP: Duration = Duration::from_millis(2);
-const DAY_MS: i64 = 86_400_000;
 
 /// The result of one retention step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
+use crate::base::clock::DAY_MS;
 use crate::base::clock::ms;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
@@ -17,7 +18,6 @@ use crate::store::inbox::{Record, Turn, records};
 /// In one step.
 const READ_MAX: usize = 500;
 const ENDED_MAX: usize = 50;
-const DAY_MS: i64 = 86_400_000;
 const IS_UNDECIDED: &str =
     "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED') AND fingerprint IS NULL";
 

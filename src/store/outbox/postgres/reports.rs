@@ -10,7 +10,6 @@ use tokio_postgres::{Client, Error, Row};
 use super::insert::commit_durably;
 use super::opt_outs::opt_out_recipient;
 use super::{BEGIN, Server};
-use crate::model::fingerprint;
 use crate::store::db::DbError;
 use crate::store::inbox::shared::report_exchange::{RETENTION_MS, ReportPage, SharedReport};
 use crate::store::outbox::shared::ReportLog;
@@ -161,5 +160,5 @@ fn parse(server: &Server, rows: &[Row]) -> Result<Vec<SharedReport>, DbError> {
 
 /// Hashes an id for storage, because a vendor's id may be too long for an index, or contain NUL.
 fn hash(text: &str) -> String {
-    fingerprint::hex(&digest(&SHA256, text.as_bytes()).as_ref()[..16])
+    hex::encode(&digest(&SHA256, text.as_bytes()).as_ref()[..16])
 }

@@ -5,7 +5,6 @@
 use rusqlite::types::{ToSqlOutput, ValueRef};
 
 use super::OutboxFile;
-use crate::model::fingerprint::hex;
 use crate::model::message::MessageId;
 use crate::store::inbox::BINARY_KEY_PREFIX;
 
@@ -16,7 +15,7 @@ pub(in crate::store::outbox) fn read(value: ValueRef<'_>) -> Option<String> {
         Err(_) => value
             .as_bytes()
             .ok()
-            .map(|bytes| format!("{BINARY_KEY_PREFIX}{}", hex(bytes))),
+            .map(|bytes| format!("{BINARY_KEY_PREFIX}{}", hex::encode(bytes))),
     }
 }
 
