@@ -1,5 +1,9 @@
-//! The messages of one event: its original, the versions that reused its key with other content,
-//! and the copies that `resend` made of either. Each names its parent: see [`super::relation`].
+//! The messages of one event: its original, the key conflicts that reused its key with other
+//! content, and the copies that `resend` made of either.
+//!
+//! They form a tree, in which each message names its parent's key (see `relation.rs`). A derived
+//! key begins with its parent's key and `#`, so one range of the key index finds the candidates,
+//! and `role` and `parent` then decide which of them belong to the event.
 
 use std::collections::HashSet;
 
@@ -41,11 +45,12 @@ impl Record {
             .map(|relation| relation.parent.as_str())
     }
 
-    /// Its parent's key if it has this role, and otherwise its own.
+    /// Its parent's key if it has this role, and otherwise its own key.
     pub(crate) fn key_above(&self, role: Role) -> &str {
-        self.parent()
-            .filter(|_| self.role() == Some(role))
-            .unwrap_or(&self.message.dedup_key)
+        match self.parent() {
+            Some(parent) if self.role() == Some(role) => parent,
+            _ => &self.message.dedup_key,
+        }
     }
 
     /// Whether `name`, which selected this message, is its key rather than its id. A name that is
@@ -69,7 +74,7 @@ pub(crate) fn members(
     members_where(inbox, source, key, |_| true)
 }
 
-/// Like [`members`], without those of other roles and whatever derives from them.
+/// Like [`members`], but skips messages with an unwanted role, and whatever derives from them.
 pub(super) fn members_where(
     inbox: &Connection,
     source: &str,
@@ -83,6 +88,7 @@ pub(super) fn members_where(
     )?
     .query_map([source, key], |row| row.get(0))?
     .collect::<rusqlite::Result<_>>()?;
+
     family(inbox, key, &ids, is_wanted)
 }
 
@@ -96,6 +102,7 @@ pub(crate) fn released_members(
     let ids: Vec<i64> = formats::prepare(inbox, SELECT_RELEASED)?
         .query_map([source, key], |row| row.get(0))?
         .collect::<rusqlite::Result<_>>()?;
+
     family(inbox, key, &ids, |_| true)
 }
 
@@ -136,14 +143,21 @@ fn family(
     is_wanted: impl Fn(Role) -> bool,
 ) -> rusqlite::Result<Vec<Record>> {
     let mut found = records(inbox, ids)?;
-    // A parent's key is shorter than its children's.
+
+    // A parent's key is shorter than its children's, so this puts parents first.
     found.sort_by_key(|record| record.message.dedup_key.len());
     let mut keys = HashSet::from([key.to_owned()]);
     found.retain(|record| {
-        let is_derived = matches!(&record.relation, Some(Relation { role, parent }) if is_wanted(*role) && keys.contains(parent));
-        keys.extend(is_derived.then(|| record.message.dedup_key.clone()));
+        let is_derived = match &record.relation {
+            Some(Relation { role, parent }) => is_wanted(*role) && keys.contains(parent),
+            None => false,
+        };
+        if is_derived {
+            keys.insert(record.message.dedup_key.clone());
+        }
         is_derived || record.message.dedup_key == key
     });
+
     found.sort_by_key(|record| (record.message.dedup_key != key, record.id));
     Ok(found)
 }
@@ -175,6 +189,7 @@ pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::R
     let versions = members_where(inbox, &record.source, lineage.event_key(), |role| {
         role != Role::Copy
     })?;
+
     Ok(versions
         .into_iter()
         .skip_while(|version| version.message.dedup_key != lineage.version_key())
@@ -186,7 +201,7 @@ pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::R
 /// ERROR.
 pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     for later in later_versions(inbox, record)? {
-        // The status too, because a result can come from an outbox or a report.
+        // The status counts too, because a result can come from an outbox or a report.
         if matches!(later.status, Status::Sent | Status::Error)
             || Fact::Released.is_true_of(inbox, later.message.message_id.as_str())?
         {
@@ -208,17 +223,21 @@ pub(crate) struct Lineage {
 impl Lineage {
     pub(crate) fn of(inbox: &Connection, record: &Record) -> rusqlite::Result<Self> {
         let mut lineage = vec![record.clone()];
-        while let Some(key) = lineage[0].parent().filter(|_| lineage[0].is_copy()) {
+        while lineage[0].is_copy()
+            && let Some(key) = lineage[0].parent()
+        {
             // A later message can reuse the key of one that retention has deleted.
             let parent =
                 known_key(inbox, &record.source, key)?.filter(|parent| parent.id < lineage[0].id);
             let Some(parent) = parent else { break };
             lineage.splice(..0, records(inbox, &[parent.id])?);
         }
+
         let mut former_ids = Vec::new();
         for record in &lineage {
             former_ids.extend(trace::former_ids(inbox, &record.message.message_id)?);
         }
+
         Ok(Self {
             records: lineage,
             former_ids,
@@ -249,6 +268,7 @@ impl Lineage {
         self.delivered().is_some()
     }
 
+    /// The earliest time at which this text can have been inserted, under any of its ids.
     pub(crate) fn created_at_ms(&self) -> i64 {
         self.former_ids
             .iter()
@@ -262,9 +282,8 @@ impl Lineage {
 
     /// The ids that the message's copy, the copy of that, and so on would have.
     fn copy_ids(&self) -> impl Iterator<Item = MessageId> + use<> {
-        std::iter::successors(Some(copy_id(&self.last().message.message_id)), |id| {
-            Some(copy_id(id))
-        })
+        let first = copy_id(&self.last().message.message_id);
+        std::iter::successors(Some(first), |id| Some(copy_id(id)))
     }
 
     /// The other ids under which a vendor may have this text.
@@ -275,6 +294,7 @@ impl Lineage {
             .rev()
             .skip(1)
             .map(|record| record.message.message_id.clone());
+
         self.copy_ids()
             .take(LOST_COPIES_AT_VENDOR)
             .chain(parents)
@@ -289,12 +309,14 @@ impl Lineage {
         inbox: &Connection,
     ) -> rusqlite::Result<usize> {
         let mut is_reported = inbox.prepare_cached("SELECT 1 FROM report WHERE message_id = ?1")?;
+
         let mut proven = 0;
         for (generation, id) in (1..=LOST_COPIES_IN_REPORTS).zip(self.copy_ids()) {
             if is_reported.exists([id])? {
                 proven = generation;
             }
         }
+
         Ok(proven)
     }
 
@@ -304,6 +326,7 @@ impl Lineage {
         let Record { message, doubt, .. } = self.last();
         let is_recorded = is_retained(inbox, copy_id(&message.message_id).as_str())?
             || Fact::Copied.is_true_of(inbox, message.message_id.as_str())?;
+
         Ok(is_recorded || doubt.is_some() && self.reported_copies(inbox)? > 0)
     }
 }

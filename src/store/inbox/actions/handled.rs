@@ -1,5 +1,5 @@
-//! "Handled": a person has dealt with one problem of a message. It changes no status, and only the
-//! view `troubled_message` ends the problem.
+//! Records that a person has dealt with one problem of a message. The status does not change: the
+//! view `troubled_message` reads the fact HANDLED, and stops listing the problem.
 
 use rusqlite::{Connection, Result};
 
@@ -29,11 +29,13 @@ pub(crate) fn is_result_handled(
         (Status::Sent, None) => ProblemKind::NoResult,
         _ => return Ok(false),
     };
+
     is_handled(inbox, message_id, problem)
 }
 
 impl Turn<'_> {
-    /// Returns false if the problem was handled already, or if the call has been withdrawn.
+    /// Marks a problem as handled. Returns false if it was handled already, or if it is a call that
+    /// has been withdrawn.
     pub(crate) fn handle(&self, message_id: &str, problem: ProblemKind, by: &By) -> Result<bool> {
         let is_open = !is_handled(self, message_id, problem)?
             && (problem != ProblemKind::ToCall || Fact::ToCall.is_true_of(self, message_id)?);
@@ -43,7 +45,8 @@ impl Turn<'_> {
         Ok(is_open)
     }
 
-    /// Also forgets that the call was made, so that the next change of the row asks for a new one.
+    /// Withdraws the request to call a customer. Also forgets that the call was made, so that the
+    /// next change of the row asks for a new one.
     pub(in crate::store::inbox) fn withdraw_call(&self, message_id: &str) -> Result<()> {
         self.retract(Fact::ToCall, message_id)?;
         self.prepare_cached("DELETE FROM fact WHERE subject = ?1 AND kind = ?2 AND value = ?3")?

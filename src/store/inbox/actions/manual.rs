@@ -32,12 +32,14 @@ impl Turn<'_> {
     pub fn change(&self, change: &Move, by: &By) -> rusqlite::Result<bool> {
         let Move { id, from, to, .. } = change;
         let before = records(self, &[*id])?.pop();
+
         if *to == Status::Pending {
             // Refuse if a stored report or the history contradicts the caller's belief that the
             // message was not sent.
             if self.apply_reports(*id)? || objection(self, *id, Grounds::Person)?.is_some() {
                 return Ok(false);
             }
+
             // A requeued message gets all its attempts and its queue position back.
             let found = self
                 .prepare_cached(
@@ -55,24 +57,27 @@ impl Turn<'_> {
         {
             return Ok(false);
         }
+
         self.audit(
             by,
             change.message_id.as_str(),
             Some(from.as_str()),
             Some(to.as_str()),
         )?;
+
         if *to == Status::Pending && from != to {
             self.overrule_doubt(*id, &change.message_id, by)?;
-            before
-                .iter()
-                .try_for_each(|record| self.add_holds(*id, &record.dormant_holds()))?;
-            records(self, &[*id])?
-                .iter()
-                .try_for_each(|record| self.cancel_superseded_copies(record, by))?;
+            if let Some(record) = &before {
+                self.add_holds(*id, &record.dormant_holds())?;
+            }
+            for record in &records(self, &[*id])? {
+                self.cancel_superseded_copies(record, by)?;
+            }
         }
-        before
-            .iter()
-            .try_for_each(|record| self.revise_if_holds_changed(record))?;
+        if let Some(record) = &before {
+            self.revise_if_holds_changed(record)?;
+        }
+
         Ok(true)
     }
 
@@ -83,6 +88,7 @@ impl Turn<'_> {
              ON CONFLICT (name) DO UPDATE SET paused_at_ms = coalesce(paused_at_ms, ?2), paused_note = coalesce(?3, paused_note)",
         )?
         .execute(params![name, self.now_ms, by.note])?;
+
         self.note_pause(name, LastPause::Local(self.now_ms))?;
         self.audit(by, name, None, None)
     }
@@ -94,6 +100,7 @@ impl Turn<'_> {
                 "UPDATE destination SET paused_at_ms = NULL, paused_note = NULL WHERE name = ?1 AND paused_at_ms IS NOT NULL",
             )?
             .execute([name])?;
+
         if ended == 1 {
             self.audit(by, name, None, None)?;
         }

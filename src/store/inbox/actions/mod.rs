@@ -1,5 +1,11 @@
-//! Changes that an operator or an application asks for: hold, release, cancel, reschedule, settle,
-//! resend and handled.
+//! Changes that an operator or an application asks for.
+//!
+//! - `manual`: hold, release and settle a message; pause and resume a destination.
+//! - `requests`: cancel and reschedule.
+//! - `resend`: copy a message that has provably failed.
+//! - `versions`: replace a message with its correction.
+//! - `handled`: close a message's problem.
+//! - `relation`, `event_group`: how the messages of one event are linked.
 
 pub(crate) mod event_group;
 pub(crate) mod handled;

@@ -7,8 +7,12 @@
 //! | `COPY` | its parent's, then `#resend` until the key is free | a hash of its parent's id |
 //! | `TOMBSTONE` | `#handed-back:ROW:KEY` | `ID#ROW` |
 //!
-//! An application's own key can look like any of these. Because ids are derived, a conflict or copy
-//! that is recreated after a restore gets the id that the vendor already knows.
+//! # Invariants
+//!
+//! - **A key's spelling does not decide what is sent.** An application's own key can look like any
+//!   of these, so only `role` and `parent` link a message to another.
+//! - **Ids are derived, not random.** A conflict or copy that is recreated after a restore
+//!   therefore gets the id that the vendor already knows.
 
 use crate::model::fingerprint;
 use crate::model::message::{Message, MessageId};
@@ -18,13 +22,13 @@ const COPY_ID_PREFIX: &str = "ow-r";
 const CONFLICT_ID_PREFIX: &str = "ow-v";
 
 crate::base::named::named_enum! {
-    /// An original has none.
+    /// How a message derives from its parent. An original has no role.
     Role {
-        /// It has reused its parent's key with other content.
+        /// A message that reused its parent's key with other content.
         Conflict = "CONFLICT",
         /// A conflict that has a row, and requests, of its own in a shared outbox.
         SharedConflict = "SHARED_CONFLICT",
-        /// `resend` has made it.
+        /// A copy that `resend` made.
         Copy = "COPY",
         /// What remains of a message that was handed back to a shared outbox.
         Tombstone = "TOMBSTONE",
@@ -34,31 +38,35 @@ crate::base::named::named_enum! {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Relation {
     pub(crate) role: Role,
-    /// A key in the same source. Retention may have deleted its message.
+    /// The parent's key, in the same source. Retention may have deleted that message.
     pub(crate) parent: String,
 }
 
 impl Relation {
-    /// The relation of a message that comes from an outbox, which has no such columns.
+    /// Infers the relation of a message from its key and id, because an outbox has no such columns.
     pub(crate) fn of_arrival(message: &Message) -> Option<Self> {
         let Message {
             dedup_key: key,
             message_id: id,
             ..
         } = message;
-        if let Some(parent) = key.strip_suffix(COPY_SUFFIX).filter(|_| is_copy_id(id)) {
+
+        if let Some(parent) = key.strip_suffix(COPY_SUFFIX)
+            && is_copy_id(id)
+        {
             return Some(Self {
                 role: Role::Copy,
                 parent: parent.to_owned(),
             });
         }
+
         let parent = fingerprint::original_key(key)?;
-        let role = match key[parent.len()..].starts_with("#0:") {
-            true => Role::SharedConflict,
-            false => id
-                .as_str()
-                .starts_with(CONFLICT_ID_PREFIX)
-                .then_some(Role::Conflict)?,
+        let role = if key[parent.len()..].starts_with("#0:") {
+            Role::SharedConflict
+        } else if id.as_str().starts_with(CONFLICT_ID_PREFIX) {
+            Role::Conflict
+        } else {
+            return None;
         };
         Some(Self {
             role,

@@ -1,5 +1,13 @@
-//! Copies of messages that provably never reached the customer. A copy's key and id derive from its
-//! parent's (see [`relation`]), which makes a second copy impossible.
+//! `resend`: sends a failed message again, as a copy with its own row, key and id.
+//!
+//! # Invariants
+//!
+//! - **A message that a vendor had is sent again only as a copy, with stored proof of its
+//!   failure.** `doubt/objection.rs` checks that proof.
+//! - **A message has at most one copy.** The copy's id derives from its parent's (see
+//!   `relation.rs`), which makes a second one impossible.
+//! - **A waiting copy is cancelled if its original is delivered after all,** or if a correction is
+//!   released.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -17,6 +25,7 @@ use crate::store::inbox::{
     records, reports,
 };
 
+/// Whether `resend` may copy a message.
 pub(crate) enum Eligibility {
     Copy,
     /// A restore may have lost an earlier copy, so an operator must release this one.
@@ -31,15 +40,13 @@ impl Eligibility {
 }
 
 pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Result<Eligibility> {
-    Ok(
-        if let Some(objection) = objection(inbox, record.id, Grounds::FinalFailure)? {
-            Eligibility::Refused(objection)
-        } else if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
-            Eligibility::CopyOnHold
-        } else {
-            Eligibility::Copy
-        },
-    )
+    if let Some(objection) = objection(inbox, record.id, Grounds::FinalFailure)? {
+        return Ok(Eligibility::Refused(objection));
+    }
+    if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
+        return Ok(Eligibility::CopyOnHold);
+    }
+    Ok(Eligibility::Copy)
 }
 
 /// Whether to suggest a resend. It would be of no use to an invalid number, and would send the old
@@ -48,6 +55,7 @@ pub(crate) fn is_advisable(inbox: &Connection, record: &Record) -> rusqlite::Res
     if !eligibility(inbox, record)?.allows_copy() || has_invalid_number(inbox, record)? {
         return Ok(false);
     }
+
     let corrections = event_group::later_versions(inbox, record)?;
     Ok(corrections.iter().all(|later| {
         matches!(
@@ -57,7 +65,7 @@ pub(crate) fn is_advisable(inbox: &Connection, record: &Record) -> rusqlite::Res
     }))
 }
 
-/// Whether the vendor has said so, in its response or in a report.
+/// Whether the vendor has called the number invalid, in its response or in a report.
 pub(crate) fn has_invalid_number(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     let in_reports = reports(inbox, &record.message.message_id)?
         .into_iter()
@@ -67,8 +75,9 @@ pub(crate) fn has_invalid_number(inbox: &Connection, record: &Record) -> rusqlit
 }
 
 impl Record {
-    /// Release 0.2.0 recorded some refusals as FAILED even if the fallback had left. The
-    /// destination may be gone by now.
+    /// Whether the vendor may have sent a fallback although the message is FAILED, which release
+    /// 0.2.0 recorded for some refusals. It asks every adapter, because the destination may be
+    /// gone.
     pub(crate) fn may_have_fallen_back(&self) -> bool {
         let falls_back = self
             .vendor_code
@@ -80,9 +89,10 @@ impl Record {
     }
 }
 
-/// Copies keep their order among themselves. Under the original's key, they would wait for its
-/// later messages, which can be weeks away. `erase` ignores the `#` when it compares ordering keys,
-/// and the result fits the 200 characters of a shared outbox.
+/// The ordering key for the copies of messages with this one. Copies keep their order among
+/// themselves. Under the original's key, they would wait for its later messages, which can be weeks
+/// away. `erase` ignores the `#` when it compares ordering keys, and the result fits the 200
+/// characters of a shared outbox.
 fn ordering_key_of_copies(key: &str) -> String {
     key.chars().take(199).chain(['#']).collect()
 }
@@ -93,6 +103,7 @@ fn delivered_after_all(original: &MessageId) -> String {
     ))
 }
 
+/// The hold for a copy that a restore may have lost, and that may therefore have been sent.
 pub(in crate::store::inbox) fn possibly_repeated() -> InitialStatus {
     InitialStatus::Hold(
         ReasonCode::Adopted.with("this copy may already have been made and sent before a restore"),
@@ -111,16 +122,19 @@ impl Turn<'_> {
         let Some(record) = records(self, &[id])?.pop() else {
             return Ok(Eligibility::Refused(Objection::Deleted));
         };
+
         let eligibility = eligibility(self, &record)?;
         let initial = match eligibility {
             Eligibility::Copy => InitialStatus::Wait,
             Eligibility::CopyOnHold => possibly_repeated(),
             Eligibility::Refused(_) => return Ok(eligibility),
         };
+
         self.insert_copy(&record, destination, initial, by)?;
         Ok(eligibility)
     }
 
+    /// Inserts a copy of `parent` without checking its eligibility, and returns the copy's id.
     pub(in crate::store::inbox) fn insert_copy(
         &self,
         parent: &Record,
@@ -153,16 +167,14 @@ impl Turn<'_> {
         if let Some(name) = destination {
             message.destination = DestinationName::new(name);
         }
+
         let relation = Relation {
             role: Role::Copy,
             parent: parent.message.dedup_key.clone(),
         };
-        let copy = self.ingest_as(
-            &parent.source,
-            &Arrival { message, initial },
-            None,
-            Some(&relation),
-        )?;
+        let arrival = Arrival { message, initial };
+        let copy = self.ingest_as(&parent.source, &arrival, None, Some(&relation))?;
+
         // A payload that is not neutral keeps its recipient's spelling, so only `phone` knows the
         // country.
         if let Some(number) = self.former_number(parent.id)? {
@@ -171,6 +183,7 @@ impl Turn<'_> {
                 [copy.as_str(), &number],
             )?;
         }
+
         // The opt-outs of a former destination apply to the copy too, and so does the producer's
         // choice.
         for fact in [Fact::FailedOver, Fact::NamedDestination] {
@@ -178,6 +191,7 @@ impl Turn<'_> {
                 self.establish(fact, copy.as_str(), &destination)?;
             }
         }
+
         self.audit(by, original.as_str(), None, Some(copy.as_str()))?;
         self.audit(
             &by.doing(Did::Copy),
@@ -200,6 +214,7 @@ impl Turn<'_> {
         let Some(record) = records(self, &[id])?.pop() else {
             return Ok(None);
         };
+
         Ok(Lineage::of(self, &record)?
             .delivered()
             .map(|original| delivered_after_all(&original.message.message_id)))
@@ -213,6 +228,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<()> {
         let mut select =
             self.prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?;
+
         let mut copy = copy_id(original);
         while let Some((id, status)) = select
             .query_row([&copy], |row| {
@@ -221,12 +237,8 @@ impl Turn<'_> {
             .optional()?
         {
             if status.is_waiting() {
-                self.move_on(
-                    id,
-                    status,
-                    Status::Cancelled,
-                    Some(&delivered_after_all(original)),
-                )?;
+                let reason = delivered_after_all(original);
+                self.move_on(id, status, Status::Cancelled, Some(&reason))?;
             }
             copy = copy_id(&copy);
         }

@@ -1,9 +1,13 @@
 //! The versions of one event, and how a correction replaces the others.
 //!
 //! An application that corrects a message inserts its key again, and the inbox holds that as a key
-//! conflict. A plain release sends it beside the original. A replacement sends it instead, so it
-//! needs proof that no other version has reached the customer, and it stops the others in the turn
-//! that releases it. No claim can come in between, because only the dispatcher writes.
+//! conflict. A plain release sends it in addition to the original. A replacement sends it instead.
+//!
+//! # Invariants
+//!
+//! - **A correction replaces only versions that provably have not arrived.**
+//! - **The other versions are stopped in the turn that releases the correction.** No claim can come
+//!   in between, because only the dispatcher writes.
 
 use rusqlite::{Connection, Result};
 
@@ -20,9 +24,9 @@ const REPLACED_BY: &str = "replaced by";
 /// Whether the customer has a version, or will get it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Standing {
-    /// It goes unless somebody stops it.
+    /// It will be sent unless somebody stops it.
     Queued,
-    /// It goes only after a release.
+    /// It will be sent only after a release.
     OnHold,
     /// It has ended, and has provably not arrived.
     Failed,
@@ -46,20 +50,22 @@ impl Standing {
                 (Self::Failed, was_never_requested(inbox, record.id)?)
             }
         };
-        Ok(if is_certain {
-            standing
-        } else {
-            Self::MayHaveArrived
-        })
+
+        if !is_certain {
+            return Ok(Self::MayHaveArrived);
+        }
+        Ok(standing)
     }
 }
 
-/// A copy that the inbox still has is judged by itself.
+/// Whether a copy of the message may have been sent that the inbox no longer has. A copy that it
+/// still has is judged as a version of its own.
 fn may_have_a_lost_copy(inbox: &Connection, record: &Record) -> Result<bool> {
     let id = record.message.message_id.as_str();
     if event_group::is_resent(inbox, id)? {
         return Ok(false);
     }
+
     Ok(Fact::Copied.is_true_of(inbox, id)?
         || predates_adoption(inbox, record.id)?
         || needs_adopt(inbox)?.is_some())
@@ -67,9 +73,9 @@ fn may_have_a_lost_copy(inbox: &Connection, record: &Record) -> Result<bool> {
 
 /// The other messages with the key of one message, except those that it is a copy of.
 pub(crate) struct OtherVersions {
-    /// As the application gave it.
+    /// The event's key, as the application gave it.
     pub(crate) key: String,
-    /// The oldest comes first.
+    /// Each version with its standing, oldest first.
     pub(crate) all: Vec<(Record, Standing)>,
     /// The original is unknown here: another agent has it, retention has deleted it, or its row was
     /// skipped or deleted.
@@ -97,6 +103,7 @@ impl OtherVersions {
                 all.push((member, standing));
             }
         }
+
         Ok(Self {
             key,
             all,
@@ -119,7 +126,7 @@ impl OtherVersions {
         self.lacks_original.then_some(Obstacle::UnknownOriginal)
     }
 
-    /// Those that a replacement cancels.
+    /// The versions that a replacement cancels.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = &Record> {
         self.all
             .iter()
@@ -128,15 +135,15 @@ impl OtherVersions {
     }
 }
 
-/// `members` are the messages with this key, the oldest first.
+/// Whether the event's original is among `members`, the messages with this key, oldest first.
 pub(crate) fn has_original(members: &[Record], key: &str) -> bool {
     members
         .first()
         .is_some_and(|first| first.message.dedup_key == key && !first.is_held_conflict())
 }
 
-/// Whether a message is, or has, a key conflict or a copy. It can be true of one that is not, and
-/// costs little.
+/// A cheap test of whether a message is, or has, a key conflict or a copy. It can give a false
+/// positive.
 pub(crate) fn may_have_others(inbox: &Connection, record: &Record) -> Result<bool> {
     if record.relation.is_some() || record.is_held_conflict() {
         return Ok(true);
@@ -144,7 +151,7 @@ pub(crate) fn may_have_others(inbox: &Connection, record: &Record) -> Result<boo
     event_group::may_have_derived(inbox, &record.source, &record.message.dedup_key)
 }
 
-/// Whether a cancelled message's reason names a replacement. It only selects words.
+/// Whether a cancelled message's reason names a replacement. Use it only to choose wording.
 pub(crate) fn is_replaced(record: &Record) -> bool {
     record
         .reason
@@ -182,13 +189,10 @@ impl Turn<'_> {
                 }
                 _ => continue,
             };
-            self.handle(
-                record.message.message_id.as_str(),
-                problem,
-                &by.doing(Did::Handled),
-            )?;
+            let message_id = record.message.message_id.as_str();
+            self.handle(message_id, problem, &by.doing(Did::Handled))?;
 
-            // A resend would go beside the replacement, and perhaps to the wrong number.
+            // Prevent a resend, which would duplicate the replacement, perhaps at a wrong number.
             if problem != ProblemKind::Expired {
                 self.cancel(record, None, &by)?;
             }

@@ -1,8 +1,21 @@
-//! A message is *in doubt* if the customer may have it although its status does not say so. The
-//! table `doubt` records this, independently of holds: lifting a hold does not end the doubt.
+//! Messages that may have been sent, and whether they may be sent again.
 //!
-//! Doubt ends with a result, or when an operator overrules it by requeueing the message.
-//! [`objection`] decides if it may be sent.
+//! A message is *in doubt* if the customer may have it although its status does not say so. That
+//! happens after a restore, when another agent had the message, and while a request with an unknown
+//! outcome waits for a retry with an idempotency key (`retries.rs`). The doubt ends with a result,
+//! or when an operator overrules it by requeueing the message. `trace.rs` records where a lookup
+//! could miss the message, so that `release` warns.
+//!
+//! # Invariants
+//!
+//! - **One function decides whether a message may go again:** `objection`. Release, settle, resend,
+//!   lookups, failover and hand-back all call it.
+//! - **Doubt is separate from holds.** The table `doubt` records it, and `inbox.reason` has the
+//!   holds, so lifting a hold does not end the doubt. The claim puts a message on hold if its
+//!   history is incomplete.
+//! - **A message with a report is not sent again,** whatever the report says and whenever it
+//!   arrives. `objection` refuses to requeue it, and `results/reports/apply.rs` settles one that is
+//!   already queued.
 
 mod objection;
 pub(crate) mod retries;
@@ -26,6 +39,7 @@ pub(crate) const CANCELLED_IN_DOUBT: &str =
 /// can have a send that the inbox does not know about.
 const IS_OPEN: &str = "status IN ('PENDING', 'SENDING', 'HELD', 'PARKED', 'ERROR')";
 
+/// Why a message is in doubt: the column `doubt.cause`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
     /// A request had an unknown outcome, and is retried because the vendor supports idempotency
@@ -65,6 +79,7 @@ pub(super) fn cause_sql(inbox: &Connection) -> rusqlite::Result<String> {
         1 => "EXISTS (SELECT 1 FROM attempt WHERE message = inbox.id AND outcome = 'UNKNOWN')",
         _ => "EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)",
     };
+
     Ok(format!(
         "CASE WHEN {retry} AND status NOT IN ('SENT', 'ERROR') THEN 'RETRY'
               WHEN reason GLOB 'ADOPTED:*' OR reason GLOB 'MAY_BE_SENT:*' THEN 'UNRECORDED' END"
@@ -77,6 +92,7 @@ pub(crate) fn doubt_all(inbox: &Connection) -> rusqlite::Result<()> {
     if INBOX.version(inbox)? < 11 {
         return Ok(());
     }
+
     inbox.execute_batch(&format!(
         "UPDATE doubt SET cause = 'UNRECORDED' WHERE cause = 'RESTORE';
          INSERT OR IGNORE INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, 'RESTORE' FROM inbox WHERE {IS_OPEN}"
@@ -105,7 +121,10 @@ impl Turn<'_> {
 
     /// Puts a message in doubt if the inbox awaits `adopt`. Call this when a message becomes open.
     pub(crate) fn doubt_if_restored(&self, id: i64) -> rusqlite::Result<()> {
-        needs_adopt(self)?.map_or(Ok(()), |_| self.add_doubt(id, Cause::Restore))
+        if needs_adopt(self)?.is_some() {
+            self.add_doubt(id, Cause::Restore)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn doubt(&self, id: i64) -> rusqlite::Result<Option<Cause>> {
@@ -161,12 +180,9 @@ impl Turn<'_> {
         if !self.has_incomplete_history(id)? || needs_adopt(self)?.is_some() {
             return Ok(());
         }
+
         self.remove_doubt(id)?;
-        self.audit(
-            &By::new(&by.who, Did::Overrule, None),
-            message_id.as_str(),
-            None,
-            None,
-        )
+        let by = By::new(&by.who, Did::Overrule, None);
+        self.audit(&by, message_id.as_str(), None, None)
     }
 }

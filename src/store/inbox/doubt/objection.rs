@@ -1,8 +1,10 @@
 //! The one place that decides whether a message may be sent when a vendor may already have it, or
 //! have another message of its event.
 //!
-//! It reads only what is stored. A caller that can ask the vendor does so first, and stores the
-//! answer as a report.
+//! The caller states its `Grounds` for believing that the customer does not have the message.
+//! `objection` checks them against the message's attempts, reports, facts and doubt, and against
+//! the other messages of its event. It reads only what is stored: a caller that can ask the vendor
+//! does so first, and stores the answer as a report.
 
 use std::fmt;
 
@@ -54,6 +56,7 @@ pub(crate) enum Objection {
     Unadopted,
 }
 
+/// What the attempts, reports and facts of one message show.
 struct History {
     has_report: bool,
     has_final_failure: bool,
@@ -66,6 +69,7 @@ struct History {
     has_other_account: bool,
 }
 
+/// The first reason not to send the message on these grounds, or `None` if it may be sent.
 pub(crate) fn objection(
     inbox: &Connection,
     id: i64,
@@ -76,6 +80,7 @@ pub(crate) fn objection(
     };
     let history = History::read(inbox, id)?;
     let lineage = Lineage::of(inbox, &record)?;
+
     let is_proven = match grounds {
         Grounds::NeverRequested => !history.has_request,
         Grounds::Lookup { can_fail_over } => {
@@ -85,7 +90,8 @@ pub(crate) fn objection(
         Grounds::Person => true,
         Grounds::FinalFailure => history.proves_failure(&record),
     };
-    Ok(Some(match record.doubt {
+
+    let objection = match record.doubt {
         _ if lineage.has_copy(inbox)? => Objection::Copied,
         _ if history.has_report && grounds != Grounds::FinalFailure => {
             Objection::Reported(record.status)
@@ -99,13 +105,16 @@ pub(crate) fn objection(
         Some(Cause::Restore | Cause::Unrecorded) if is_superseded(inbox, &record)? => {
             Objection::Superseded
         }
+        // Only an operator can overrule a doubt.
         Some(_) if grounds == Grounds::Person => return Ok(None),
         Some(Cause::Retry) => Objection::Unproven(record.status),
         Some(Cause::Restore | Cause::Unrecorded) => Objection::IncompleteHistory,
         None => return Ok(None),
-    }))
+    };
+    Ok(Some(objection))
 }
 
+/// Whether `adopt` has yet to read the message's outbox.
 pub(crate) fn awaits_its_outbox(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     unadopted::contains(inbox, &record.source)
 }
@@ -144,6 +153,7 @@ impl History {
         let has_request = has_request_sql();
         let was_overruled = Fact::Overruled.sql();
         let needs_person = Fact::NeedsPerson.sql();
+
         formats::prepare(inbox, &format!(
                 "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
                         EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure) AS has_final_failure,
@@ -168,6 +178,7 @@ impl History {
         let was_refused = record.status == Status::Failed
             && !self.has_report
             && self.outcomes.as_deref() == Some("REJECTED");
+
         matches!(record.status, Status::Failed | Status::Sent)
             && !self.was_overruled
             && (self.has_final_failure || was_refused)

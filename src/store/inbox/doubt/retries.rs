@@ -1,5 +1,5 @@
 //! Messages that wait for a retry although they may have been sent. Such a message ends as SENT or
-//! ERROR, never in a status that says "not sent". [`crate::policy::idempotency`] decides when the
+//! ERROR, never in a status that says "not sent". `src/policy/idempotency.rs` decides when the
 //! retry is safe.
 
 use rusqlite::{Connection, OptionalExtension, Params, params};
@@ -58,12 +58,13 @@ impl Turn<'_> {
     }
 
     pub(in crate::store::inbox) fn remove_retry_doubt(&self, id: i64) -> rusqlite::Result<bool> {
-        Ok(self
+        let removed = self
             .prepare_cached("DELETE FROM doubt WHERE message = ?1 AND cause = 'RETRY'")?
-            .execute([id])?
-            == 1)
+            .execute([id])?;
+        Ok(removed == 1)
     }
 
+    /// Gives up retrying a message in doubt, which becomes ERROR.
     pub(crate) fn stop_retries(
         &self,
         id: i64,
@@ -118,8 +119,10 @@ impl Turn<'_> {
             ))?
             .query_map(values, |row| Ok((row.get("id")?, row.get("status")?)))?
             .collect::<rusqlite::Result<_>>()?;
-        waiting
-            .into_iter()
-            .try_for_each(|(id, status)| self.stop_retries(id, status, Some(cause)))
+
+        for (id, status) in waiting {
+            self.stop_retries(id, status, Some(cause))?;
+        }
+        Ok(())
     }
 }

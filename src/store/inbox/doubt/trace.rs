@@ -27,12 +27,16 @@ const SETTINGS_CHANGED: Meta = Meta::SettingsChanged;
 /// the backup's value.
 const ROUTES: Meta = Meta::Routes;
 
-/// False if a lookup could answer "not found" although the message was sent.
+/// Whether a lookup's "not found" is reliable. False if the message may have been sent anyway.
 pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    Ok(INBOX.version(inbox)? < 11
-        || !inbox
-            .prepare_cached("SELECT 1 FROM doubt WHERE message = ?1 AND NOT is_traceable")?
-            .exists([id])?)
+    if INBOX.version(inbox)? < 11 {
+        return Ok(true);
+    }
+
+    let is_untraceable = inbox
+        .prepare_cached("SELECT 1 FROM doubt WHERE message = ?1 AND NOT is_traceable")?
+        .exists([id])?;
+    Ok(!is_untraceable)
 }
 
 pub(crate) fn note_backup_rows(inbox: &Connection, last_row: i64) -> rusqlite::Result<()> {
@@ -85,25 +89,30 @@ impl Turn<'_> {
             "UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable",
             [],
         )?;
-        needs_adopt(self)?.map_or(Ok(()), |_| set_meta(self, SETTINGS_CHANGED, ""))
+
+        if needs_adopt(self)?.is_some() {
+            set_meta(self, SETTINGS_CHANGED, "")?;
+        }
+        Ok(())
     }
 
     /// Stores the routes at startup. If they have changed, lookups may ask the wrong vendor, so
     /// messages in doubt become untraceable, except those that only wait for a retry with an
     /// idempotency key.
     pub(crate) fn note_routes(&self, settings: &Settings) -> rusqlite::Result<()> {
-        let describe = |one: &Route| {
+        let describe = |route: &Route| {
             let fallback = settings
                 .fallbacks
                 .iter()
-                .find(|fallback| fallback.route == *one);
+                .find(|fallback| fallback.route == *route);
             serde_json::json!([
-                one.kind,
-                one.destination,
+                route.kind,
+                route.destination,
                 fallback.map(|fallback| &fallback.destination)
             ])
         };
         let routes = serde_json::Value::from_iter(settings.routes.iter().map(describe)).to_string();
+
         match meta(self, ROUTES)? {
             Some(known) if known == routes => return Ok(()),
             Some(_) => self.lose_all_traces()?,
@@ -122,13 +131,15 @@ impl Turn<'_> {
         if MissingPeriod::read(self)?.is_some() {
             self.lose_traces_of_reminders()?;
         }
+
         remove_meta(self, BACKUP_ROWS)
             .and(remove_meta(self, SETTINGS_CHANGED))
             .map(drop)
     }
 
-    /// A lost update of a list may have given an appointment to another message, which went once it
-    /// was due. A reminder does not always have a stored appointment, so every row with a deadline
+    /// Marks reminders in doubt that were due as untraceable. A lost update of their list may have
+    /// given the appointment to another message, which was then sent.
+    /// A reminder does not always have a stored appointment, so every row with a deadline
     /// counts, unless its list is known to have no lead time.
     fn lose_traces_of_reminders(&self) -> rusqlite::Result<()> {
         let due_by_ms = if clock::now().trusted {
@@ -136,6 +147,7 @@ impl Turn<'_> {
         } else {
             i64::MAX
         };
+
         self.execute(
             "UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND EXISTS (
                SELECT 1 FROM inbox
@@ -153,6 +165,7 @@ impl Turn<'_> {
         if kept == former || former_ids(self, kept)?.contains(former) {
             return Ok(());
         }
+
         let by = By::new("restore", Did::Merge, None);
         self.audit(&by, kept.as_str(), Some(former.as_str()), None)?;
         set_meta(self, Meta::CurrentId.of(former), kept.as_str())

@@ -1,5 +1,5 @@
-//! The table `fact`. A restore takes the union of both files' facts, and retention deletes them
-//! with their message.
+//! The table `fact`: what past actions mean for later decisions. A restore takes the union of both
+//! files' facts, and retention deletes them with their message.
 
 use rusqlite::{Connection, Result, params};
 
@@ -11,12 +11,13 @@ use crate::store::inbox::{Turn, formats};
 pub(in crate::store::inbox) const APPLICATION: &str = "application (";
 
 crate::base::named::named_enum! {
-    /// Its subject is a message id, unless it says otherwise.
+    /// A kind of fact. Its subject is a message, by its id, unless the variant names another.
     Fact {
         /// Somebody has cancelled it, in time or too late. The value is who.
         Cancelled = "CANCELLED",
         /// `resend` has made a copy.
         Copied = "COPIED",
+        /// An operator has released it.
         Released = "RELEASED",
         /// Its outcome was unknown at some time.
         WasUnknown = "WAS_UNKNOWN",
@@ -66,7 +67,7 @@ impl Fact {
         )
     }
 
-    /// The oldest comes first.
+    /// The values of this fact for one subject, oldest first.
     pub(crate) fn values(self, inbox: &Connection, subject: &str) -> Result<Vec<String>> {
         formats::prepare(
             inbox,
@@ -101,7 +102,8 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// The migration to format 18 derives the same facts from the log of an earlier release.
+    /// Records the facts that an action implies. The migration to format 18 derives the same facts
+    /// from the log of an earlier release.
     pub(super) fn establish_facts(
         &self,
         by: &By,
@@ -110,12 +112,14 @@ impl Turn<'_> {
         after: Option<&str>,
     ) -> Result<()> {
         let establish = |fact, value: &str| self.establish(fact, subject, value);
+
         if before == Some("ERROR") {
             establish(Fact::WasUnknown, "")?;
             if after == Some("PENDING") {
                 establish(Fact::Overruled, "")?;
             }
         }
+
         let Some(did) = Did::parse(by.did) else {
             return Ok(());
         };
@@ -133,8 +137,9 @@ impl Turn<'_> {
             (Did::Failover, Some(destination), _) => establish(Fact::FailedOver, destination),
             (Did::Merge, Some(id), _) => establish(Fact::FormerId, id),
             (Did::AddSource, _, file) => {
-                file.iter()
-                    .try_for_each(|file| establish(Fact::SourceFile, file))?;
+                if let Some(file) = file {
+                    establish(Fact::SourceFile, file)?;
+                }
                 establish(Fact::SourceAdded, &self.now_ms.to_string())
             }
             (Did::RemoveSource, ..) => establish(Fact::SourceRemoved, &self.now_ms.to_string()),

@@ -1,5 +1,10 @@
-//! What has been done. Each action is a row of the log `audit`, for people, and establishes
-//! [`Fact`]s, from which the agent decides.
+//! The record of past actions. Each action adds a row to the audit log, for people, and establishes
+//! facts (`facts.rs`), from which the agent decides.
+//!
+//! # Invariants
+//!
+//! - **The audit log does not decide what is sent.** Whatever a later decision needs is a row of
+//!   `fact`, which `Turn::audit` writes together with the log entry.
 
 mod did;
 pub(crate) mod facts;
@@ -30,7 +35,7 @@ impl By {
         }
     }
 
-    /// The same actor and note.
+    /// The same actor and note, with another action.
     pub(crate) fn doing(&self, did: Did) -> Self {
         Self {
             did: did.as_str(),

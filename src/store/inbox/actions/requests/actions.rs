@@ -10,8 +10,10 @@ use crate::store::inbox::actions::relation::Role;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{By, Record, Turn};
 
+/// The effect of cancelling a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cancellation {
+    /// The message becomes CANCELLED, and was never sent.
     Stops,
     /// The message becomes CANCELLED, but may have been sent before a restore or by another agent.
     StopsInDoubt,
@@ -25,15 +27,16 @@ pub(crate) enum Cancellation {
 
 impl Cancellation {
     pub(crate) fn of(record: &Record) -> Self {
-        match (
-            record.status.is_waiting() || record.may_return(),
-            record.doubt,
-        ) {
-            (true, None) => Self::Stops,
-            (true, Some(Cause::Retry)) => Self::StopsRetries,
-            (true, Some(Cause::Restore | Cause::Unrecorded)) => Self::StopsInDoubt,
-            (false, _) if why_too_late(record).is_some() => Self::TooLate,
-            (false, _) => Self::Needless,
+        if record.status.is_waiting() || record.may_return() {
+            match record.doubt {
+                None => Self::Stops,
+                Some(Cause::Retry) => Self::StopsRetries,
+                Some(Cause::Restore | Cause::Unrecorded) => Self::StopsInDoubt,
+            }
+        } else if why_too_late(record).is_some() {
+            Self::TooLate
+        } else {
+            Self::Needless
         }
     }
 }
@@ -62,6 +65,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<Cancellation> {
         let effect = Cancellation::of(record);
         let message_id = &record.message.message_id;
+
         if record.status.is_waiting() || record.may_return() {
             let withdrawn = match effect {
                 Cancellation::Stops => ReasonCode::Withdrawn.with("the application cancelled it"),
@@ -88,6 +92,7 @@ impl Turn<'_> {
                 Some(after.as_str()),
             )?;
         }
+
         if matches!(effect, Cancellation::TooLate | Cancellation::StopsRetries) {
             self.record_late_cancel(record, by)?;
         }
@@ -100,6 +105,7 @@ impl Turn<'_> {
         for record in messages {
             self.cancel(record, None, by)?;
         }
+
         Ok(messages
             .iter()
             .find_map(why_too_late)
@@ -114,14 +120,11 @@ impl Turn<'_> {
         not_before_ms: i64,
         by: &By,
     ) -> rusqlite::Result<Option<Decision>> {
-        self.reschedule_to(
-            messages,
-            NewTime {
-                not_before_ms,
-                replay_at_ms: None,
-            },
-            by,
-        )
+        let new_time = NewTime {
+            not_before_ms,
+            replay_at_ms: None,
+        };
+        self.reschedule_to(messages, new_time, by)
     }
 
     pub(super) fn reschedule_to(
@@ -137,27 +140,31 @@ impl Turn<'_> {
             .iter()
             .filter(|record| !record.status.is_finished())
             .partition(|record| record.is_held_conflict());
+
+        // A finished message does not count if a copy or a released conflict has taken its place.
         let is_replaced = named.status.is_finished() && !others.is_empty();
-        let mut decision = Decision::Applied;
-        for record in std::iter::once(named)
-            .filter(|_| !is_replaced)
-            .chain(others)
-        {
+        let mut decision = if is_replaced {
+            Decision::Applied
+        } else {
+            self.reschedule_one(named, new_time, by)?
+        };
+        for record in others {
             let own = self.reschedule_one(record, new_time, by)?;
             if decision == Decision::Applied {
                 decision = own;
             }
         }
-        for record in conflicts
-            .into_iter()
-            .filter(|_| decision == Decision::Applied)
-        {
-            self.reschedule_one(record, new_time, by)?;
+
+        if decision == Decision::Applied {
+            for record in conflicts {
+                self.reschedule_one(record, new_time, by)?;
+            }
         }
         Ok(Some(decision))
     }
 
-    /// `record` must have been read in this turn. A HELD or PARKED message keeps its status.
+    /// Reschedules one message, which must have been read in this turn. A HELD or PARKED message
+    /// keeps its status.
     fn reschedule_one(
         &self,
         record: &Record,
@@ -167,23 +174,27 @@ impl Turn<'_> {
         let Some(too_late) = why_too_late(record) else {
             return self.move_to(record, new_time.not_before_ms, self.now_ms, by);
         };
+
         let lacks_history = record.status.is_waiting()
             && matches!(record.doubt, Some(Cause::Restore | Cause::Unrecorded));
-        let Some(replay_at_ms) = new_time.replay_at_ms.filter(|_| lacks_history) else {
-            return Ok(Decision::TooLate(too_late));
+        let replay_at_ms = match new_time.replay_at_ms {
+            Some(ms) if lacks_history => ms,
+            _ => return Ok(Decision::TooLate(too_late)),
         };
 
-        // If it was not sent, the lost history has moved it. It keeps its doubt and its holds.
+        // Unless it had been sent, the message was rescheduled in the lost history, so repeat that.
+        // It keeps its doubt and its holds.
         let asked_at_ms = replay_at_ms.min(self.now_ms);
         let decision = self.move_to(record, new_time.not_before_ms, asked_at_ms, by)?;
+
         let was_due = record.message.not_before_ms <= asked_at_ms;
-        Ok(if was_due {
-            Decision::TooLate(too_late)
-        } else {
-            decision
-        })
+        if was_due {
+            return Ok(Decision::TooLate(too_late));
+        }
+        Ok(decision)
     }
 
+    /// Gives a message a new send time, unless it has finished or would expire first.
     pub(super) fn move_to(
         &self,
         record: &Record,
@@ -197,6 +208,7 @@ impl Turn<'_> {
             ref message,
             ..
         } = *record;
+
         if status.is_finished() {
             let detail = format!("it is {status}. Insert a new message with a new dedup_key");
             return Ok(Decision::Refused(ReasonCode::AlreadyEnded.with(detail)));
@@ -209,6 +221,7 @@ impl Turn<'_> {
                 "it would expire first. Cancel it, and insert a new message with a new dedup_key";
             return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
         }
+
         // A past time means "at once", so `max_age` and the quiet hours count from the request.
         let earliest_ms = if clock::now().trusted {
             asked_at_ms
@@ -216,16 +229,14 @@ impl Turn<'_> {
             i64::MIN
         };
         self.set_requested_time(id, not_before_ms.max(earliest_ms))?;
-        // Allocates a change number, so that the new time is written back.
-        self.move_on(
-            id,
-            status,
-            status,
-            record
-                .reason
-                .as_deref()
-                .filter(|_| status != Status::Pending),
-        )?;
+
+        // The status stays, but `move_on` allocates a change number, so that the new time is
+        // written back.
+        let reason = match status {
+            Status::Pending => None,
+            _ => record.reason.as_deref(),
+        };
+        self.move_on(id, status, status, reason)?;
         self.audit(
             by,
             message.message_id.as_str(),

@@ -22,6 +22,7 @@ pub(crate) struct BlockedMessage {
     pub(crate) due_ms: i64,
 }
 
+/// The blocked messages of a source that were scheduled for a later time.
 pub(crate) fn blocked_scheduled(
     inbox: &Connection,
     source: &str,
@@ -51,6 +52,7 @@ impl Turn<'_> {
         Ok(self.prepare_cached(&sql)?.execute([id])? == 1)
     }
 
+    /// Unblocks the messages of one source, or of all.
     pub(crate) fn unblock(&self, source: Option<&str>) -> rusqlite::Result<()> {
         self.prepare_cached(
             &format!("UPDATE inbox INDEXED BY inbox_due SET behind = 0

@@ -1,4 +1,4 @@
-//! A cancellation that is too late to stop a send still prevents retries and resends.
+//! Cancellations that come too late to stop a request. They still prevent retries and resends.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -27,12 +27,9 @@ impl Turn<'_> {
         if was_cancelled(self, record.id)? {
             return Ok(());
         }
-        self.audit(
-            &by.doing(Did::LateCancel),
-            record.message.message_id.as_str(),
-            None,
-            None,
-        )
+
+        let message_id = record.message.message_id.as_str();
+        self.audit(&by.doing(Did::LateCancel), message_id, None, None)
     }
 
     /// Cancels a PENDING message if someone tried to cancel it before it returned to the queue.
@@ -41,9 +38,11 @@ impl Turn<'_> {
         let Some(who) = canceller(self, id)? else {
             return Ok(false);
         };
-        let reason = match who.starts_with(APPLICATION) {
-            true => ReasonCode::Withdrawn.with("the application cancelled it before its retry"),
-            false => ReasonCode::Cancel.with("an operator cancelled it before its retry"),
+
+        let reason = if who.starts_with(APPLICATION) {
+            ReasonCode::Withdrawn.with("the application cancelled it before its retry")
+        } else {
+            ReasonCode::Cancel.with("an operator cancelled it before its retry")
         };
         self.move_on(id, Status::Pending, Status::Cancelled, Some(&reason))?;
         Ok(true)

@@ -1,5 +1,14 @@
-//! Applications' requests to cancel or reschedule a message. Each is applied once, in the commit
-//! that stores its answer. `tests/model/requests.rs` checks the protocol.
+//! Applications' requests to cancel or reschedule a message.
+//!
+//! The relay reads the rows of `outbox_request`, this module decides each and stores the decision
+//! in the table `request`, and the relay writes it back. `tests/model/requests.rs` checks the
+//! protocol.
+//!
+//! # Invariants
+//!
+//! - **A request is applied once,** in the commit that stores its answer. If it is read again,
+//!   after a crash or from a restored file, it gets the stored answer.
+//! - **No claim comes between the ingest of a message and the requests that were read with it.**
 
 mod actions;
 mod blocked;
@@ -37,8 +46,8 @@ pub struct OutboxRequest {
     pub(crate) awaits_ingestion: bool,
     /// The id of the newest `outbox_conflict` row that had this key when the request was made.
     pub(crate) last_conflict_id: Option<i64>,
-    /// Set if a followed table has the request from a history that this agent lacks: when it was
-    /// made, or `i64::MAX` if that is unknown.
+    /// When the request was made, or `i64::MAX` if that is unknown. Set only for a replay: a
+    /// followed table has the request from a history that this agent lacks.
     pub(crate) replay_at_ms: Option<i64>,
 }
 
@@ -60,6 +69,7 @@ impl RequestedAction {
     }
 }
 
+/// The answer to a request. Each variant but `Applied` has its reason.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
     Applied,
@@ -116,17 +126,19 @@ impl Turn<'_> {
         let mut answers = Vec::new();
         for request in requests {
             let decision = match self.earlier_decision(source, request)? {
-                None => self.decide(
-                    source,
-                    request,
-                    &self.messages_of_key(source, &request.dedup_key)?,
-                )?,
+                None => {
+                    let messages = self.messages_of_key(source, &request.dedup_key)?;
+                    self.decide(source, request, &messages)?
+                }
                 stored => stored,
             };
-            answers.extend(decision.map(|decision| Answer {
-                request: request.clone(),
-                decision,
-            }));
+
+            if let Some(decision) = decision {
+                answers.push(Answer {
+                    request: request.clone(),
+                    decision,
+                });
+            }
         }
         Ok(answers)
     }
@@ -144,11 +156,13 @@ impl Turn<'_> {
         if requests.is_empty() {
             return ingest();
         }
+
         // Apply requests before ingest too, so that one made before its key was inserted does not
         // affect the new message.
         self.apply_requests(source, requests)?;
         let last_old_row = self.last_row()?;
         let ingested = ingest()?;
+
         for request in requests.iter().filter(|request| request.awaits_ingestion) {
             // A key conflict inserted after the cancellation is probably a replacement, so it stays
             // HELD for review.
@@ -162,6 +176,7 @@ impl Turn<'_> {
             messages.retain(|Record { message, .. }| {
                 message.dedup_key == request.dedup_key || !came_later(&message.message_id)
             });
+
             let Some(decision) = self.earlier_decision(source, request)? else {
                 self.decide(source, request, &messages)?;
                 continue;
@@ -177,22 +192,19 @@ impl Turn<'_> {
                     if decision == Decision::Applied || request.replay_at_ms.is_some() =>
                 {
                     for record in &messages {
-                        self.move_to(
-                            record,
-                            not_before_ms,
-                            self.now_ms,
-                            &by_application(source, Did::Reschedule),
-                        )?;
+                        let by = by_application(source, Did::Reschedule);
+                        self.move_to(record, not_before_ms, self.now_ms, &by)?;
                     }
                 }
                 _ => {}
             }
         }
+
         Ok(ingested)
     }
 
-    /// A followed table can have new ids, so a replay is also recognised by the rest of its
-    /// `request_id`: its time and its digest.
+    /// The stored decision on this request, if any. A followed table can have new row ids, so a
+    /// replay is also recognised by the rest of its `request_id`: its time and its digest.
     fn earlier_decision(
         &self,
         source: &str,
@@ -213,7 +225,10 @@ impl Turn<'_> {
             )?
             .query_row(params![source, request.dedup_key, request.request_id, self.now_ms], |row| row.get(0))
             .optional()?;
-        former_id.map_or(Ok(None), |id| self.stored_decision(source, &id))
+        match former_id {
+            Some(id) => self.stored_decision(source, &id),
+            None => Ok(None),
+        }
     }
 
     fn stored_decision(
@@ -225,14 +240,14 @@ impl Turn<'_> {
             "SELECT result, reason FROM request WHERE source = ?1 AND request_id = ?2",
         )?
         .query_row([source, request_id], |row| {
-            Ok(Decision::from_columns(
-                &row.get::<_, String>("result")?,
-                row.get("reason")?,
-            ))
+            let result: String = row.get("result")?;
+            Ok(Decision::from_columns(&result, row.get("reason")?))
         })
         .optional()
     }
 
+    /// Applies a new request to `messages`, and stores the decision. `None` if the request has to
+    /// wait for its message to be ingested.
     fn decide(
         &self,
         source: &str,
@@ -242,30 +257,33 @@ impl Turn<'_> {
         let original = messages
             .iter()
             .find(|record| record.message.dedup_key == request.dedup_key);
-        let decision =
-            match (request.action, original) {
-                (None, _) => Decision::Refused(ReasonCode::Damaged.with(
-                    "action must be cancel, or reschedule with not_before_ms in milliseconds",
-                )),
-                (_, None) if request.awaits_ingestion => return Ok(None),
-                (_, None) => Decision::UnknownKey(
-                    ReasonCode::UnknownKey.with("no message had this dedup_key"),
-                ),
-                (Some(RequestedAction::Cancel), Some(_)) => {
-                    self.cancel_all(messages, &by_application(source, Did::Cancel))?
-                }
-                (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
-                    let by = by_application(source, Did::Reschedule);
-                    let new_time = NewTime {
-                        not_before_ms,
-                        replay_at_ms: request.replay_at_ms,
-                    };
-                    let Some(decision) = self.reschedule_to(messages, new_time, &by)? else {
-                        return Ok(None);
-                    };
-                    decision
-                }
-            };
+
+        let decision = match (request.action, original) {
+            (None, _) => {
+                let detail =
+                    "action must be cancel, or reschedule with not_before_ms in milliseconds";
+                Decision::Refused(ReasonCode::Damaged.with(detail))
+            }
+            (_, None) if request.awaits_ingestion => return Ok(None),
+            (_, None) => {
+                Decision::UnknownKey(ReasonCode::UnknownKey.with("no message had this dedup_key"))
+            }
+            (Some(RequestedAction::Cancel), Some(_)) => {
+                self.cancel_all(messages, &by_application(source, Did::Cancel))?
+            }
+            (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
+                let by = by_application(source, Did::Reschedule);
+                let new_time = NewTime {
+                    not_before_ms,
+                    replay_at_ms: request.replay_at_ms,
+                };
+                let Some(decision) = self.reschedule_to(messages, new_time, &by)? else {
+                    return Ok(None);
+                };
+                decision
+            }
+        };
+
         let message_id = original.map_or("", |record| record.message.message_id.as_str());
         self.prepare_cached(
             "INSERT INTO request (at_ms, source, request_id, message_id, result, reason) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",

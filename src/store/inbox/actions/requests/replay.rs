@@ -45,16 +45,19 @@ impl Turn<'_> {
             if self.stored_decision(source, &cancel.request_id)?.is_some() {
                 continue;
             }
+
             let all = self.messages_of_key(source, &cancel.dedup_key)?;
             let version = |record| Ok(Lineage::of(self, record)?.version_key().to_owned());
             let versions = all
                 .iter()
                 .map(version)
                 .collect::<rusqlite::Result<Vec<_>>>()?;
+
+            // A cancellation that covers one message also covers the others with the same text.
             let is_covered = |version: &String| {
                 all.iter()
                     .zip(&versions)
-                    .any(|(record, its)| its == version && cancel.covers(record))
+                    .any(|(record, other)| other == version && cancel.covers(record))
             };
             let messages = Vec::from_iter(
                 all.iter()
@@ -62,6 +65,7 @@ impl Turn<'_> {
                     .filter(|(_, version)| is_covered(version))
                     .map(|(record, _)| record.clone()),
             );
+
             self.cancel_all(&messages, &by_application(source, Did::Cancel))?;
         }
         Ok(())

@@ -1,7 +1,7 @@
-//! Cancellations, new send times and the updated content of a list's rows are copied to the outbox
-//! row, so that `adopt` can recover them.
+//! Reads a message's cancellation, new send time or updated list content. The relay copies these to
+//! the outbox row, so that `adopt` can recover them.
 
-use rusqlite::{Connection, OptionalExtension};
+use rusqlite::{Connection, OptionalExtension, Row};
 
 use crate::model::revision::{Edit, Revision};
 use crate::store::db::{Lossy, from_row};
@@ -27,7 +27,7 @@ pub(crate) struct Content {
     pub(crate) expires_at_ms: Option<i64>,
 }
 
-/// `None` if the message is neither cancelled, rescheduled nor updated.
+/// The changes to write back. `None` if the message is neither cancelled, rescheduled nor updated.
 pub(crate) fn revised(
     inbox: &Connection,
     source: &str,
@@ -39,17 +39,31 @@ pub(crate) fn revised(
                     not_before_ms, class, payload, expires_at_ms, fingerprint IS NOT NULL AS is_wiped
                FROM inbox WHERE source = ?1 AND dedup_key = ?2 AND (revision IS NOT NULL OR status = 'CANCELLED')",
         )?
-        .query_row([source, key], |row| {
-            let revision: Revision = row.get("revision")?;
-            let is_updated = revision.has(Edit::Content);
-            let time_ms = (is_updated || revision.has(Edit::Time)).then(|| row.lossy("not_before_ms")).transpose()?;
-            let content: Option<Content> = (is_updated && key.starts_with(batches::PREFIX) && !row.get::<_, bool>("is_wiped")?)
-                .then(|| -> rusqlite::Result<_> { from_row!(row => Content { class, payload, expires_at_ms }) })
-                .transpose()?;
-            from_row!(row => Revised {
-                dedup_key, message_id, revision: revision, not_before_ms: time_ms, cancel_reason, updated_at_ms, content: content
-            })
-        })
+        .query_row([source, key], |row| read_revised(row, key))
         .optional()?;
     Ok(found.filter(|found| found.revision.has_changed_row() || found.cancel_reason.is_some()))
+}
+
+fn read_revised(row: &Row<'_>, key: &str) -> rusqlite::Result<Revised> {
+    let revision: Revision = row.get("revision")?;
+    let is_updated = revision.has(Edit::Content);
+
+    let mut time_ms = None;
+    if is_updated || revision.has(Edit::Time) {
+        time_ms = Some(row.lossy("not_before_ms")?);
+    }
+
+    let mut content = None;
+    if is_updated && key.starts_with(batches::PREFIX) && !row.get::<_, bool>("is_wiped")? {
+        content = Some(read_content(row)?);
+    }
+
+    from_row!(row => Revised {
+        dedup_key, message_id, revision: revision, not_before_ms: time_ms, cancel_reason,
+        updated_at_ms, content: content
+    })
+}
+
+fn read_content(row: &Row<'_>) -> rusqlite::Result<Content> {
+    from_row!(row => Content { class, payload, expires_at_ms })
 }
