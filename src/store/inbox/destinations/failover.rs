@@ -1,4 +1,7 @@
-//! Moving a waiting message to another destination.
+//! The inbox's part of a failover: finds the waiting messages of a destination, and moves them to
+//! another. `src/engine/dispatcher/failover.rs` decides when.
+//!
+//! Only a message that no vendor can have changes its destination: see `Turn::was_never_received`.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +13,9 @@ use crate::model::message::{DestinationName, MessageId};
 use crate::store::db::NamedRow;
 use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::queue::due::{read_waiting, waiting_columns};
-use crate::store::inbox::{By, Did, Fact, Meta, Turn, Waiting, meta, set_meta};
+use crate::store::inbox::{
+    By, Did, Fact, Meta, Turn, Waiting, meta, predates_adoption, queue_heads, set_meta,
+};
 
 /// A failover in progress, for `status` and alerts.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -66,10 +71,12 @@ pub(crate) fn origin(
 /// Whether a message may have failed over without a record here: before a restore, or at another
 /// agent.
 pub(crate) fn may_have_moved_unrecorded(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    Ok(crate::store::inbox::predates_adoption(inbox, id)?
-        || inbox
-            .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND attempts = 0")?
-            .exists([id])?)
+    if predates_adoption(inbox, id)? {
+        return Ok(true);
+    }
+    inbox
+        .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND attempts = 0")?
+        .exists([id])
 }
 
 impl Turn<'_> {
@@ -77,11 +84,9 @@ impl Turn<'_> {
         if ActiveFailover::read_all(self)? == *active {
             return Ok(());
         }
-        set_meta(
-            self,
-            Meta::Failovers,
-            &serde_json::json!(active).to_string(),
-        )
+
+        let json = serde_json::json!(active).to_string();
+        set_meta(self, Meta::Failovers, &json)
     }
 
     /// Whether a message has failed over from `destination` to a different vendor account.
@@ -99,6 +104,7 @@ impl Turn<'_> {
         .exists(params![id, destination, Fact::FailedOver.as_str()])
     }
 
+    /// The destination's next due message with this urgency, after a position in its queue.
     pub(crate) fn due_after(
         &self,
         destination: &DestinationName,
@@ -111,6 +117,7 @@ impl Turn<'_> {
             "SELECT {}, due_ms FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2",
             waiting_columns()
         );
+
         self.prepare_cached(&format!(
             "{queue} AND due_ms = ?3 AND id > ?4 UNION ALL {queue} AND due_ms > ?3 AND due_ms <= ?5 ORDER BY due_ms, id LIMIT 1"
         ))?
@@ -134,11 +141,12 @@ impl Turn<'_> {
             "SELECT count(*) FROM (SELECT 1 FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2
                                       AND due_ms <= ?3 LIMIT ?4)",
         )?;
+
         let mut ahead = 0;
-        for head in crate::store::inbox::queue_heads(self, destination)?
-            .iter()
-            .filter(|head| head.urgency <= urgency)
-        {
+        for head in &queue_heads(self, destination)? {
+            if head.urgency > urgency {
+                continue;
+            }
             let until_ms = if head.urgency == urgency {
                 due_ms
             } else {
@@ -149,6 +157,7 @@ impl Turn<'_> {
                 |row| row.get::<_, u32>(0),
             )?;
         }
+
         Ok(ahead as usize >= count)
     }
 
@@ -169,6 +178,7 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE inbox SET destination = ?2, reason = NULL, vendor_code = NULL WHERE id = ?1 AND status = 'PENDING'")?
             .execute(params![waiting.id, to])?;
         self.store_rendered(waiting.id, rendered)?;
+
         let by = By::new("agent", Did::Failover, None);
         let message = &waiting.message;
         self.audit(

@@ -1,4 +1,5 @@
-//! The state of each destination, which the dispatcher stores for `status` and the page.
+//! The state of each destination, which the dispatcher stores for `status` and the page. The
+//! submodules move messages between destinations, after a failover or a rename.
 
 pub(crate) mod failover;
 pub(crate) mod named;

@@ -1,7 +1,8 @@
-//! Which messages have named their destination. Such a message never leaves a route's fallback.
+//! Records which messages got their destination from their producer, rather than from a route. Such
+//! a message stays at a route's fallback when the other messages return from it.
 //!
-//! Ingest records that. Releases before 0.5.0 and `adopt` do not, so each agent reads the rows of a
-//! source's messages once.
+//! Ingest establishes this fact. Releases before 0.5.0 and `adopt` do not, so each agent reads the
+//! outbox rows of a source's messages once.
 
 use rusqlite::{Connection, Result};
 
@@ -9,6 +10,7 @@ use crate::model::message::{DestinationName, MessageId};
 use crate::store::inbox::problems::alerts::IN_TROUBLE;
 use crate::store::inbox::{Fact, Meta, Turn, Waiting, agent_id, meta, set_meta};
 
+/// Whether this agent has read the source's outbox rows for the destinations that they name.
 pub(crate) fn has_read_rows(inbox: &Connection, source: &str) -> Result<bool> {
     Ok(meta(inbox, Meta::NamedDestinationsRead.of(source))? == Some(agent_id(inbox)?))
 }
@@ -27,8 +29,8 @@ pub(crate) fn sendable(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
 }
 
 impl Turn<'_> {
-    /// Does nothing if the message is at another destination, as an earlier one with the same key
-    /// can be.
+    /// Records that the producer chose this destination. Does nothing if the message is at another
+    /// destination, as an earlier one with the same key can be.
     pub(crate) fn note_named_destination(
         &self,
         id: &MessageId,
@@ -44,11 +46,8 @@ impl Turn<'_> {
     }
 
     pub(crate) fn note_named_destinations_read(&self, source: &str) -> Result<()> {
-        set_meta(
-            self,
-            Meta::NamedDestinationsRead.of(source),
-            &agent_id(self)?,
-        )
+        let key = Meta::NamedDestinationsRead.of(source);
+        set_meta(self, key, &agent_id(self)?)
     }
 
     pub(crate) fn may_have_named_its_destination(&self, waiting: &Waiting) -> Result<bool> {

@@ -36,6 +36,7 @@ impl Position {
     }
 }
 
+/// A reader's position in the feed of one agent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Cursor {
     agent: u32,
@@ -43,18 +44,19 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// Accepts only text that `Display` produces. A truncated cursor could otherwise look like one
-    /// that a restore invalidated.
+    /// Parses a cursor, but only in the exact form that `Display` produces. A truncated cursor
+    /// could otherwise look like one that a restore invalidated.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('-');
         let agent = u32::from_str_radix(parts.next()?, 16).ok()?;
         let seq = parts.next()?.parse().ok()?;
         let token = u64::from_str_radix(parts.next()?, 16).ok()?;
-        Some(Self {
+
+        let cursor = Self {
             agent,
             position: Position { seq, token },
-        })
-        .filter(|cursor| cursor.to_string() == text)
+        };
+        (cursor.to_string() == text).then_some(cursor)
     }
 }
 
@@ -85,10 +87,11 @@ pub(crate) struct Feed {
 }
 
 impl Feed {
-    /// An inbox that is not migrated yet has an empty feed.
+    /// Reads the feed's bounds. An inbox that is not migrated yet has an empty feed.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
         let hash = digest(&SHA256, agent_id(inbox)?.as_bytes());
         let agent = u32::from_be_bytes(*hash.as_ref().first_chunk().expect("SHA-256 has 32 bytes"));
+
         if !inbox
             .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'event'")?
             .exists([])?
@@ -99,6 +102,7 @@ impl Feed {
                 end: Position::default(),
             });
         }
+
         let position = |sql| inbox.prepare_cached(sql)?.query_row([], Position::read);
         Ok(Self {
             agent,
@@ -127,6 +131,7 @@ impl Feed {
         if position.seq < self.start.seq {
             return Ok(Err(InvalidCursor::Expired));
         }
+
         let stored = if position.seq == self.end.seq {
             Some(self.end)
         } else {

@@ -1,5 +1,13 @@
 //! The event feed. Triggers on `inbox` append to the table `event` in the transaction that changes
 //! a message, and this module reads it.
+//!
+//! # Invariants
+//!
+//! - **Every result has an event.** The triggers copy the row into `event` when a statement sets
+//!   `inbox.change` together with a new status or delivery. A test in `tests.rs` finds statements
+//!   that omit `change`.
+//! - **An event is a snapshot of the row,** so write the vendor's code and reference before the
+//!   status.
 
 mod cursor;
 mod progress;
@@ -74,13 +82,15 @@ pub(crate) fn after(inbox: &Connection, seq: i64, limit: u32) -> rusqlite::Resul
 fn entry(row: &Row<'_>) -> rusqlite::Result<Entry> {
     let position = Position::read(row)?;
     let time = Timestamp::from_millisecond(row.lossy("at_ms")?).unwrap_or_default();
+    let event_type = if row.lossy("is_delivery")? {
+        EventType::Delivery
+    } else {
+        EventType::Status
+    };
+
     let event = ResultEvent {
         id: position.event_id(),
-        event_type: if row.lossy("is_delivery")? {
-            EventType::Delivery
-        } else {
-            EventType::Status
-        },
+        event_type,
         timestamp: format!("{time:.3}"),
         data: snapshot(&NamedRow::new(row)?)?,
     };

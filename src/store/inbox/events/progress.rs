@@ -39,8 +39,8 @@ impl Gap {
 }
 
 impl Progress {
-    /// `None` until an agent has started with a webhook. A damaged record reads as no progress, so
-    /// that no event is skipped.
+    /// The stored progress, or `None` until an agent has started with a webhook. A damaged record
+    /// reads as no progress, so that no event is skipped.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
         Ok(meta(inbox, Meta::EventWebhook)?
             .map(|json| serde_json::from_str(&json).unwrap_or_default()))
@@ -54,6 +54,7 @@ impl Turn<'_> {
         if Progress::read(self)?.is_some() {
             return Ok(());
         }
+
         self.store_webhook_progress(&Progress {
             acknowledged: Feed::read(self)?.end.seq,
             ..Progress::default()
@@ -61,11 +62,8 @@ impl Turn<'_> {
     }
 
     pub(crate) fn store_webhook_progress(&self, progress: &Progress) -> rusqlite::Result<()> {
-        set_meta(
-            self,
-            Meta::EventWebhook,
-            &serde_json::to_string(progress).unwrap_or_default(),
-        )
+        let json = serde_json::to_string(progress).unwrap_or_default();
+        set_meta(self, Meta::EventWebhook, &json)
     }
 }
 
@@ -89,6 +87,7 @@ impl EventWebhookStatus {
         let Some(progress) = Progress::read(inbox)? else {
             return Ok(Some(Self::default()));
         };
+
         let feed = Feed::read(inbox)?;
         let done = progress.acknowledged.max(feed.start.seq);
         let oldest_ms = inbox
@@ -96,6 +95,7 @@ impl EventWebhookStatus {
             .query_row([done], |row| row.lossy(0))
             .optional()?;
         let pending = feed.end.seq - done;
+
         Ok(Some(Self {
             pending,
             oldest_ms,
@@ -107,6 +107,7 @@ impl EventWebhookStatus {
 fn problem(progress: &Progress, pending: i64, oldest_ms: Option<i64>) -> Option<String> {
     let now_ms = clock::wall_ms();
     let lag_ms = oldest_ms.map_or(0, |oldest_ms| now_ms.saturating_sub(oldest_ms));
+
     if let Some(failure) = &progress.failure {
         return Some(format!(
             "{failure}. Delivery will be retried ({pending} pending)"

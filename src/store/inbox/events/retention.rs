@@ -34,6 +34,7 @@ impl Turn<'_> {
         let Some(seq) = self.last_expired_event(retention)? else {
             return Ok(false);
         };
+
         self.execute("DELETE FROM event WHERE seq < ?1", [seq])?;
         // The last expired row stays without its data, so that its cursor remains valid and its
         // number is not reused.
@@ -48,20 +49,23 @@ impl Turn<'_> {
         // The cutoff is rounded to hours, to avoid a commit for each event. An event dated far in
         // the future expires too, because it would otherwise block the deletion of all later
         // events.
-        let retained =
-            self.now_ms / HOUR_MS * HOUR_MS - ms(retention.keep)..self.now_ms + ms(retention.keep);
+        let cutoff_ms = self.now_ms / HOUR_MS * HOUR_MS - ms(retention.keep);
+        let retained = cutoff_ms..self.now_ms + ms(retention.keep);
+
         let progress = if retention.has_webhook {
             Progress::read(self)?
         } else {
             None
         };
         let acknowledged = progress.map_or(i64::MAX, |progress| progress.acknowledged);
+
         let mut statement =
             self.prepare_cached("SELECT seq, at_ms FROM event ORDER BY seq LIMIT ?1 OFFSET 1")?;
         let mut rows = statement.query([DELETE_BATCH])?;
         let mut last = None;
         while let Some(row) = rows.next()? {
-            let (seq, at_ms): (i64, i64) = (row.get("seq")?, row.lossy("at_ms")?);
+            let seq: i64 = row.get("seq")?;
+            let at_ms: i64 = row.lossy("at_ms")?;
             // An event that the webhook still needs is kept as long as its message.
             if retained.contains(&at_ms) || (seq > acknowledged && self.has_message_of(seq)?) {
                 break;

@@ -24,6 +24,7 @@ pub(crate) struct AccountState {
     pub reports_from_ms: i64,
 }
 
+/// Where the next polls of the vendor's reports and opt-outs continue.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Cursors {
     pub report_cursor: Option<String>,
@@ -85,24 +86,21 @@ impl AccountFacts {
         if !inbox.table_exists(None, "vendor_account")? {
             return Ok(Self::default());
         }
+
         let can = destination.capabilities();
         let facts = inbox
             .prepare_cached("SELECT * FROM vendor_account WHERE destination = ?1 AND account = ?2")?
             .query_row([&destination.name, &hash(destination)], |row| {
                 let mut facts = Self::default();
-                if let Some(amount) = row
-                    .get::<_, Option<f64>>("balance")?
-                    .filter(|_| can.balance)
+                if let Some(amount) = row.get::<_, Option<f64>>("balance")?
+                    && can.balance
                 {
                     let balance = Balance {
                         amount,
                         unit: row.get("balance_unit")?,
                     };
-                    facts.balance = Some(AccountBalance::new(
-                        balance,
-                        row.get("balance_at_ms")?,
-                        destination,
-                    ));
+                    let at_ms = row.get("balance_at_ms")?;
+                    facts.balance = Some(AccountBalance::new(balance, at_ms, destination));
                 }
                 if can.balance {
                     facts.balance_error = row.get("balance_error")?;
@@ -137,6 +135,7 @@ impl Turn<'_> {
             "INSERT OR IGNORE INTO vendor_account (destination, account) VALUES (?1, ?2)",
             key,
         )?;
+
         self.query_row(
             "SELECT * FROM vendor_account WHERE destination = ?1",
             [&destination.name],
@@ -207,11 +206,13 @@ impl Turn<'_> {
         let (amount, unit) = balance
             .map(|balance| (balance.amount, &balance.unit))
             .unzip();
+
         let mut was_lower =
             self.prepare("SELECT 1 FROM vendor_account WHERE destination = ?1 AND balance < ?2")?;
         if was_lower.exists(params![destination, amount])? {
             self.signal(destination, Signal::BalanceRose);
         }
+
         self.execute(
             "UPDATE vendor_account SET balance = ?2, balance_unit = ?3, balance_at_ms = ?4, balance_error = NULL WHERE destination = ?1",
             params![destination, amount, unit, self.now_ms],

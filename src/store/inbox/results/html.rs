@@ -9,7 +9,7 @@ use crate::config::DestinationSettings;
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
 
-/// A series stays a problem for this long after its end, so that an alert can still report it once
+/// How long a series stays a problem after its end, so that an alert can still report it once
 /// the portal is gone.
 const SHOWN_FOR_MS: i64 = 86_400_000;
 
@@ -37,6 +37,7 @@ impl HtmlResponses {
         {
             return Ok(None);
         }
+
         let json: Option<Option<String>> = inbox
             .prepare_cached(
                 "SELECT html_responses FROM vendor_account WHERE destination = ?1 AND account = ?2",
@@ -45,6 +46,7 @@ impl HtmlResponses {
                 row.lossy(0)
             })
             .optional()?;
+
         let series = json
             .flatten()
             .and_then(|json| serde_json::from_str::<Self>(&json).ok());
@@ -65,6 +67,7 @@ impl Turn<'_> {
                 "SELECT 1 FROM vendor_account WHERE destination = ?1 AND answers_plainly",
             )?
             .exists([&destination.name])?;
+
         let series =
             HtmlResponses::read(self, destination, self.now_ms)?.unwrap_or(HtmlResponses {
                 since_ms: self.now_ms,
@@ -76,6 +79,7 @@ impl Turn<'_> {
             sent: series.sent + u32::from(may_be_normal),
             ..series
         };
+
         self.prepare_cached(
             "UPDATE vendor_account SET html_responses = ?2 WHERE destination = ?1",
         )?
@@ -93,6 +97,7 @@ impl Turn<'_> {
             ended_ms: series.ended_ms.or(Some(self.now_ms)),
             ..series
         });
+
         self.prepare_cached(
             "UPDATE vendor_account SET answers_plainly = 1, html_responses = ?2 WHERE destination = ?1",
         )?

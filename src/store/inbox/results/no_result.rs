@@ -1,5 +1,5 @@
-//! Accepted messages whose result has not come. They get a reason a day after they were sent, so
-//! that one that is reported in time costs nothing.
+//! Accepted messages whose delivery report is overdue. A scan gives them the reason NO_RESULT a day
+//! after they were sent, so a message that is reported in time costs no extra write.
 
 use rusqlite::{Connection, params};
 
@@ -9,12 +9,13 @@ use crate::store::inbox::queries::views;
 use crate::store::inbox::{Meta, Turn, formats, meta, set_meta};
 
 const OVERDUE_MS: i64 = 86_400_000;
-/// Older messages would no longer count as a problem.
+/// How far back the scan reaches. Older messages would no longer count as a problem.
 const SHOWN_MS: i64 = 7 * 86_400_000;
 /// The time and the id of the last message that was examined.
 const CURSOR: Meta = Meta::ResultsExamined;
 const ROWS: u32 = 2_000;
 
+/// A destination's messages with an overdue report.
 pub(crate) struct Overdue {
     pub(crate) count: u32,
     /// When the oldest was sent.
@@ -35,6 +36,7 @@ pub(crate) fn overdue(
     {
         return Ok(None);
     }
+
     let sql = format!(
         "SELECT count(*), min(updated_at_ms), message_id FROM (
            SELECT inbox.updated_at_ms, message_id FROM ({}) CROSS JOIN inbox USING (id)
@@ -42,14 +44,15 @@ pub(crate) fn overdue(
         views::troubled_messages(inbox, now_ms)?
     );
     formats::prepare(inbox, &sql)?.query_row(params![destination, limit], |row| {
-        match row.get(0)? {
-            0 => Ok(None),
-            count => Ok(Some(Overdue {
-                count,
-                sent_ms: row.lossy(1)?,
-                message_id: row.lossy(2)?,
-            })),
+        let count = row.get(0)?;
+        if count == 0 {
+            return Ok(None);
         }
+        Ok(Some(Overdue {
+            count,
+            sent_ms: row.lossy(1)?,
+            message_id: row.lossy(2)?,
+        }))
     })
 }
 
@@ -68,6 +71,7 @@ impl Turn<'_> {
         let (time_ms, id) = stored
             .filter(|(time_ms, _)| (earliest_ms..=latest_ms).contains(time_ms))
             .unwrap_or((earliest_ms, 0));
+
         let rows: Vec<(i64, i64, Option<String>)> = self
             .prepare_cached(
                 "SELECT updated_at_ms, id, iif(delivery IS NULL, destination, NULL) FROM ended_message
@@ -78,18 +82,20 @@ impl Turn<'_> {
         let Some((time_ms, last_id, _)) = rows.last() else {
             return Ok(());
         };
+
         let reason = ReasonCode::NoResult
             .with("the vendor accepted it, but had not reported its delivery a day later");
-        for (_, id, _) in rows
-            .iter()
-            .filter(|(.., destination)| destination.as_deref().is_some_and(&has_reports))
-        {
-            // One that an operator has settled has no report to wait for.
+        for (_, id, destination) in &rows {
+            if !destination.as_deref().is_some_and(&has_reports) {
+                continue;
+            }
+            // A message that an operator has settled has no report to wait for.
             self.prepare_cached(
                 "UPDATE inbox SET reason = ?2, change = ?3 WHERE id = ?1 AND ifnull(reason, '') NOT GLOB 'SETTLE:*'",
             )?
             .execute(params![id, reason, self.next_change()])?;
         }
+
         set_meta(self, CURSOR, &format!("[{time_ms},{last_id}]"))
     }
 }

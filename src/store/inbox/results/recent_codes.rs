@@ -1,4 +1,4 @@
-//! The vendor codes that a destination has met lately, for `check`.
+//! The codes that a destination's vendor has returned recently, for `check`.
 
 use rusqlite::Connection;
 
@@ -13,8 +13,8 @@ pub(crate) struct SeenCode {
     pub(crate) count: u32,
 }
 
-/// The codes of unknown outcomes and of reports, the most frequent first. An HTTP status, or
-/// anything that may be a number or a text, is no code.
+/// Counts the codes of unknown outcomes and of reports, the most frequent first. Omits HTTP
+/// statuses, and anything that may be a phone number or a message's text.
 pub(crate) fn count(inbox: &Connection, destination: &str) -> rusqlite::Result<Vec<SeenCode>> {
     inbox
         .prepare(

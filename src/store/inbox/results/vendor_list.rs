@@ -27,6 +27,7 @@ pub(crate) struct Unsettled {
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
     let requested = requested_ms(inbox)?;
     let doubt = crate::store::inbox::doubt::cause_sql(inbox)?;
+
     formats::prepare(inbox, &format!(
             "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
                     coalesce({requested}, updated_at_ms) AS latest_ms
@@ -63,6 +64,7 @@ impl Turn<'_> {
              SELECT ?2, destination, 'list/' || message_id, message_id, ?3 FROM inbox WHERE id = ?1 ON CONFLICT DO NOTHING",
         )?
         .execute(params![id, self.now_ms, listed])?;
+
         let status = || {
             self.query_row("SELECT status FROM inbox WHERE id = ?1", [id], |row| {
                 row.lossy::<Status>(0)
@@ -77,24 +79,22 @@ impl Turn<'_> {
         let Some(from) = status()?.filter(|from| *from != to && is_open(from)) else {
             return status();
         };
+
         let reason = match to {
             Status::Sent => ReasonCode::Settle.with(legacy::SETTLED_SENT),
             Status::Failed => ReasonCode::Settle.with(legacy::SETTLED_FAILED),
             _ => listed,
         };
-        let message_id = message.message_id.clone();
-        self.change(
-            &Move {
-                id,
-                message_id,
-                from,
-                to,
-                reason: Some(reason),
-                at_once: false,
-                destination: None,
-            },
-            by,
-        )?;
+        let change = Move {
+            id,
+            message_id: message.message_id.clone(),
+            from,
+            to,
+            reason: Some(reason),
+            at_once: false,
+            destination: None,
+        };
+        self.change(&change, by)?;
         status()
     }
 }

@@ -1,8 +1,22 @@
 //! Decides whether a destination is the same one under a new name.
 //!
-//! A destination is recognised by its vendor account. At startup, `relabel.rs` gives its rows in
-//! `inbox.db` the new name, so no query has to know about renames. Names from outside, such as
-//! those in opt-outs and outbox rows, go through [`Names`].
+//! At startup, the names and accounts in `inbox.db` are paired with the configured destinations,
+//! from the strongest evidence to the weakest:
+//!
+//! 1. the same name, account and non-secret settings;
+//! 2. the same account and settings;
+//! 3. the same name and account, or the same name if no account is stored;
+//! 4. the same account.
+//!
+//! A rule applies only if exactly one destination fits. A name that stays unpaired gets
+//! *candidates*: the destinations that may be its successor. They inherit its opt-outs, but not its
+//! messages.
+//!
+//! # Invariants
+//!
+//! - **A destination is its account, not its name.** `relabel.rs` gives its rows in `inbox.db` the
+//!   new name, so no query has to know about renames. Names from outside, such as those in opt-outs
+//!   and outbox rows, go through `Names`.
 
 mod relabel;
 #[cfg(test)]
@@ -47,6 +61,7 @@ struct Former {
     is_certain: bool,
 }
 
+/// A destination in the current settings.
 struct Configured {
     name: String,
     account: String,
@@ -58,6 +73,7 @@ struct Configured {
 /// The account of each name in `inbox.db`. Release 0.1.0 did not record accounts.
 type Stored = BTreeMap<String, Option<String>>;
 
+/// A rule that pairs a stored name with a configured destination.
 type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
 
 /// How the settings differ from those of the last start.
@@ -73,21 +89,25 @@ struct Changes {
 
 impl Names {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
+        let Some(json) = meta(inbox, KEY)? else {
+            return Ok(Self::default());
+        };
+
         // Fail if the record is damaged. Treating it as empty would lift the opt-outs that are
         // scoped to former names.
-        meta(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
-            serde_json::from_str(&json)
-                .map_err(|_| db::other(format!("the row {:?} of meta is damaged", KEY.as_str())))
-        })
+        serde_json::from_str(&json)
+            .map_err(|_| db::other(format!("the row {:?} of meta is damaged", KEY.as_str())))
     }
 
     /// The names as they would be after a start with these settings, for read-only commands.
     pub(crate) fn under(inbox: &Connection, settings: &Settings) -> rusqlite::Result<Self> {
         let names = Self::read(inbox)?;
         let configured = Configured::all(settings);
-        Ok(names.after(&names.changes(&stored(inbox)?, &configured), &configured))
+        let changes = names.changes(&stored(inbox)?, &configured);
+        Ok(names.after(&changes, &configured))
     }
 
+    /// The name that a destination has now. It is `name` unless a rename is certain.
     pub(crate) fn current<'a>(&'a self, name: &'a str) -> &'a str {
         self.former
             .get(name)
@@ -113,10 +133,10 @@ impl Names {
     pub(crate) fn extend_opt_outs(&self, scopes: &mut Vec<OptOut>) {
         let mut inherited = Vec::new();
         for (name, former) in &self.former {
-            for scope in scopes
+            let scoped_to_name = scopes
                 .iter()
-                .filter(|scope| scope.destination.trim().eq_ignore_ascii_case(name))
-            {
+                .filter(|scope| scope.destination.trim().eq_ignore_ascii_case(name));
+            for scope in scoped_to_name {
                 let copy = |heir: &String| OptOut {
                     destination: heir.clone(),
                     ..scope.clone()
@@ -124,6 +144,7 @@ impl Names {
                 inherited.extend(former.heirs.iter().map(copy));
             }
         }
+
         scopes.extend(inherited);
     }
 
@@ -141,19 +162,18 @@ impl Names {
             &|old, new| *old == new.name && (same_account(old, new) || stored[old].is_none()),
             &same_account,
         ];
+
         let mut changes = Changes::default();
-        let (mut unpaired, mut new): (Vec<&String>, Vec<&Configured>) =
-            (stored.keys().collect(), configured.iter().collect());
+        let mut unpaired: Vec<&String> = stored.keys().collect();
+        let mut new: Vec<&Configured> = configured.iter().collect();
         for is_same in rules {
             let mut taken = Vec::new();
             unpaired.retain(|old| {
-                let [found] = new
-                    .iter()
-                    .filter(|one| is_same(old, one))
-                    .collect::<Vec<_>>()[..]
-                else {
+                let fitting: Vec<_> = new.iter().filter(|one| is_same(old, one)).collect();
+                let [found] = fitting[..] else {
                     return true;
                 };
+
                 taken.push(found.name.clone());
                 if found.name == **old {
                     changes.unchanged.insert(found.name.clone());
@@ -164,6 +184,7 @@ impl Names {
             });
             new.retain(|one| !taken.contains(&one.name));
         }
+
         for old in unpaired {
             let has_name = |one: &Configured| one.name == *old;
             let mut on_account: BTreeSet<String> = configured
@@ -172,6 +193,7 @@ impl Names {
                 .map(|one| one.name.clone())
                 .collect();
             let is_new = |name: &String| new.iter().any(|one| one.name == *name);
+
             if configured.iter().any(has_name) {
                 on_account.retain(is_new);
                 changes.candidates.insert(old.clone(), on_account);
@@ -191,10 +213,12 @@ impl Names {
                 changes.candidates.insert(old.clone(), on_account);
             }
         }
+
         changes.candidates.retain(|_, names| !names.is_empty());
         changes
     }
 
+    /// The names after these changes.
     fn after(&self, changes: &Changes, configured: &[Configured]) -> Self {
         let configured: BTreeMap<_, _> = configured
             .iter()
@@ -207,12 +231,16 @@ impl Names {
                 .into_iter()
                 .chain(changes.candidates.get(name).into_iter().flatten())
         };
+
+        // Drop a guess if its original destination is configured again.
         let mut former = self.former.clone();
         former.retain(|name, one| {
             one.is_certain
                 || self.configured.contains_key(name)
                 || !changes.unchanged.contains(name)
         });
+
+        // Earlier names follow their heirs through the new changes.
         for one in former.values_mut() {
             let inherited: Vec<String> = one.heirs.iter().flat_map(successors).cloned().collect();
             one.heirs.retain(|heir| {
@@ -224,18 +252,22 @@ impl Names {
                 .take()
                 .map(|to| changes.renames.get(&to).cloned().unwrap_or(to));
         }
+
+        // Add the names that have just become former ones.
         for name in changes.renames.keys().chain(changes.candidates.keys()) {
             let one = former.entry(name.clone()).or_default();
             one.heirs.extend(successors(name).cloned());
             one.renamed_to = changes.renames.get(name).cloned();
             one.is_certain |= one.renamed_to.is_some();
         }
-        for (_, one) in former
-            .iter_mut()
-            .filter(|(name, _)| configured.contains_key(*name))
-        {
-            one.renamed_to = None;
+
+        // A name that is in use means its own destination.
+        for (name, one) in &mut former {
+            if configured.contains_key(name) {
+                one.renamed_to = None;
+            }
         }
+
         Self { configured, former }
     }
 }
@@ -256,13 +288,16 @@ fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
         .prepare("SELECT name FROM destination WHERE name <> ?1")?
         .query_map([Scope::All.as_str()], |row| Ok((row.lossy("name")?, None)))?
         .collect::<rusqlite::Result<Stored>>()?;
+
     // The table may be missing, because read-only commands do not migrate the inbox.
     if inbox.table_exists(None, "vendor_account")? {
         let mut select = inbox.prepare("SELECT destination, account FROM vendor_account")?;
-        for row in select.query_map([], |row| {
+        let accounts = select.query_map([], |row| {
             Ok((row.lossy("destination")?, row.lossy("account")?))
-        })? {
-            stored.extend([row?]);
+        })?;
+        for row in accounts {
+            let (name, account) = row?;
+            stored.insert(name, account);
         }
     }
     Ok(stored)

@@ -55,20 +55,22 @@ impl Turn<'_> {
         let stored = stored(self)?;
         let configured = Configured::all(settings);
         let changes = before.changes(&stored, &configured);
+
         // Removed destinations keep their rows, so consider only those configured at the last
         // start.
         let was_configured =
             |name: &String| before.configured.is_empty() || before.configured.contains_key(name);
         let is_gone = |account: &String| configured.iter().all(|one| one.account != *account);
-        if stored
+        let has_lost_account = stored
             .iter()
-            .any(|(name, account)| was_configured(name) && account.as_ref().is_some_and(is_gone))
-        {
+            .any(|(name, account)| was_configured(name) && account.as_ref().is_some_and(is_gone));
+        if has_lost_account {
             self.lose_all_traces()?;
         }
-        let mut staying = Vec::new();
+
         // Rename through the temporary name `~OLD`, because two names may be swapped. No real
         // destination has a `~` in its name.
+        let mut staying = Vec::new();
         for old in changes.renames.keys() {
             staying.push(self.still_routed_to(old, settings)?);
             self.relabel(old, &format!("~{old}"))?;
@@ -79,22 +81,24 @@ impl Turn<'_> {
                 "the destination {old} is now called {new}. Its messages, opt-outs and pause follow it"
             );
         }
-        for ((old, new), ids) in changes
-            .renames
-            .iter()
-            .zip(staying)
-            .filter(|(_, ids)| !ids.is_empty())
-        {
+
+        // Move back the messages that stay with the old name, which keeps its pause too.
+        for ((old, new), ids) in changes.renames.iter().zip(staying) {
+            if ids.is_empty() {
+                continue;
+            }
             let sql =
                 "UPDATE inbox SET destination = ?1 WHERE id IN (SELECT value FROM json_each(?2))";
             self.execute(sql, [old, &serde_json::json!(ids).to_string()])?;
             self.execute(COPY_PAUSE, [new, old])?;
         }
+
         for (old, candidates) in &changes.candidates {
-            for new in configured
-                .iter()
-                .filter(|one| candidates.contains(&one.name))
-            {
+            for new in &configured {
+                if !candidates.contains(&new.name) {
+                    continue;
+                }
+
                 let name = &new.name;
                 log::warn!(target: LOG_TARGET,
                     "{name} may be the former destination {old}, so the opt-outs of {old} cover it too"
@@ -108,6 +112,7 @@ impl Turn<'_> {
                 }
             }
         }
+
         let names = before.after(&changes, &configured);
         if names.former != before.former || !changes.renames.is_empty() {
             self.store_names(&names)?;
@@ -131,33 +136,31 @@ impl Turn<'_> {
     fn store_names(&self, names: &Names) -> rusqlite::Result<()> {
         let json = serde_json::json!(names).to_string();
         if meta(self, KEY)?.as_ref() == Some(&json) {
-            Ok(())
-        } else {
-            set_meta(self, KEY, &json)
+            return Ok(());
         }
+        set_meta(self, KEY, &json)
     }
 
     fn relabel(&self, from: &str, to: &str) -> rusqlite::Result<()> {
-        RELABEL
-            .iter()
-            .try_for_each(|sql| self.execute(sql, [from, to]).map(drop))?;
+        for sql in RELABEL {
+            self.execute(sql, [from, to])?;
+        }
+
         // Messages that already have the name `to` may have gone to another account. An empty value
         // makes `note_account` record a change.
-        if meta(self, Meta::AccountOf.of(from))?
-            .and(meta(self, Meta::AccountOf.of(to))?)
-            .is_some()
-        {
+        let account_of_from = meta(self, Meta::AccountOf.of(from))?;
+        let account_of_to = meta(self, Meta::AccountOf.of(to))?;
+        if account_of_from.is_some() && account_of_to.is_some() {
             set_meta(self, Meta::AccountOf.of(from), "")?;
         }
-        [Meta::LastPause, Meta::AccountSince, Meta::AccountOf]
-            .into_iter()
-            .try_for_each(|key| {
-                self.execute(
-                    "UPDATE OR REPLACE meta SET key = ?2 WHERE key = ?1",
-                    [key.of(from), key.of(to)],
-                )
-                .map(drop)
-            })
+
+        for key in [Meta::LastPause, Meta::AccountSince, Meta::AccountOf] {
+            self.execute(
+                "UPDATE OR REPLACE meta SET key = ?2 WHERE key = ?1",
+                [key.of(from), key.of(to)],
+            )?;
+        }
+        Ok(())
     }
 
     /// The unsent messages that a route still directs to `name`. They do not follow the renamed
@@ -166,10 +169,12 @@ impl Turn<'_> {
     fn still_routed_to(&self, name: &str, settings: &Settings) -> rusqlite::Result<Vec<i64>> {
         let mut select = self
             .prepare("SELECT id, kind FROM inbox WHERE status = 'PENDING' AND destination = ?1")?;
-        let mut ids = Vec::new();
-        for row in select.query_map([name], |row| {
+        let pending = select.query_map([name], |row| {
             Ok((row.get("id")?, row.lossy::<String>("kind")?))
-        })? {
+        })?;
+
+        let mut ids = Vec::new();
+        for row in pending {
             let (id, kind) = row?;
             if route::destination(&settings.routes, &kind) == Some(name)
                 && self.was_never_received(id)?

@@ -7,15 +7,16 @@ use rusqlite::{Connection, OptionalExtension, params};
 use crate::model::message::{DestinationName, MessageId};
 use crate::model::reports::{LookupQuery, Resemblance};
 use crate::store::inbox::actions::event_group::Lineage;
-use crate::store::inbox::{Record, Signal, Turn, records};
+use crate::store::inbox::{Signal, Turn, records};
 
 /// The longest that a request can take, which is the upper limit of the setting `timeout`.
 const REQUEST_MAX_MS: i64 = 300_000;
-/// A message may have been created under a clock that was ahead, such as by a time zone, and have
-/// been sent after its correction.
+/// How far ahead the clock may have been when a message was created, for example by a wrong time
+/// zone. The message may have been sent after the clock was corrected.
 const CLOCK_AHEAD_MAX_MS: i64 = 24 * 3_600_000;
 const RESEMBLANCES_MAX: usize = 10;
 
+/// What the inconclusive lookups of one message have found.
 #[derive(Default)]
 pub(crate) struct LookupFindings {
     pub resemblances: Vec<Resemblance>,
@@ -28,6 +29,7 @@ impl LookupFindings {
         if !inbox.table_exists(None, "lookup")? {
             return Ok(Self::default());
         }
+
         let found = inbox.query_row(
             "SELECT resemblances, error FROM lookup WHERE message = ?1",
             [id],
@@ -49,12 +51,11 @@ impl LookupFindings {
 /// The other ids under which a vendor may have a message whose history is incomplete. Empty for any
 /// other message.
 pub(crate) fn related_ids(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<MessageId>> {
-    match records(inbox, &[id])?
-        .pop()
-        .filter(Record::has_incomplete_history)
-    {
-        Some(record) => Ok(Lineage::of(inbox, &record)?.related_ids()),
-        None => Ok(Vec::new()),
+    match records(inbox, &[id])?.pop() {
+        Some(record) if record.has_incomplete_history() => {
+            Ok(Lineage::of(inbox, &record)?.related_ids())
+        }
+        _ => Ok(Vec::new()),
     }
 }
 
@@ -65,8 +66,11 @@ impl Turn<'_> {
         self.execute(sql, []).map(drop)
     }
 
+    /// What to ask the vendor: the message, its other ids, and the period in which it may have been
+    /// sent.
     pub(crate) fn lookup_query(&self, id: i64) -> rusqlite::Result<LookupQuery> {
         let message = self.outgoing(id)?;
+
         if self.has_incomplete_history(id)?
             && let Some(record) = records(self, &[id])?.pop()
         {
@@ -82,6 +86,7 @@ impl Turn<'_> {
                 latest_ms: self.now_ms,
             });
         }
+
         let started_ms: Option<i64> = self
             .prepare_cached(
                 "SELECT max(ms) FROM (SELECT started_at_ms AS ms FROM attempt WHERE message = ?1 AND outcome = 'UNKNOWN'
@@ -89,17 +94,16 @@ impl Turn<'_> {
                   WHERE (SELECT status FROM inbox WHERE id = ?1) = 'ERROR'",
             )?
             .query_row([id], |row| row.get(0))?;
+
         // If no request is recorded, it was made before a restore or by another agent.
         let (earliest_ms, latest_ms) = match started_ms {
             Some(ms) => (ms, self.now_ms.clamp(ms, ms + REQUEST_MAX_MS)),
-            None => (
-                message
-                    .created_at_ms
-                    .min(self.now_ms)
-                    .saturating_sub(CLOCK_AHEAD_MAX_MS),
-                self.now_ms,
-            ),
+            None => {
+                let created_ms = message.created_at_ms.min(self.now_ms);
+                (created_ms.saturating_sub(CLOCK_AHEAD_MAX_MS), self.now_ms)
+            }
         };
+
         Ok(LookupQuery {
             message,
             related_ids: Vec::new(),
@@ -117,6 +121,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<()> {
         let known = LookupFindings::read(self, id)?.resemblances;
         let mut is_ours = self.prepare_cached("SELECT 1 FROM inbox WHERE vendor_ref = ?1")?;
+
         let mut kept: Vec<&Resemblance> = Vec::new();
         for one in found.iter().chain(&known) {
             let is_new = kept.iter().all(|other| other.vendor_ref != one.vendor_ref);
@@ -124,6 +129,7 @@ impl Turn<'_> {
                 kept.push(one);
             }
         }
+
         self.prepare_cached(
             "INSERT INTO lookup (message, resemblances) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET resemblances = ?2, error = NULL",
         )?

@@ -1,4 +1,8 @@
 //! Lookups: asking the vendor about messages with an unknown outcome.
+//!
+//! A message in ERROR is due for a lookup at its `due_ms`, with a growing backoff. If the vendor
+//! has the message, the answer settles it and is stored as a report. If the vendor never received
+//! it, it is requeued, unless `doubt/objection.rs` objects.
 
 mod findings;
 
@@ -18,12 +22,14 @@ use crate::store::inbox::{By, Did, Meta, Move, Signal, Turn, meta, set_meta};
 const BACKOFF_MS: (i64, i64) = (10_000, 6 * 3_600_000);
 
 impl Turn<'_> {
+    /// The destination's next message that is due for a lookup, apart from those `in_flight`.
     pub(crate) fn next_lookup_except(
         &self,
         destination: &DestinationName,
         in_flight: &[i64],
     ) -> rusqlite::Result<Option<(i64, MessageId)>> {
         let in_flight = serde_json::Value::from(in_flight).to_string();
+
         // A due time beyond the maximum backoff was set by a wrong clock, so such a lookup counts
         // as due now.
         self.prepare_cached(
@@ -58,18 +64,14 @@ impl Turn<'_> {
             code,
             vendor_ref,
         } = found;
-        if *status == Status::Pending
-            && objection(
-                self,
-                id,
-                Grounds::Lookup {
-                    can_fail_over: false,
-                },
-            )?
-            .is_some()
-        {
+
+        let grounds = Grounds::Lookup {
+            can_fail_over: false,
+        };
+        if *status == Status::Pending && objection(self, id, grounds)?.is_some() {
             return self.look_up_later(id);
         }
+
         let reason = match status {
             Status::Pending => ReasonCode::NeverReceived.with(format_args!(
                 "a lookup showed that the vendor never received it ({code}), so it will be retried"
@@ -87,6 +89,7 @@ impl Turn<'_> {
             destination: None,
         };
         let by = By::new("lookup", Did::Lookup, Some(format!("code {code}")));
+
         // Set the vendor's code and reference first, because the status change copies them into its
         // result event.
         self.prepare_cached(
@@ -94,16 +97,13 @@ impl Turn<'_> {
         )?
         .execute(params![id, code, vendor_ref])?;
         let is_changed = self.change(&change, &by)?;
+
         if is_changed && *status != Status::Pending {
             let message = self.input(id)?;
-            self.signal(
-                &message.destination,
-                Signal::Settled {
-                    id,
-                    kind: message.kind,
-                },
-            );
+            let kind = message.kind;
+            self.signal(&message.destination, Signal::Settled { id, kind });
         }
+
         self.keep_lookup_verdict(id, message_id, found)?;
         Ok(is_changed)
     }
@@ -128,6 +128,7 @@ impl Turn<'_> {
             ),
             _ => return Ok(()),
         };
+
         let message = self.input(id)?;
         let report = VendorReport {
             item: format!("lookup/{asked_for}/{}", found.status),
@@ -139,13 +140,13 @@ impl Turn<'_> {
             ..VendorReport::default()
         };
         self.take_vendor_reports(&message.destination, &[report])?;
-        found
-            .vendor_ref
-            .iter()
-            .filter(|_| *asked_for == message.message_id)
-            .try_for_each(|vendor_ref| {
-                self.match_early_reports(&message.destination, id, vendor_ref)
-            })
+
+        if let Some(vendor_ref) = &found.vendor_ref
+            && *asked_for == message.message_id
+        {
+            self.match_early_reports(&message.destination, id, vendor_ref)?;
+        }
+        Ok(())
     }
 
     /// At startup: if the destination's account has changed, records the change number at which it
@@ -158,11 +159,8 @@ impl Turn<'_> {
         let account = account.to_string();
         if meta(self, Meta::AccountOf.of(destination))?.as_ref() != Some(&account) {
             set_meta(self, Meta::AccountOf.of(destination), &account)?;
-            set_meta(
-                self,
-                Meta::AccountSince.of(destination),
-                &self.next.get().change.to_string(),
-            )?;
+            let change = self.next.get().change.to_string();
+            set_meta(self, Meta::AccountSince.of(destination), &change)?;
         }
         Ok(())
     }

@@ -1,5 +1,15 @@
 //! Derives a message's result from its stored reports. All are read each time, so their order does
 //! not matter.
+//!
+//! A report of delivery beats a report of failure, which beats one without a result. A failure is
+//! then classified: another channel may still deliver the message, the failure is unproven, or it
+//! is final. Only a final failure lets `resend` make a copy.
+//!
+//! # Invariants
+//!
+//! - **DELIVERED is final,** whatever other reports say.
+//! - **Any report shows that the vendor had the message.** So it settles a message that is waiting,
+//!   and overrules an outcome that would retry it or call it unsent.
 
 use rusqlite::params;
 
@@ -16,6 +26,7 @@ use crate::store::inbox::{Fact, Signal, Turn};
 /// undelivered, but not as a proven failure.
 const FALLBACK_TIMEOUT_MS: i64 = 86_400_000;
 
+/// The message that the reports are about.
 struct Subject {
     id: i64,
     message_id: MessageId,
@@ -34,6 +45,7 @@ struct StoredReport {
     opt_out: Option<String>,
 }
 
+/// What the reports of a failure prove.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Failure {
     /// Another channel may still deliver the message.
@@ -41,6 +53,7 @@ enum Failure {
     /// No more reports are expected, but those stored do not prove that the customer lacks the
     /// message.
     Unproven,
+    /// Every channel has failed, so the customer does not have the message.
     Final,
 }
 
@@ -49,16 +62,17 @@ impl Turn<'_> {
     pub(in crate::store::inbox) fn apply_reports(&self, id: i64) -> rusqlite::Result<bool> {
         let subject = self.subject(id)?;
         let mut reports = self.stored_reports(&subject.message_id)?;
-        for report in reports
-            .iter_mut()
-            .filter(|report| report.destination != subject.destination)
-        {
+        for report in &mut reports {
             // After a failover, a failure at the first vendor proves nothing about the request to
             // the second vendor, or about that account.
-            if self.has_left_account(id, &report.destination)? {
-                (report.failed_channel, report.account_trouble) = (None, false);
+            if report.destination != subject.destination
+                && self.has_left_account(id, &report.destination)?
+            {
+                report.failed_channel = None;
+                report.account_trouble = false;
             }
         }
+
         let last = |delivery| {
             reports
                 .iter()
@@ -70,19 +84,23 @@ impl Turn<'_> {
         else {
             return Ok(false);
         };
+
         let mut delivery = decisive.delivery;
         if last(Delivery::Undelivered).is_some() {
-            let is_undelivered = delivery == Some(Delivery::Undelivered);
-            let failure = is_undelivered
-                .then(|| self.failure(id, &reports))
-                .transpose()?;
+            let mut failure = None;
+            if delivery == Some(Delivery::Undelivered) {
+                failure = Some(self.failure(id, &reports)?);
+            }
             self.store_failure(&subject.message_id, failure)?;
-            delivery = delivery.filter(|_| failure != Some(Failure::FallbackOpen));
+            if failure == Some(Failure::FallbackOpen) {
+                delivery = None;
+            }
         }
         if let Some(delivery) = delivery {
             self.store_delivery(&subject, delivery)?;
         }
         self.signal_causes(&subject, &reports, delivery);
+
         // A message that was cancelled in doubt is settled like an ERROR.
         let was_open = subject.status == Status::Cancelled && self.has_incomplete_history(id)?;
         let status = if was_open {
@@ -93,20 +111,12 @@ impl Turn<'_> {
         let Some(next) = status_after_report(status, delivery) else {
             return Ok(false);
         };
+
         self.remove_retry_doubt(id)?;
-        self.signal(
-            &subject.destination,
-            Signal::Settled {
-                id,
-                kind: subject.kind,
-            },
-        );
-        self.move_on(
-            id,
-            subject.status,
-            next,
-            Some(&ReasonCode::Report.with(&decisive.text)),
-        )
+        let kind = subject.kind;
+        self.signal(&subject.destination, Signal::Settled { id, kind });
+        let reason = ReasonCode::Report.with(&decisive.text);
+        self.move_on(id, subject.status, next, Some(&reason))
     }
 
     /// For a request that ended without being accepted: the status and reason to use instead of
@@ -120,6 +130,7 @@ impl Turn<'_> {
         if status == Status::Sent || !self.has_report(id)? {
             return Ok(None);
         }
+
         let subject = self.subject(id)?;
         // SKIPPED and EXPIRED would claim that the message was never sent.
         let status = if status == Status::Failed {
@@ -130,19 +141,16 @@ impl Turn<'_> {
         let Some(next) = status_after_report(status, delivery) else {
             return Ok(None);
         };
+
         let reports = self.stored_reports(&subject.message_id)?;
         let decisive = reports
             .iter()
             .rfind(|report| report.delivery == delivery)
             .or(reports.last());
+
         self.remove_doubt(id)?;
-        self.signal(
-            &subject.destination,
-            Signal::Settled {
-                id,
-                kind: subject.kind,
-            },
-        );
+        let kind = subject.kind;
+        self.signal(&subject.destination, Signal::Settled { id, kind });
         Ok(decisive.map(|report| (next, ReasonCode::Report.with(&report.text))))
     }
 
@@ -153,8 +161,11 @@ impl Turn<'_> {
             .prepare("SELECT id FROM inbox WHERE status = 'PENDING' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)")?
             .query_map([], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
-        ids.into_iter()
-            .try_for_each(|id| self.apply_reports(id).map(drop))
+
+        for id in ids {
+            self.apply_reports(id)?;
+        }
+        Ok(())
     }
 
     /// Marks a message as undelivered if no report of its fallback came in time, for example
@@ -166,6 +177,7 @@ impl Turn<'_> {
             )?
             .query_map(params![self.now_ms - FALLBACK_TIMEOUT_MS, limit], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
+
         for id in ids {
             let subject = self.subject(id)?;
             self.store_failure(&subject.message_id, Some(Failure::Unproven))?;
@@ -192,11 +204,13 @@ impl Turn<'_> {
         .collect()
     }
 
+    /// Classifies the failure of a message that has a report of UNDELIVERED, and none of DELIVERED.
     fn failure(&self, id: i64, reports: &[StoredReport]) -> rusqlite::Result<Failure> {
         let failed: Vec<&str> = reports
             .iter()
             .filter_map(|report| report.failed_channel.as_deref())
             .collect();
+
         if !failed.contains(&ALL_CHANNELS) {
             let channels = consent::channels(&self.outgoing(id)?);
             // Release 0.1.0 stored no channels, and a redacted payload has none.
@@ -208,11 +222,11 @@ impl Turn<'_> {
                 return Ok(Failure::FallbackOpen);
             }
         }
-        Ok(if self.was_retried_after_error(id)? {
-            Failure::Unproven
-        } else {
-            Failure::Final
-        })
+
+        if self.was_retried_after_error(id)? {
+            return Ok(Failure::Unproven);
+        }
+        Ok(Failure::Final)
     }
 
     /// Whether the message was sent again although a vendor may have had it. A reported failure may
@@ -248,6 +262,7 @@ impl Turn<'_> {
               WHERE id = ?1 AND delivery IS NOT 'DELIVERED' AND delivery IS NOT ?2",
         )?
         .execute(params![subject.id, delivery, change])?;
+
         if noted == 1 && delivery == Delivery::Delivered {
             self.count(&subject.destination, "DELIVERED", 1);
             self.cancel_copies(&subject.message_id)?;
@@ -264,15 +279,17 @@ impl Turn<'_> {
         delivery: Option<Delivery>,
     ) {
         let signal = |signal| self.signal(&subject.destination, signal);
-        for scope in reports
+
+        let scopes = reports
             .iter()
-            .filter_map(|report| serde_json::from_str(report.opt_out.as_ref()?).ok())
-        {
+            .filter_map(|report| serde_json::from_str(report.opt_out.as_ref()?).ok());
+        for scope in scopes {
             signal(Signal::OptedOut {
                 id: subject.id,
                 scope,
             });
         }
+
         let Some(requested_ms) = subject.requested_ms else {
             return;
         };

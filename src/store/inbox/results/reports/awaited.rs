@@ -46,12 +46,13 @@ impl Turn<'_> {
                   WHERE awaited.destination = ?1 AND awaited.due_ms <= ?2 ORDER BY awaited.due_ms LIMIT ?3",
             )?
             .query_map(params![destination, self.now_ms, rule.batch], |row| {
-                // A restore by release 0.3.0 can have dropped the vendor's id.
                 let message_id = row.get("message_id")?;
-let vendor_ref = row.get::<_, Option<String>>("vendor_ref")?;
+                // A restore by release 0.3.0 can have dropped the vendor's id.
+                let vendor_ref = row.get::<_, Option<String>>("vendor_ref")?;
                 Ok((row.get("id")?, vendor_ref.map(|vendor_ref| AwaitedReport { message_id, vendor_ref })))
             })?
             .collect::<rusqlite::Result<_>>()?;
+
         for (id, _) in &due {
             self.prepare_cached("DELETE FROM awaited_report WHERE message = ?1 AND since_ms < ?2")?
                 .execute([*id, self.now_ms - GIVE_UP_MS])?;
@@ -60,6 +61,7 @@ let vendor_ref = row.get::<_, Option<String>>("vendor_ref")?;
             )?
             .execute([*id, self.now_ms, INTERVAL_MAX_MS, ms(rule.after)])?;
         }
+
         Ok(due.into_iter().filter_map(|(_, awaited)| awaited).collect())
     }
 }

@@ -1,4 +1,11 @@
-//! Stores delivery reports. Each counts once, however often and in whatever order it arrives.
+//! Stores delivery reports, and matches each with its message.
+//!
+//! A report names its message by the agent's id or by the vendor's (`vendor_ref`). One that arrives
+//! before the agent knows that reference is stored without a message, and linked later.
+//!
+//! # Invariants
+//!
+//! - **Each report counts once,** however often and in whatever order it arrives.
 
 mod apply;
 mod awaited;
@@ -9,6 +16,7 @@ use crate::model::message::{DestinationName, MessageId};
 use crate::model::reports::{Progress, VendorReport};
 use crate::policy::consent::OptOut;
 use crate::store::inbox::Turn;
+use crate::store::inbox::actions::relation::is_copy_id;
 
 /// The value of `report.failed_channel` when the vendor says that every channel has failed.
 const ALL_CHANNELS: &str = "all";
@@ -60,6 +68,7 @@ impl ReportsTaken {
 }
 
 impl Turn<'_> {
+    /// Stores reports, and applies the new ones to their messages.
     pub(crate) fn take_vendor_reports(
         &self,
         destination: &DestinationName,
@@ -69,30 +78,25 @@ impl Turn<'_> {
         let mut has_unknown_copy = false;
         for report in reports {
             let message_id = match (&report.message_id, &report.vendor_ref) {
+                (Some(id), _) => Some(self.current_id(id)?),
                 (None, Some(vendor_ref)) => self.message_with_ref(destination, vendor_ref)?,
-                (message_id, _) => message_id
-                    .as_ref()
-                    .map(|id| self.current_id(id))
-                    .transpose()?,
+                (None, None) => None,
             };
             if !self.keep_report(destination, message_id.as_ref(), report)? {
                 continue;
             }
+
             taken.new += 1;
-            match self.apply_to_message(
-                destination,
-                message_id.as_ref(),
-                report.vendor_ref.as_deref(),
-            )? {
+            let vendor_ref = report.vendor_ref.as_deref();
+            match self.apply_to_message(destination, message_id.as_ref(), vendor_ref)? {
                 Some(is_settled) => taken.settled += usize::from(is_settled),
                 None => {
                     taken.strange += 1;
-                    has_unknown_copy |= message_id
-                        .as_ref()
-                        .is_some_and(crate::store::inbox::actions::relation::is_copy_id);
+                    has_unknown_copy |= message_id.as_ref().is_some_and(is_copy_id);
                 }
             }
         }
+
         if has_unknown_copy {
             self.start_copy_search()?;
         }
@@ -112,6 +116,7 @@ impl Turn<'_> {
             .query_row([message_id], |row| row.get(0))
             .optional()?;
         let Some(id) = found else { return Ok(None) };
+
         if let Some(vendor_ref) = vendor_ref
             && self.learn_vendor_ref(id, vendor_ref)?
         {
@@ -142,6 +147,8 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// Gives the unmatched reports with this `vendor_ref` to a message. Returns whether there were
+    /// any.
     fn link_reports(
         &self,
         destination: &DestinationName,
@@ -155,15 +162,16 @@ impl Turn<'_> {
         {
             return Ok(false);
         }
+
         let sql = concat!(
             "UPDATE report INDEXED BY report_unmatched SET message_id = (SELECT message_id FROM inbox WHERE id = ?2)
               WHERE message_id = '' AND vendor_ref = ?3 AND ",
             same_account!()
         );
-        Ok(self
+        let linked = self
             .prepare_cached(sql)?
-            .execute(params![destination, id, vendor_ref])?
-            > 0)
+            .execute(params![destination, id, vendor_ref])?;
+        Ok(linked > 0)
     }
 
     fn learn_vendor_ref(&self, id: i64, vendor_ref: &str) -> rusqlite::Result<bool> {
@@ -186,7 +194,7 @@ impl Turn<'_> {
             ))?
             .query_map(params![destination, vendor_ref], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
-        Ok(found.pop().filter(|_| found.is_empty()))
+        Ok(if found.len() == 1 { found.pop() } else { None })
     }
 
     /// Stores a report. Returns false for a duplicate, unless it supplies a message id that the
@@ -202,6 +210,7 @@ impl Turn<'_> {
             Progress::FailedOn(channel) => Some(channel),
             Progress::Accepted | Progress::Uncertain | Progress::Delivered => None,
         };
+
         let kept = self.prepare_cached(KEEP_REPORT)?.execute(params![
             self.now_ms,
             destination,
