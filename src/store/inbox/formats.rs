@@ -8,17 +8,19 @@ use rusqlite::{CachedStatement, Connection, Result};
 
 use crate::store::db::migrate::{DECLARED_STATE, INBOX};
 
-/// Costs nothing extra in the current format.
+/// Prepares a query, and adapts it only if that fails, so the current format costs nothing extra.
 pub(super) fn prepare<'a>(inbox: &'a Connection, sql: &str) -> Result<CachedStatement<'a>> {
     inbox
         .prepare_cached(sql)
         .or_else(|_| inbox.prepare_cached(&adapt(inbox, sql)?))
 }
 
+/// Rewrites a query for the inbox's format.
 pub(super) fn adapt(inbox: &Connection, sql: &str) -> Result<String> {
     if INBOX.version(inbox)? >= 18 {
         return Ok(sql.to_owned());
     }
+
     let mut sql = sql.replace("FROM fact", &format!("FROM ({}) AS fact", marked("facts")));
     for table in ["inbox", "copy"] {
         for column in ["role", "parent"] {

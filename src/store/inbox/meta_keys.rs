@@ -11,23 +11,25 @@ use crate::store::db::Lossy;
 /// Which value a key has after a restore.
 #[derive(Clone, Copy)]
 pub(crate) enum OnRestore {
-    /// The backup's. It describes that file, or the next agent finds it out again.
+    /// The backup's value, because it describes that file, or because the next agent determines it
+    /// again.
     Backup,
-    /// The backup's, or else the replaced file's.
+    /// The backup's value, or else the replaced file's.
     Union,
-    /// The replaced file's, if that is the newer one.
+    /// The replaced file's value, if that file is the newer one.
     Newer,
     /// The higher number.
     Highest,
-    /// None.
+    /// None: the key is deleted.
     Dropped,
-    /// The merge has code for it.
+    /// A value that the merge or another rule computes.
     Merged,
 }
 
 macro_rules! keys {
     ($($(#[$doc:meta])* $name:ident = $spelling:literal => $rule:ident,)*) => {
-        /// A spelling that ends in a blank or a colon is followed by a subject: see [`Meta::of`].
+        /// A key of `meta`. If its spelling ends in a space or a colon, a subject follows it: see
+        /// [`Meta::of`].
         #[derive(Clone, Copy)]
         pub(crate) enum Meta { $($(#[$doc])* $name,)* }
 
@@ -85,8 +87,8 @@ keys! {
 
     // Destinations.
     DestinationNames = "destination names" => Merged,
-    /// Without it, no lookup retries a message by itself whose request may have gone to another
-    /// account.
+    /// The destination's account. A restore drops it, so that no lookup requeues a message whose
+    /// request may have gone to another account.
     AccountOf = "account of " => Dropped,
     AccountSince = "account since " => Backup,
     LastPause = "last pause of " => Newer,
@@ -120,7 +122,7 @@ keys! {
     CounterLabels = "counter labels" => Newer,
 }
 
-/// A whole key.
+/// A whole key, including its subject.
 pub(crate) struct Key(Cow<'static, str>);
 
 impl Meta {
@@ -132,14 +134,12 @@ impl Meta {
     /// SQL: whether `key` is this one, with any subject.
     pub(crate) fn sql(self) -> String {
         let spelling = self.as_str();
-        format!(
-            "key GLOB '{spelling}{}'",
-            if spelling.ends_with([' ', ':']) {
-                "*"
-            } else {
-                ""
-            }
-        )
+        let wildcard = if spelling.ends_with([' ', ':']) {
+            "*"
+        } else {
+            ""
+        };
+        format!("key GLOB '{spelling}{}'", wildcard)
     }
 
     /// The subject and the value of each key of this kind.
@@ -183,10 +183,10 @@ pub(super) fn set_meta(inbox: &Connection, key: impl Into<Key>, value: &str) -> 
         .map(drop)
 }
 
-/// Returns whether it existed.
+/// Deletes a key. Returns whether it existed.
 pub(super) fn remove_meta(inbox: &Connection, key: impl Into<Key>) -> Result<bool> {
-    Ok(inbox
+    let removed = inbox
         .prepare_cached("DELETE FROM meta WHERE key = ?1")?
-        .execute([key.into()])?
-        == 1)
+        .execute([key.into()])?;
+    Ok(removed == 1)
 }

@@ -1,4 +1,4 @@
-//! The statements of a restore. `operations/maintenance/restore/` decides their order, and reports
+//! The SQL of a restore. `src/recovery/restore/` decides the order of the statements, and reports
 //! what they could not read.
 
 pub(crate) mod rules;
@@ -18,12 +18,11 @@ pub(crate) fn pair(outbox: &Connection, inbox: &Connection) -> rusqlite::Result<
         "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES (?1, ?2)",
         [inbox::RESTORE_TOKEN, &token],
     )?;
-    trace::note_backup_rows(
-        inbox,
-        outbox.query_row("SELECT coalesce(max(id), 0) FROM outbox", [], |row| {
-            row.get(0)
-        })?,
-    )
+
+    let last_row = outbox.query_row("SELECT coalesce(max(id), 0) FROM outbox", [], |row| {
+        row.get(0)
+    })?;
+    trace::note_backup_rows(inbox, last_row)
 }
 
 /// Prepares a restored outbox for its [`rules`].
@@ -32,6 +31,7 @@ pub(crate) fn attach_replaced(outbox: &Connection, replaced: &Path) -> rusqlite:
     rules::define_functions(outbox)
 }
 
+/// The outbox's triggers, while they are dropped so that the rules can change any row.
 #[must_use]
 pub(crate) struct DroppedTriggers {
     definitions: String,
@@ -50,6 +50,7 @@ pub(crate) fn drop_triggers(outbox: &Connection) -> rusqlite::Result<DroppedTrig
         [],
         |row| Ok((row.get(0)?, row.get(1)?)),
     )?;
+
     outbox.execute_batch(&drop.unwrap_or_default())?;
     Ok(DroppedTriggers {
         definitions: create.unwrap_or_default(),

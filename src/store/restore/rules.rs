@@ -1,8 +1,13 @@
-//! What a restore does with each table of the files that it replaces. Whatever they know that
-//! prevents a send or a loss survives.
+//! What a restore does with each table of the files that it replaces.
 //!
 //! The SQL runs on the restored file, with the replaced one attached as `replaced`. The rules run
 //! in the order in which they are listed.
+//!
+//! # Invariants
+//!
+//! - **A restore forgets nothing that it can read.** Whatever the replaced files know that prevents
+//!   a send or a loss survives. Each table has a rule here, and a test fails for a table without
+//!   one. A key of `meta` is declared with its rule, in `src/store/inbox/meta_keys.rs`.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -20,6 +25,7 @@ pub(crate) struct Table {
     pub(crate) rule: Rule,
 }
 
+/// How a restore combines the backup's table with the replaced file's.
 pub(crate) enum Rule {
     /// [`crate::store::inbox::recovery::merge`] combines both copies of each message, and fills the
     /// table `merged` for later rules.
@@ -77,13 +83,14 @@ fn key_rule(key: Meta, is_newer: bool) -> String {
     }
 }
 
-/// For the rules of an outbox. Each function takes the restored and the replaced file's revision of
-/// a row.
+/// Defines the SQL functions that the rules of an outbox use. Each takes the restored and the
+/// replaced file's revision of a row.
 pub(crate) fn define_functions(outbox: &Connection) -> rusqlite::Result<()> {
     let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
     let both = |call: &rusqlite::functions::Context<'_>| {
         Ok::<_, rusqlite::Error>((call.get::<Revision>(0)?, call.get::<Revision>(1)?))
     };
+
     outbox.create_scalar_function("is_replaced_newer", 2, flags, move |call| {
         both(call).map(|(ours, theirs)| theirs.partial_cmp(&ours) == Some(Ordering::Greater))
     })?;
@@ -136,6 +143,7 @@ macro_rules! batches {
     };
 }
 
+/// The rules for `inbox.db`.
 #[rustfmt::skip]
 pub(crate) const INBOX: &[Table] = &[
     // A source stays removed unless it was added again later.
@@ -211,7 +219,7 @@ pub(crate) const INBOX: &[Table] = &[
           WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')
              OR dedup_key || '-' IN (SELECT rtrim(dedup_key, '0123456789abcdef') FROM main.mark WHERE kind = 'ERASED')",
     )),
-    // Never for a message that is wiped. A row without a message may have been erased since the
+    // A wiped message keeps no row. A row without a message may have been erased since the
     // backup. A message that is as the replaced file has it gets that file's row. If the files
     // disagree about any other, it may have the text of either.
     table("sheet_row", Rule::UnionAndNewer(
@@ -247,7 +255,7 @@ pub(crate) const INBOX: &[Table] = &[
                 answers_plainly = max(vendor_account.answers_plainly, r.answers_plainly), html_responses = r.html_responses
            FROM replaced.vendor_account AS r WHERE (r.destination, r.account) = (vendor_account.destination, vendor_account.account)",
     )),
-    // Its hashes and times depend on the file's own key and clock, so two tables cannot be mixed.
+    // The hashes and times depend on the file's own key and clock, so two tables cannot be mixed.
     table("admission", Rule::Newer(
         "DELETE FROM main.admission;
          INSERT INTO main.admission SELECT * FROM replaced.admission;
@@ -336,7 +344,8 @@ macro_rules! both_wait {
     };
 }
 
-/// The triggers that guard the rows against applications are off while these rules run.
+/// The rules for an outbox. The triggers that guard its rows against applications are off while
+/// they run.
 #[rustfmt::skip]
 pub(crate) const OUTBOX: &[Table] = &[
     table("suppress", Rule::OptOuts),
@@ -411,8 +420,8 @@ pub(crate) const OUTBOX: &[Table] = &[
     ))),
 ];
 
-/// What a mirror has besides [`OUTBOX`]. It applies only to an intact file, because a record
-/// without its message would hide a row.
+/// The rules that a mirror needs besides [`OUTBOX`]. They apply only to an intact file, because a
+/// record without its message would hide a row.
 #[rustfmt::skip]
 pub(crate) const MIRROR: &[Table] = &[
     table("log_row", Rule::UnionAndNewer(

@@ -1,5 +1,9 @@
 //! Copies what is still readable in a database into a sound file, so that the merge never meets a
 //! damaged page.
+//!
+//! An intact file is copied whole. Otherwise each table is read in the order of its row ids. After
+//! a damaged page, the read starts again from a later row id, until it finds readable rows. A table
+//! without row ids is read from both ends instead.
 
 use std::path::Path;
 
@@ -9,11 +13,13 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, params_from_iter};
 /// After a damaged page, this many row ids are tried one by one before the steps begin to double.
 const SINGLE_STEPS: u32 = 10_000;
 
-/// Returns `None` if the file was intact, or else the tables that may have lost rows.
+/// Copies a database. Returns `None` if the file was intact, or else the tables that may have lost
+/// rows.
 pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<Vec<String>>> {
     let from = &Connection::open_with_flags(from, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
     // Otherwise SQLite reads nothing from a file that is shorter than its header says.
     from.execute_batch("PRAGMA writable_schema = ON")?;
+
     let verdict = from.query_row("PRAGMA integrity_check(1)", [], |row| {
         row.get::<_, String>(0)
     });
@@ -22,6 +28,7 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
             .execute("VACUUM INTO ?1", [to.to_string_lossy()])
             .map(|_| None);
     }
+
     // The list of tables can be damaged too.
     let mut select = from.prepare(
         "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'",
@@ -36,6 +43,7 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
         .query_map([], |row| row.get(0))?
         .map_while(Result::ok)
         .collect();
+
     let mut copy = Connection::open(to)?;
     let tx = copy.transaction()?;
     let mut incomplete = Vec::new();
@@ -45,8 +53,11 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
             incomplete.push(name);
         }
     }
-    others.iter().try_for_each(|sql| tx.execute_batch(sql))?;
-    tx.commit().map(|()| Some(incomplete))
+    for sql in &others {
+        tx.execute_batch(sql)?;
+    }
+    tx.commit()?;
+    Ok(Some(incomplete))
 }
 
 /// All columns of all tables but Litestream's, as text that can be compared.
@@ -56,7 +67,7 @@ pub(crate) fn columns(database: &Connection) -> rusqlite::Result<Option<String>>
     database.query_row(sql, [], |row| row.get(0))
 }
 
-/// Returns whether all rows were read.
+/// Copies one table. Returns whether all rows were read.
 fn copy_table(from: &Connection, to: &Connection, name: &str) -> rusqlite::Result<bool> {
     let table = format!("\"{}\"", name.replace('"', "\"\""));
     let mut rows = Rows {
@@ -66,6 +77,7 @@ fn copy_table(from: &Connection, to: &Connection, name: &str) -> rusqlite::Resul
         last_rowid: i64::MIN,
         has_lost_some: false,
     };
+
     if to.prepare(&format!("SELECT rowid FROM {table}")).is_err() {
         // Without row ids there is no way past a damaged page, except from the other end.
         let key = "SELECT group_concat('\"' || name || '\" DESC' ORDER BY pk) FROM pragma_table_info(?1) WHERE pk";
@@ -75,14 +87,17 @@ fn copy_table(from: &Connection, to: &Connection, name: &str) -> rusqlite::Resul
         }
         return Ok(!rows.has_lost_some);
     }
+
     let mut after = Some(i64::MIN);
     let mut failures = 0_u32;
     while let Some(start) = after {
-        if rows.copy(&format!(
+        let query = format!(
             "SELECT rowid, * FROM {table} NOT INDEXED WHERE rowid > {start} ORDER BY rowid"
-        ))? {
+        );
+        if rows.copy(&query)? {
             break;
         }
+
         failures = if rows.last_rowid > start {
             0
         } else {
@@ -94,6 +109,7 @@ fn copy_table(from: &Connection, to: &Connection, name: &str) -> rusqlite::Resul
     Ok(!rows.has_lost_some)
 }
 
+/// The progress of copying one table.
 struct Rows<'a> {
     from: &'a Connection,
     to: &'a Connection,
@@ -112,6 +128,7 @@ impl Rows<'_> {
             self.table,
             vec!["?"; columns].join(", ")
         ))?;
+
         let mut rows = select.query([])?;
         loop {
             let row = match rows.next() {
@@ -122,6 +139,7 @@ impl Rows<'_> {
                     return Ok(false);
                 }
             };
+
             self.last_rowid = self.last_rowid.max(row.get(0)?);
             let values =
                 (1..=columns).map(|column| ToSqlOutput::Borrowed(row.get_ref_unwrap(column)));

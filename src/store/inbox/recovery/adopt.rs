@@ -25,6 +25,7 @@ pub const MAY_BE_SENT: &str =
 pub(crate) const NOT_SENT: &str =
     "ADOPTED: it was waiting when the databases were restored, and has not been sent";
 
+/// An outbox row, as `adopt` reads it.
 pub(crate) struct AdoptedRow {
     pub(crate) message: Message,
     pub(crate) state: RowState,
@@ -36,15 +37,14 @@ pub(crate) struct AdoptedRow {
     pub(crate) keeps_first: bool,
 }
 
+/// The state that an outbox row shows.
 pub(crate) enum RowState {
+    /// The row has a result, with its reason.
     Ended(Status, Option<String>),
     /// An update of its list has cancelled it, and another may bring it back.
     Removed,
     /// The row has no result. `holds` lists its holds, and names its invalid column if it has one.
-    Open {
-        is_ingested: bool,
-        holds: String,
-    },
+    Open { is_ingested: bool, holds: String },
 }
 
 /// How much `adopt` can rely on the inbox's record of the rows of one outbox.
@@ -99,11 +99,10 @@ impl Turn<'_> {
     ) -> rusqlite::Result<Option<MessageId>> {
         let key = &row.message.dedup_key;
         let row_id = &row.message.message_id;
-        let known = records(
-            self,
-            &Vec::from_iter(known_key(self, source, key)?.map(|known| known.id)),
-        )?
-        .pop();
+        let known_id = known_key(self, source, key)?.map(|known| known.id);
+        let known = records(self, known_id.as_slice())?.pop();
+
+        // Prepare a known message for the row's result.
         let initial = match &row.state {
             RowState::Ended(status, reason) => {
                 if let Some(removed) = known.as_ref().filter(|record| record.may_return()) {
@@ -126,6 +125,8 @@ impl Turn<'_> {
             }
             RowState::Removed | RowState::Open { .. } => InitialStatus::Wait,
         };
+
+        // Ingest the row. For a known key, that finds the existing message.
         let last_known = self.last_row()?;
         let arrival = Arrival {
             message: row.message.clone(),
@@ -136,10 +137,15 @@ impl Turn<'_> {
         } else {
             None
         };
-        let message_id = first.map_or_else(|| self.ingest(source, &arrival, None), Ok)?;
+        let message_id = match first {
+            Some(message_id) => message_id,
+            None => self.ingest(source, &arrival, None)?,
+        };
         let Some(record) = records(self, &named(self, message_id.as_str(), None)?)?.pop() else {
             return Ok(None);
         };
+
+        // Import the row's changes, and hold the message or put it in doubt.
         let id = record.id;
         let is_new = record.id > last_known;
         let is_ingested = !matches!(
@@ -162,12 +168,13 @@ impl Turn<'_> {
                         .iter()
                         .any(|hold| hold.code.implies_doubt())
                     || key.starts_with(batches::PREFIX) && MissingPeriod::read(self)?.is_some();
-                // The inbox's own reasons are at least as detailed.
-                self.add_holds(
-                    id,
-                    &Holds::parse(Some(holds)).only(|code| !record.holds().has(code)),
-                )?;
+
+                // Add only new kinds of hold, because the inbox's own reasons are at least as
+                // detailed.
+                let new_holds = Holds::parse(Some(holds)).only(|code| !record.holds().has(code));
+                self.add_holds(id, &new_holds)?;
                 self.hold_for_restore(id, may_be_sent)?;
+
                 // The row may repeat an insert that the restore lost, and that was sent under
                 // another id.
                 if is_new
@@ -186,7 +193,9 @@ impl Turn<'_> {
                 self.adopt_erasure(id, &row.message, by)?;
             }
         }
-        // Any other result can still turn out to be wrong, so its row must follow the message.
+
+        // Decide whether the row needs the message's id. A result that is not final can still turn
+        // out to be wrong, so its row must follow the message.
         let is_final = match row.state {
             RowState::Ended(Status::Sent, _) => true,
             RowState::Ended(Status::Failed, _) => record.status != Status::Sent,
@@ -220,18 +229,19 @@ impl Turn<'_> {
                     .revision
                     .as_ref()
                     .is_some_and(|of_row| self.revision(record.id).is_ok_and(|own| own >= *of_row));
-                return if is_known {
-                    Ok(false)
-                } else {
-                    self.keep_removal(&record.message.message_id)
-                        .map(|()| false)
-                };
+                if !is_known {
+                    self.keep_removal(&record.message.message_id)?;
+                }
+                return Ok(false);
             }
             RowState::Ended(..) => return Ok(false),
             _ if !record.status.is_waiting() && !record.may_return() => return Ok(false),
             RowState::Removed => true,
             RowState::Open { .. } => false,
         };
+
+        // Order the row against the message. `Greater` means that the row is newer, and `None` is a
+        // fork.
         let id = record.id;
         let ours = &record.message;
         let theirs = &row.message;
@@ -253,6 +263,7 @@ impl Turn<'_> {
         if order.is_some_and(Ordering::is_le) {
             return Ok(false);
         }
+
         // In a fork, a row that has survived is the likelier to be newer. The message is held
         // either way.
         if order.is_some() || !is_removed && (record.may_return() || !row.is_from_backup) {
@@ -266,25 +277,24 @@ impl Turn<'_> {
                 self.set_send_time(id, theirs.not_before_ms)?;
             }
         }
+
         if order.is_none() {
             let unknown = || Revision::default().after(Edit::Earlier);
-            return self
-                .settle_fork(
-                    id,
-                    &revision.merged(&row.revision.clone().unwrap_or_else(unknown)),
-                )
-                .map(|()| true);
+            let of_row = row.revision.clone().unwrap_or_else(unknown);
+            self.settle_fork(id, &revision.merged(&of_row))?;
+            return Ok(true);
         }
+
         if is_removed {
-            records(self, &[id])?
-                .iter()
-                .try_for_each(|record| self.mark_removed(record).map(drop))?;
+            for record in &records(self, &[id])? {
+                self.mark_removed(record)?;
+            }
             self.remove_restore_doubt(Some(id))?;
         }
-        row.revision
-            .iter()
-            .try_for_each(|revision| self.set_revision(id, revision))
-            .map(|()| true)
+        if let Some(revision) = &row.revision {
+            self.set_revision(id, revision)?;
+        }
+        Ok(true)
     }
 
     fn take_content(&self, id: i64, row: &Message) -> rusqlite::Result<()> {
@@ -300,6 +310,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<MessageId> {
         let last_known = self.last_row()?;
         let message_id = ingest()?;
+
         let id = self.last_row()?;
         if id > last_known {
             self.note_lost_history()?;
@@ -312,8 +323,8 @@ impl Turn<'_> {
         Ok(message_id)
     }
 
-    /// A wiped outbox row may mean that the restore lost an `erase`. So for such a row, erases the
-    /// event's messages to that recipient.
+    /// If an outbox row is wiped, erases the event's messages to that recipient, because the
+    /// restore may have lost an `erase`.
     fn adopt_erasure(&self, id: i64, row: &Message, by: &By) -> rusqlite::Result<()> {
         if fingerprint::of_wiped(&row.recipient, &row.payload).is_none() {
             return Ok(());
@@ -321,6 +332,7 @@ impl Turn<'_> {
         let Some(record) = records(self, &[id])?.pop().filter(|record| !record.wiped) else {
             return Ok(());
         };
+
         for member in event_group::members(self, &record.source, &record.message.dedup_key)? {
             if member.message.recipient == record.message.recipient {
                 self.erase(member.id, by)?;
@@ -337,6 +349,7 @@ impl Turn<'_> {
         } else {
             NOT_SENT
         };
+
         self.add_holds(id, &Holds::parse(Some(reason)))?;
         if adds_doubt {
             self.add_doubt(id, Cause::Restore)?;
@@ -344,6 +357,8 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// Applies the stored reports to every message in doubt, and rebuilds the copies that they
+    /// name.
     pub(crate) fn settle_by_stored_reports(&self) -> rusqlite::Result<()> {
         let mut after = 0;
         while let Some(id) = self.next_in_doubt(after)? {
@@ -365,12 +380,14 @@ impl Turn<'_> {
         let status: Status = self
             .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
             .query_row([id], |row| row.get(0))?;
+
         let reached_vendor = matches!(ended, Status::Sent | Status::Failed | Status::Error);
         let was_cancelled_too_late =
             status == Status::Cancelled && reached_vendor && self.has_incomplete_history(id)?;
         if status != Status::Sending && status.may_become(ended) || was_cancelled_too_late {
             self.move_on(id, status, ended, reason)?;
         }
+
         if reason::code(reason).is_some_and(ReasonCode::implies_doubt) {
             self.add_doubt(id, Cause::Unrecorded)
         } else if reached_vendor {

@@ -1,166 +1,23 @@
-//! Detects a copied or restored inbox, which lacks the record of later sends.
+//! The agent's id, and the suspension of an inbox that turns out to be a copy.
 //!
-//! The *witness*, a file beside the state directory, has the agent's id and last turn. If the inbox
-//! does not match it, nothing is ingested or sent until `adopt`.
+//! If the inbox does not match its witness (`witness.rs`), nothing is ingested or sent until
+//! `adopt`.
 
-use std::fs::File;
-use std::io;
-use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::missing::{self, MissingPeriod};
-use crate::base::storage;
+pub(crate) use super::witness::machine;
+pub use super::witness::{Witness, witness_dir};
 use crate::model::fingerprint::random;
 use crate::store::db::{self, DbError};
 use crate::store::inbox::{Fact, Inbox, Meta, Turn, doubt, meta, remove_meta, set_meta};
 
-const MISSING: &str = "the state directory is a copy, or its witness directory was deleted";
-
-/// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of
-/// the state directory omits it.
-#[derive(Debug)]
-pub struct Witness {
-    file: File,
-    folder: PathBuf,
-}
-
 /// The path of `inbox.db`.
 pub fn path(state_dir: &Path) -> PathBuf {
     state_dir.join("inbox/inbox.db")
-}
-
-/// The directory of the witness file.
-pub fn witness_dir(state_dir: &Path) -> PathBuf {
-    // Strip any trailing slash first, or the witness directory would end up inside the state
-    // directory.
-    db::beside(&state_dir.components().collect::<PathBuf>(), "-witness")
-}
-
-impl Witness {
-    /// Opens the file, or creates an empty one, which matches no inbox.
-    pub fn open(state_dir: &Path) -> io::Result<Self> {
-        let dir = witness_dir(state_dir);
-        let open = || {
-            std::fs::DirBuilder::new()
-                .recursive(true)
-                .mode(0o700)
-                .create(&dir)?;
-            let mut options = File::options();
-            options
-                .read(true)
-                .write(true)
-                .create(true)
-                .truncate(false)
-                .mode(0o600)
-                .open(dir.join("witness"))
-        };
-        let named = |error: io::Error| {
-            let remedy = if storage::is_in_container() {
-                format!(
-                    "On the host, give that folder to the user {}",
-                    rustix::process::geteuid().as_raw()
-                )
-            } else {
-                "Run `onceward init` as root to fix this".to_owned()
-            };
-            let what = format!(
-                "{}: {error}. {remedy}. The files in that folder must belong to the agent's user too",
-                dir.display()
-            );
-            io::Error::new(error.kind(), what)
-        };
-        Ok(Self {
-            file: open().map_err(named)?,
-            folder: dir,
-        })
-    }
-
-    /// Opens the file read-only, for commands that must not create it.
-    pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
-        let folder = witness_dir(state_dir);
-        Ok(Self {
-            file: File::open(folder.join("witness"))?,
-            folder,
-        })
-    }
-
-    /// Whether an inbox with this agent and turn is the one that was written last on this machine.
-    pub(crate) fn confirms(&self, agent: &str, turn: i64) -> bool {
-        matches!(self.mismatch(agent, turn), Ok(None))
-    }
-
-    /// Like [`Witness::confirms`] while the agent commits. It reads the inbox's turn after the
-    /// witness, which never runs ahead.
-    pub(crate) fn confirms_running(&self, agent: &str, turn: impl FnOnce() -> i64) -> bool {
-        self.text()
-            .is_ok_and(|text| Self::compare(&text, agent, turn()).is_none())
-    }
-
-    /// Whether this agent has committed a later turn on this machine.
-    pub(crate) fn saw_later_turn(&self, agent: &str, turn: i64) -> bool {
-        self.confirms(agent, i64::MAX) && !self.confirms(agent, turn)
-    }
-
-    /// Rewrites and syncs the file for this agent and turn.
-    pub fn begin(&self, agent: &str, turn: i64) -> io::Result<()> {
-        let text = format!("{turn:020}\n{agent}\n{}\n", machine());
-        self.file.set_len(0)?;
-        self.file.write_all_at(text.as_bytes(), 0)?;
-        self.file.sync_all()
-    }
-
-    /// Records a committed turn. Not synced, because a witness that lags is harmless.
-    pub(in crate::store::inbox) fn saw(&self, turn: i64) {
-        let _ = self.file.write_all_at(format!("{turn:020}").as_bytes(), 0);
-    }
-
-    fn mismatch(&self, agent: &str, turn: i64) -> io::Result<Option<&'static str>> {
-        Ok(Self::compare(&self.text()?, agent, turn))
-    }
-
-    /// Names the missing volume, if that is why the witness is gone.
-    fn explain(&self, mismatch: &str) -> String {
-        match storage::loss_of(&self.folder) {
-            Some(loss) if mismatch == MISSING => format!("{mismatch}. {loss}"),
-            _ => mismatch.to_owned(),
-        }
-    }
-
-    fn text(&self) -> io::Result<String> {
-        let mut bytes = vec![0; self.file.metadata()?.len().min(4096) as usize];
-        self.file.read_exact_at(&mut bytes, 0)?;
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
-    }
-
-    fn compare(text: &str, agent: &str, turn: i64) -> Option<&'static str> {
-        let mut lines = text.lines();
-        let seen: Option<i64> = lines.next().and_then(|line| line.parse().ok());
-        let of_agent = lines.next();
-        let of_machine = lines.next();
-        match seen {
-            None => Some(MISSING),
-            Some(_) if of_agent != Some(agent) => Some("inbox.db belongs to another agent"),
-            Some(_) if of_machine != Some(&machine()) => {
-                Some("this machine is a copy of another machine")
-            }
-            Some(seen) if seen > turn => Some(
-                "inbox.db is older than this agent's last commit: it was restored, or the disk lost data",
-            ),
-            Some(_) => None,
-        }
-    }
-}
-
-/// The contents of `/etc/machine-id`. A cloned machine has a different id only if the clone was
-/// prepared properly.
-pub(crate) fn machine() -> String {
-    std::fs::read_to_string("/etc/machine-id")
-        .unwrap_or_default()
-        .trim()
-        .to_owned()
 }
 
 /// Generates a readable, unique agent id.
@@ -216,11 +73,13 @@ pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     if needs_adopt(inbox)?.is_some() {
         return Ok(false);
     }
+
     // Record the doubt first: the caller may have no transaction, and a crash must not leave the
     // suspension without the doubt.
     doubt::doubt_all(inbox)?;
     crate::store::inbox::inspection::mark_stopped(inbox)?;
-    set_meta(inbox, Meta::NeedsAdopt, why).map(|()| true)
+    set_meta(inbox, Meta::NeedsAdopt, why)?;
+    Ok(true)
 }
 
 /// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`,
@@ -233,7 +92,8 @@ pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<Strin
 
 pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> {
     let token = random::<8>();
-    set_meta(inbox, Meta::RestoreToken, &token).map(|()| token)
+    set_meta(inbox, Meta::RestoreToken, &token)?;
+    Ok(token)
 }
 
 /// What the witness confirmed about the previous inbox, which a restore replaced and merged into
@@ -276,19 +136,22 @@ impl Inbox {
     /// At startup: compares the inbox with its witness, which every later commit updates.
     pub fn compare_with(&mut self, witness: Witness) -> Result<(), DbError> {
         let compare = || {
-            let doubt = witness.mismatch(&agent_id(&self.connection)?, self.last.turn);
-            if let Some(doubt) =
-                doubt.map_err(|error| db::other(format!("witness file: {error}")))?
-            {
-                mark_as_copy(&self.connection, &witness.explain(doubt))?;
+            let mismatch = witness
+                .mismatch(&agent_id(&self.connection)?, self.last.turn)
+                .map_err(|error| db::other(format!("witness file: {error}")))?;
+            if let Some(mismatch) = mismatch {
+                mark_as_copy(&self.connection, &witness.explain(mismatch))?;
             }
+
             if Witnessed::read(&self.connection)?
-                .is_some_and(|one| !witness.confirms(&one.agent, one.turn))
+                .is_some_and(|witnessed| !witness.confirms(&witnessed.agent, witnessed.turn))
             {
                 Witnessed::revoke(&self.connection)?;
             }
+
             needs_adopt(&self.connection)
         };
+
         let why = compare().map_err(|error| DbError::new(&self.path, error))?;
         if let Some(why) = why {
             log::error!("sending is suspended: {why}. See `onceward adopt`");
@@ -304,20 +167,22 @@ impl Turn<'_> {
     /// whose list lacks that id.
     pub fn begin_run(&self) -> rusqlite::Result<Vec<String>> {
         const KEPT: usize = 100; // a database failover can revert to an older id
+
         let before = meta(self, Meta::Runs)?;
         let mut runs: Vec<String> = before
             .iter()
             .flat_map(|runs| runs.split(' '))
             .map(str::to_owned)
             .collect();
+
         runs.push(format!("{}/{}", running_place(self), random::<8>()));
         runs.drain(..runs.len().saturating_sub(KEPT));
         set_meta(self, Meta::Runs, &runs.join(" "))?;
         Ok(runs)
     }
 
-    /// The first step of `adopt`. The original agent may still be running, and a new id forces each
-    /// outbox to be taken over from it.
+    /// Gives the agent a new id, as the first step of `adopt`. The original agent may still be
+    /// running, and a new id forces each outbox to be taken over from it.
     pub(crate) fn become_new_agent(&self, id: &str) -> rusqlite::Result<()> {
         self.establish(Fact::FormerAgent, &agent_id(self)?, "")?;
         set_agent_id(self, id)
@@ -346,39 +211,12 @@ impl Turn<'_> {
             let begun = witness.begin(&agent_id(self)?, self.number());
             begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
         }
+
         remove_meta(self, Meta::NeedsAdopt)?;
         remove_meta(self, Meta::Witnessed)?;
         remove_meta(self, Meta::RestoreToken)?;
         remove_meta(self, Meta::CopiedAt)?;
         self.finish_tracing()?;
         super::moving::FinalMark::remove(self)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_witness_fits_only_the_inbox_that_its_agent_wrote_last() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let witness = Witness::open(&folder.path().join("state/")).expect("made");
-        let fits = |agent, turn| witness.mismatch(agent, turn).expect("read").is_none();
-        assert!(!fits("a", 0), "there was none");
-        witness.begin("a", 5).expect("written");
-        witness.saw(7);
-        for (agent, turn, expected) in [
-            ("a", 6, false),
-            ("a", 7, true),
-            ("a", 8, true),
-            ("b", 7, false),
-        ] {
-            assert_eq!(fits(agent, turn), expected, "{agent} {turn}");
-        }
-        let text =
-            std::fs::read_to_string(folder.path().join("state-witness/witness")).expect("there");
-        let elsewhere = text.replace(&format!("{}\n", machine()), "another machine\n");
-        std::fs::write(folder.path().join("state-witness/witness"), elsewhere).expect("written");
-        assert!(!fits("a", 7), "this is a clone");
     }
 }

@@ -17,6 +17,7 @@ use crate::store::inbox::{
 
 const PAGE: usize = 64;
 
+/// The progress of a search, as stored in `meta`.
 #[derive(Default, Serialize, Deserialize)]
 struct Search {
     after: i64,
@@ -38,8 +39,10 @@ impl Turn<'_> {
     }
 
     pub(crate) fn continue_copy_search(&self) -> rusqlite::Result<()> {
-        self.copy_search()?
-            .map_or(Ok(()), |search| self.search_page(search))
+        match self.copy_search()? {
+            Some(search) => self.search_page(search),
+            None => Ok(()),
+        }
     }
 
     fn copy_search(&self) -> rusqlite::Result<Option<Search>> {
@@ -48,11 +51,8 @@ impl Turn<'_> {
     }
 
     fn store_copy_search(&self, search: &Search) -> rusqlite::Result<()> {
-        set_meta(
-            self,
-            Meta::CopySearch,
-            &serde_json::json!(search).to_string(),
-        )
+        let json = serde_json::json!(search).to_string();
+        set_meta(self, Meta::CopySearch, &json)
     }
 
     fn search_page(&self, mut search: Search) -> rusqlite::Result<()> {
@@ -69,10 +69,12 @@ impl Turn<'_> {
         self.store_copy_search(&search)
     }
 
+    /// Rebuilds each generation of a message's copies, up to the last that a report names.
     pub(in crate::store::inbox) fn recover_copies_of(&self, id: i64) -> rusqlite::Result<()> {
         let Some(mut parent) = records(self, &[id])?.pop() else {
             return Ok(());
         };
+
         for _ in 0..Lineage::of(self, &parent)?.reported_copies(self)? {
             let copy = copy_id(&parent.message.message_id);
             if self.has_incomplete_history(parent.id)? {
@@ -85,6 +87,7 @@ impl Turn<'_> {
                 let by = By::new("report", Did::Resend, None);
                 self.insert_copy(&parent, None, possibly_repeated(), &by)?;
             }
+
             let Some(next) = records(self, &named(self, copy.as_str(), None)?)?.pop() else {
                 break;
             };

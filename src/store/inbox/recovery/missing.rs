@@ -15,7 +15,7 @@ use crate::store::inbox::{
 
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct MissingPeriod {
-    /// `None` if that is unknown.
+    /// The start of the period, or `None` if it is unknown.
     pub(crate) from_ms: Option<i64>,
     pub(crate) until_ms: i64,
 }
@@ -32,14 +32,13 @@ impl MissingPeriod {
         if Witnessed::read(inbox)?.is_some_and(|witnessed| witnessed.covers_backup) {
             return Ok(earlier);
         }
+
         let from_ms = meta(inbox, Meta::CopiedAt)?.and_then(|ms| ms.parse().ok());
-        Ok(Self::union(
-            earlier,
-            Some(Self {
-                from_ms,
-                until_ms: now_ms,
-            }),
-        ))
+        let latest = Self {
+            from_ms,
+            until_ms: now_ms,
+        };
+        Ok(Self::union(earlier, Some(latest)))
     }
 
     pub(crate) fn union(one: Option<Self>, other: Option<Self>) -> Option<Self> {
@@ -49,7 +48,7 @@ impl MissingPeriod {
         })
     }
 
-    /// Such as `from 2026-12-26 03:30 until 2026-12-27 09:12`.
+    /// The period as text, such as `from 2026-12-26 03:30 until 2026-12-27 09:12`.
     pub(crate) fn in_words(&self, zone: &TimeZone) -> String {
         let time = |ms| {
             clock::local(ms, zone)
@@ -70,8 +69,8 @@ pub(crate) fn last_accounted_ms(inbox: &Connection) -> Result<Option<i64>> {
         .and_then(|ms| ms.parse().ok()))
 }
 
-/// Stores up to when a copy has the history, unless an earlier copying has. Without `at_ms`, that
-/// is its last sign of life.
+/// Stores the time up to which a copied inbox has the history, unless one is stored already.
+/// Without `at_ms`, it uses the last heartbeat or ingest.
 pub(crate) fn note_copy(inbox: &Connection, at_ms: Option<i64>) -> Result<()> {
     inbox
         .execute(
@@ -95,7 +94,8 @@ impl Turn<'_> {
         }
     }
 
-    /// For a loss whose beginning is unknown. A period that is missing already stays as it is.
+    /// Records a loss of history whose beginning is unknown. A period that is missing already stays
+    /// as it is.
     pub(crate) fn note_missing_history(&self) -> Result<()> {
         let until_now = MissingPeriod {
             from_ms: None,
@@ -110,11 +110,13 @@ impl Turn<'_> {
         if MissingPeriod::read(self)?.is_none() || needs_adopt(self)?.is_some() {
             return Ok(false);
         }
+
         let reason = ReasonCode::Adopted
             .with("its row may have been uploaded and sent in a period that a restore has lost");
         self.add_holds(id, &Holds::parse(Some(&reason)))?;
         self.add_doubt(id, Cause::Unrecorded)?;
-        // Whatever the lost history did with that row is a fork.
-        self.revise(id, Edit::Holds).map(|()| true)
+        // A new revision makes any change of this row in the lost history count as a fork.
+        self.revise(id, Edit::Holds)?;
+        Ok(true)
     }
 }

@@ -1,4 +1,22 @@
-//! Detects a copied or restored inbox, and brings it back into service.
+//! Detects a copied or restored inbox, and brings it back into service. These are the inbox's
+//! steps; `src/recovery/` runs them in order.
+//!
+//! An inbox that was restored or copied lacks the record of later sends, so its waiting messages
+//! may have been sent already.
+//!
+//! 1. `restore` merges the replaced inbox, if there is one, into the backup (`merge/`).
+//! 2. The restore suspends the inbox. For any other copy, the agent does so at startup
+//!    (`identity.rs`), when the inbox does not match its witness file (`witness.rs`).
+//! 3. `adopt` imports what the outboxes know, holds the waiting messages, and ends the suspension
+//!    (`adopt.rs`).
+//! 4. Lookups, reports and operators settle the messages in doubt.
+//!
+//! # Invariants
+//!
+//! - **A copied or restored agent does not send.** If the witness records a later turn than
+//!   `inbox.db`, or a different agent or machine, sending is suspended until `onceward adopt`, and
+//!   the open messages are in doubt.
+//! - **Nothing of a source is released before `adopt` has read it** (`unadopted.rs`).
 
 pub(crate) mod adopt;
 pub(super) mod identity;
@@ -9,3 +27,4 @@ pub(crate) mod moving;
 pub(crate) mod progress;
 pub(crate) mod revisions;
 pub(crate) mod unadopted;
+mod witness;

@@ -1,6 +1,10 @@
 //! The two marks of a planned move to another server: `Retirement` on the old inbox, and
-//! `FinalMark` on its backup. The inbox is retired before the backup becomes final, so that at most
-//! one of the two can send without an operator's review.
+//! `FinalMark` on its backup.
+//!
+//! # Invariants
+//!
+//! - **A backup becomes final only after its state is retired.** Only then may `adopt --moved` keep
+//!   the agent's id. So at most one of the two can send without an operator's review.
 
 use std::collections::BTreeMap;
 
@@ -72,11 +76,8 @@ impl Turn<'_> {
             agent: crate::store::inbox::agent_id(self)?,
             turn: self.number(),
         };
-        set_meta(
-            self,
-            Meta::Retired,
-            &serde_json::json!(retirement).to_string(),
-        )?;
+        let json = serde_json::json!(retirement).to_string();
+        set_meta(self, Meta::Retired, &json)?;
         Ok(retirement)
     }
 
@@ -84,14 +85,16 @@ impl Turn<'_> {
     /// only the doubt that this restore added; messages keep their holds and any earlier doubt.
     pub(crate) fn complete_move(&self) -> rusqlite::Result<()> {
         self.remove_restore_doubt(None)?;
+
         // Any remaining doubt came from the files that the restore replaced.
         let mut select = self.prepare("SELECT id FROM doubt CROSS JOIN inbox ON id = message WHERE cause <> 'RETRY' AND status = 'PENDING'")?;
         let in_doubt: Vec<i64> = select
             .query_map([], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
-        in_doubt
-            .into_iter()
-            .try_for_each(|id| self.hold_for_restore(id, false))?;
+        for id in in_doubt {
+            self.hold_for_restore(id, false)?;
+        }
+
         self.resume_sending()
     }
 }

@@ -1,4 +1,7 @@
 //! How far an inbox has come, so that a copy of it can be compared without reading its history.
+//!
+//! An off-site copy is uploaded only after a change that `summary` sees, so extend that function
+//! for each new kind of data.
 
 use rusqlite::{Connection, Result};
 
@@ -8,7 +11,7 @@ pub(crate) fn last_turn(inbox: &Connection) -> Result<i64> {
     inbox.query_row("SELECT number FROM turn", [], |row| row.get(0))
 }
 
-/// Whether it has never had a message.
+/// Whether the inbox has never had a message.
 pub(crate) fn is_fresh(inbox: &Connection) -> Result<bool> {
     inbox.query_row(
         "SELECT change = 0 AND NOT EXISTS (SELECT 1 FROM inbox) FROM turn",
@@ -27,8 +30,6 @@ pub(crate) fn summary(inbox: &Connection) -> Result<String> {
         [Meta::Agent, Meta::Schema],
         |row| row.get(0),
     )?;
-    Ok(format!(
-        "{counters} {}",
-        Erasure::read(inbox)?.needs_rebuild()
-    ))
+    let erasure = Erasure::read(inbox)?;
+    Ok(format!("{counters} {}", erasure.needs_rebuild()))
 }

@@ -1,4 +1,12 @@
 //! The column `inbox.revision`, and what becomes of a message whose histories have forked.
+//!
+//! # Invariants
+//!
+//! - **No clock orders two copies of a message.** A possible send or a cancellation wins, and
+//!   otherwise `src/model/revision.rs` decides. If each copy has a change that the other lacks, the
+//!   message is held.
+//! - **Each real change of a waiting message calls `Turn::revise`.** The relay stores the revision
+//!   beside the outbox row (`src/store/outbox/sqlite/notes.rs`).
 
 use rusqlite::{Result, params};
 
@@ -16,7 +24,7 @@ impl Turn<'_> {
             .query_row([id], |row| row.get(0))
     }
 
-    /// Call this with each real change of a waiting message.
+    /// Adds an edit to a message's revision. Call this with each real change of a waiting message.
     pub(in crate::store::inbox) fn revise(&self, id: i64, edit: Edit) -> Result<()> {
         self.set_revision(id, &self.revision(id)?.after(edit))
     }
@@ -27,8 +35,8 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// A possible send has won against a removal, which must still keep the message from being
-    /// queued again.
+    /// Records a removal that has lost against a possible send, so that it still keeps the message
+    /// from being queued again.
     pub(super) fn keep_removal(&self, id: &MessageId) -> Result<()> {
         self.establish(Fact::Cancelled, id.as_str(), "an update of its list")
     }
@@ -39,6 +47,7 @@ impl Turn<'_> {
         let Some(record) = records(self, &[id])?.pop() else {
             return Ok(());
         };
+
         if merged.is_removal() {
             self.mark_removed(&record)?;
         } else {

@@ -18,14 +18,15 @@ pub(crate) fn all(inbox: &Connection) -> Result<Vec<String>> {
 }
 
 impl Turn<'_> {
-    /// Replaces the list.
+    /// Replaces the list of unadopted sources.
     pub(crate) fn mark_unadopted(&self, sources: &[String]) -> Result<()> {
-        all(self)?
-            .iter()
-            .try_for_each(|source| self.mark_adopted(source))?;
-        sources
-            .iter()
-            .try_for_each(|source| self.add_unadopted(source))
+        for source in &all(self)? {
+            self.mark_adopted(source)?;
+        }
+        for source in sources {
+            self.add_unadopted(source)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn add_unadopted(&self, source: &str) -> Result<()> {

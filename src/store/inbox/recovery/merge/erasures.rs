@@ -1,5 +1,5 @@
-//! An erasure that one file lacks must also reach the copies and key conflicts that only that file
-//! has.
+//! Extends an erasure that only one of the merged files has to the copies and key conflicts that
+//! only the other file has.
 
 use rusqlite::Result;
 
@@ -10,7 +10,7 @@ use crate::store::inbox::{By, Did, Meta, Turn};
 pub(super) struct Erasure {
     source: String,
     dedup_key: String,
-    /// From the file that lacks the erasure.
+    /// The recipient, from the file that lacks the erasure.
     recipient: String,
     is_in_replaced: bool,
     /// The restored inbox's last row before the merge.
@@ -18,7 +18,8 @@ pub(super) struct Erasure {
 }
 
 impl Turn<'_> {
-    /// Call this before the merge, which wipes the recipients.
+    /// Finds the erasures that only one file has. Call this before the merge, which wipes the
+    /// recipients.
     pub(super) fn one_sided_erasures(&self) -> Result<Vec<Erasure>> {
         let mut found = Vec::new();
         for (erased, other) in [("main", "replaced"), ("replaced", "main")] {
@@ -29,6 +30,7 @@ impl Turn<'_> {
             ))?;
             let is_in_replaced = erased == "replaced";
             let last_row = self.last_row()?;
+
             let rows = statement.query_map([Meta::ErasedEarly.of("")], |row| {
                 Ok(Erasure {
                     source: row.lossy(0)?,
@@ -43,8 +45,8 @@ impl Turn<'_> {
         Ok(found)
     }
 
-    /// Masked. The other file may have more of their data, in another spelling, and no file has the
-    /// full number to find it.
+    /// The masked numbers of the customers whom only one file has erased. The other file may have
+    /// more of their data, in another spelling, and no file has the full number to find it.
     pub(crate) fn one_sided_erased_numbers(&self) -> Result<Vec<String>> {
         let erasures = |file| {
             format!(
@@ -52,6 +54,7 @@ impl Turn<'_> {
             )
         };
         let both = ["main", "replaced"].map(erasures).join(" UNION ALL ");
+
         self.prepare(&format!(
             "SELECT DISTINCT target FROM ({both})
              WHERE EXISTS (SELECT 1 FROM replaced.audit UNION ALL SELECT 1 FROM replaced.inbox)
@@ -61,7 +64,8 @@ impl Turn<'_> {
         .collect()
     }
 
-    /// A message that the erasing file has, and has not erased, is newer than the erasure.
+    /// Erases the event's messages that the erasing file did not know. A message that it has, and
+    /// has not erased, is newer than the erasure.
     pub(super) fn extend_erasure(&self, erasure: &Erasure) -> Result<()> {
         for member in event_group::members(self, &erasure.source, &erasure.dedup_key)? {
             let was_known = if erasure.is_in_replaced {

@@ -1,12 +1,18 @@
 //! Merges the messages of a replaced inbox (`theirs`, attached as `replaced`) into a restored one
 //! (`ours`). Either can be stale.
 //!
-//! A possible send, a cancellation and an erasure beat waiting. Between two copies that wait, or
-//! that a list has removed, the [`Revision`] decides. So the order of several merges makes no
-//! difference to what may be sent.
+//! Each replaced message is looked up by its source and key. If the restored inbox lacks it, it is
+//! added. If the key has other content there, it becomes a key conflict. Otherwise the two copies
+//! are compared, and the winner's state is kept under the id that the restored outbox knows.
 //!
 //! The merge creates the table `replaced.merged`, which maps old row and message ids to new ones,
 //! for merging the other tables.
+//!
+//! # Invariants
+//!
+//! - **A possible send, a cancellation and an erasure beat waiting.** Between two copies that wait,
+//!   or that a list has removed, the `Revision` decides.
+//! - **The order of several merges makes no difference to what may be sent.**
 
 mod erasures;
 #[cfg(test)]
@@ -30,6 +36,7 @@ use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
 use crate::store::inbox::sources::IS_SHARED;
 use crate::store::inbox::{Inbox, Meta, Turn, known_key, new_message_id, set_meta};
 
+/// How far the merge can rely on the replaced inbox.
 #[derive(Clone, Copy)]
 pub(crate) struct Trust {
     /// The replaced inbox is intact, and the witness confirms that it is the last one written on
@@ -43,6 +50,7 @@ pub(crate) struct Trust {
     pub(crate) is_same_move: bool,
 }
 
+/// One file's copy of a message.
 struct Stored {
     id: i64,
     message_id: MessageId,
@@ -91,6 +99,7 @@ impl Stored {
             && !self.is_wiped
     }
 
+    /// How far the message has come. A greater value wins a merge.
     fn progress(&self) -> impl Ord + use<> {
         let status = match self.status {
             Status::Pending | Status::Held | Status::Parked => 0,
@@ -108,12 +117,13 @@ impl Stored {
         )
     }
 
-    /// The newer copy is greater. `None` for a fork.
+    /// Orders two copies, of which the newer is greater. `None` for a fork.
     fn compare(&self, other: &Self) -> Option<Ordering> {
         let may_go = |copy: &Self| copy.status.is_waiting() || copy.is_removed();
         if !may_go(self) || !may_go(other) {
             return Some(self.progress().cmp(&other.progress()));
         }
+
         // An event that was inserted twice has two ids, and may have two times.
         let is_one_row = self.message_id == other.message_id
             || batches::is_same_row(&self.dedup_key, &self.message_id, &other.message_id);
@@ -124,31 +134,21 @@ impl Stored {
 
     fn has_state_of(&self, other: &Self) -> bool {
         (self.progress(), self.updated_at_ms) == (other.progress(), other.updated_at_ms)
-            && (
-                self.status,
-                &self.reason,
-                self.is_wiped,
-                self.has_ordering_key,
-                &self.rest,
-                &self.revision,
-                &self.substance,
-            ) == (
-                other.status,
-                &other.reason,
-                other.is_wiped,
-                other.has_ordering_key,
-                &other.rest,
-                &other.revision,
-                &other.substance,
-            )
+            && self.status == other.status
+            && self.reason == other.reason
+            && self.is_wiped == other.is_wiped
+            && self.has_ordering_key == other.has_ordering_key
+            && self.rest == other.rest
+            && self.revision == other.revision
+            && self.substance == other.substance
     }
 
     fn holds(&self) -> Holds<'_> {
-        Holds::parse(
-            self.reason
-                .as_deref()
-                .filter(|_| matches!(self.status, Status::Held | Status::Parked)),
-        )
+        let reason = match self.status {
+            Status::Held | Status::Parked => self.reason.as_deref(),
+            _ => None,
+        };
+        Holds::parse(reason)
     }
 }
 
@@ -192,6 +192,7 @@ impl Turn<'_> {
             copy_row: self.copy_statement()?,
         };
         let erasures = self.one_sided_erasures()?;
+
         let mut changed = 0;
         let mut after = i64::MIN;
         let next = Stored::select(
@@ -206,9 +207,11 @@ impl Turn<'_> {
             after = theirs.id;
             changed += usize::from(merger.merge(&theirs)?);
         }
-        erasures
-            .iter()
-            .try_for_each(|erasure| self.extend_erasure(erasure))?;
+
+        for erasure in &erasures {
+            self.extend_erasure(erasure)?;
+        }
+
         // Recompute which message of each ordering key goes first, because the files may disagree.
         // A shared outbox does its own ordering.
         self.execute_batch(&format!(
@@ -237,7 +240,7 @@ impl Turn<'_> {
     }
 }
 
-/// Where a message stands in the restored inbox.
+/// The key and relation that a message gets in the restored inbox.
 struct Place {
     key: String,
     role: Option<String>,
@@ -253,6 +256,7 @@ struct Merger<'a> {
 }
 
 impl Merger<'_> {
+    /// Merges one message of the replaced inbox. Returns whether it was added or had another state.
     fn merge(&self, theirs: &Stored) -> rusqlite::Result<bool> {
         let mut place = self.place_of(theirs)?;
         let mut ours = self.find(&theirs.source, &place.key)?;
@@ -266,14 +270,12 @@ impl Merger<'_> {
             };
             ours = self.find(&theirs.source, &place.key)?;
         }
+
         let (id, message_id, has_changed) = match ours {
             Some(ours) => {
                 self.turn.link_ids(&ours.message_id, &theirs.message_id)?;
-                (
-                    ours.id,
-                    ours.message_id.clone(),
-                    self.combine(&ours, theirs)?,
-                )
+                let has_changed = self.combine(&ours, theirs)?;
+                (ours.id, ours.message_id, has_changed)
             }
             None => {
                 let row = self.row_in_backup(theirs)?;
@@ -285,6 +287,7 @@ impl Merger<'_> {
                     theirs.message_id.clone()
                 };
                 let id = self.add(theirs, &message_id, &place)?;
+
                 if content.is_some() {
                     let reason = ReasonCode::OtherContent
                         .with("its dedup_key has other content in the backup");
@@ -299,6 +302,7 @@ impl Merger<'_> {
                 (id, message_id, true)
             }
         };
+
         self.turn
             .prepare_cached("INSERT OR IGNORE INTO replaced.merged VALUES (?1, ?2, ?3, ?4)")?
             .execute(params![theirs.id, theirs.message_id, id, message_id])?;
@@ -308,17 +312,18 @@ impl Merger<'_> {
         Ok(has_changed)
     }
 
-    /// A copy follows its parent, if the merge has made that a key conflict.
+    /// The place of `theirs` in the restored inbox. A copy follows its parent, if the merge has
+    /// made that a key conflict.
     fn place_of(&self, theirs: &Stored) -> rusqlite::Result<Place> {
         let key = theirs.dedup_key.clone();
         let role = theirs.role.clone();
         let parent = theirs.parent.clone();
-        let Some(former) = parent
-            .as_deref()
-            .filter(|_| role.as_deref() == Some(Role::Copy.as_str()))
-        else {
-            return Ok(Place { key, role, parent });
+        let is_copy = role.as_deref() == Some(Role::Copy.as_str());
+        let former = match parent.as_deref() {
+            Some(former) if is_copy => former,
+            _ => return Ok(Place { key, role, parent }),
         };
+
         let present: Option<String> = self
             .turn
             .prepare_cached(
@@ -327,6 +332,7 @@ impl Merger<'_> {
             )?
             .query_row([&theirs.source, former], |row| row.lossy(0))
             .optional()?;
+
         let present = present.unwrap_or_else(|| former.to_owned());
         Ok(Place {
             key: key.replacen(former, &present, 1),
@@ -350,6 +356,7 @@ impl Merger<'_> {
         if self.trust.continues_backup || theirs.source != self.own_source {
             return Ok(None);
         }
+
         self.turn
             .prepare_cached(
                 "SELECT row.message_id, (row.kind, row.recipient, row.payload) IS (theirs.kind, theirs.recipient, theirs.payload) AS is_same
@@ -372,6 +379,7 @@ impl Merger<'_> {
         let Some(ours) = ours.filter(|ours| !is_same(ours)) else {
             return Ok(None);
         };
+
         let content = self
             .turn
             .prepare_cached("SELECT kind, recipient, coalesce(fingerprint, payload) AS payload FROM replaced.inbox WHERE id = ?1")?
@@ -379,12 +387,14 @@ impl Merger<'_> {
                 let text = |column| row.lossy::<String>(column);
                 Ok(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?))
             })?;
+
         let known = known_key(self.turn, &ours.source, &ours.dedup_key)?;
         Ok(known
             .is_some_and(|known| fingerprint::tells_apart(&known.fingerprint, &content))
             .then_some(content))
     }
 
+    /// Adds a message that the restored inbox lacks, and returns its row id.
     fn add(&self, theirs: &Stored, message_id: &MessageId, place: &Place) -> rusqlite::Result<i64> {
         let id = self.turn.last_row()? + 1;
         self.copy(theirs, id, message_id, place)?;
@@ -419,6 +429,8 @@ impl Merger<'_> {
         } else {
             (ours, theirs)
         };
+
+        // Keep the winner's row.
         if has_changed && !is_current {
             self.turn.keep_marks(ours.id)?;
         }
@@ -430,6 +442,7 @@ impl Merger<'_> {
             };
             self.copy(theirs, ours.id, &ours.message_id, &place)?;
         }
+
         // A copy that was recovered from an outbox, or settled by hand, lacks the id by which its
         // report is requested.
         if loser.status == Status::Sent
@@ -453,6 +466,8 @@ impl Merger<'_> {
             self.turn
                 .settle_fork(ours.id, &ours.revision.merged(&theirs.revision))?;
         }
+
+        // Merge the doubt and the holds.
         let has_result = matches!(winner.status, Status::Sent | Status::Failed);
         // A cancellation by another agent does not prove that this agent never sent the message.
         let ended_unsent = self.trust.is_same_agent
@@ -471,12 +486,14 @@ impl Merger<'_> {
         if !is_current && (has_changed || !winner.status.is_finished()) {
             self.turn.add_doubt(ours.id, Cause::Restore)?;
         }
+
         if has_changed && ours.is_wiped {
             self.wipe(ours.id)?;
         }
         Ok(has_changed)
     }
 
+    /// Writes the replaced inbox's row into the restored one, as row `id`.
     fn copy(
         &self,
         theirs: &Stored,
@@ -507,6 +524,7 @@ impl Merger<'_> {
         if theirs.doubt.is_none() {
             return Ok(());
         }
+
         self.turn
             .prepare_cached(
                 "INSERT OR REPLACE INTO main.doubt (message, scope, until_uptime_ms, until_ms, cause, is_traceable)
@@ -520,11 +538,12 @@ impl Merger<'_> {
 
     fn keep_erasure(&self, id: i64, theirs: &Stored) -> rusqlite::Result<()> {
         self.wipe(id)?;
-        if self
+
+        let was_erased_early = self
             .turn
             .prepare_cached("SELECT 1 FROM replaced.meta WHERE key = ?1")?
-            .exists([Meta::ErasedEarly.of(theirs.id)])?
-        {
+            .exists([Meta::ErasedEarly.of(theirs.id)])?;
+        if was_erased_early {
             set_meta(self.turn, Meta::ErasedEarly.of(id), "")?;
         }
         Ok(())
