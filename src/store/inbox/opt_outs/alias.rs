@@ -12,13 +12,12 @@ const PREFIX: &str = "erased:";
 
 /// The alias for `key`, a normalised recipient. Aliases are stored, so this format must not change.
 pub(super) fn alias(salt: &str, key: &str) -> String {
-    let hash = hmac::sign(
-        &hmac::Key::new(hmac::HMAC_SHA256, salt.as_bytes()),
-        key.as_bytes(),
-    );
+    let secret = hmac::Key::new(hmac::HMAC_SHA256, salt.as_bytes());
+    let hash = hmac::sign(&secret, key.as_bytes());
     format!("{PREFIX}{salt}:{}", letters(hash))
 }
 
+/// The first 16 bytes of a hash, as 32 letters from `a` to `p`.
 pub(super) fn letters(hash: hmac::Tag) -> String {
     hash.as_ref()[..16]
         .iter()
@@ -57,6 +56,7 @@ impl Salts {
         let mut next = database.prepare_cached(sql)?;
         let mut salts = Vec::new();
         let mut after = PREFIX.to_owned();
+
         while let Some(found) = next
             .query_row([&after], |row| row.lossy::<String>(0))
             .optional()?
@@ -72,8 +72,11 @@ impl Salts {
                     "an opt-out that begins with `erased:` is not valid UTF-8. Delete it from suppress",
                 ));
             }
+
             after = end;
-            salts.extend(is_alias(&found).then(|| salt.to_owned()));
+            if is_alias(&found) {
+                salts.push(salt.to_owned());
+            }
         }
         Ok(Self(salts))
     }

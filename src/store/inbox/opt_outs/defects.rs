@@ -13,7 +13,8 @@ use crate::policy::opt_out_validity::{Defect, RecipientKind, defect};
 use crate::store::inbox::destinations::names::Names;
 
 const IDS_MAX: usize = 20;
-/// The most shapes to check. There are more only if opt-outs were imported into the wrong columns.
+/// Maximum number of shapes to check. There are more only if opt-outs were imported into the wrong
+/// columns.
 const SHAPES_MAX: usize = 1_000;
 
 /// The parts of an opt-out that decide whether it is valid: the kind of recipient, and the scope.
@@ -28,11 +29,14 @@ impl Shape {
     pub(super) fn stored(&self) -> Option<String> {
         let is_general =
             self.scope.destination.is_empty() && channel::is_built_in(&self.scope.channel);
-        (self.kind != RecipientKind::Phone || !is_general)
-            .then(|| serde_json::json!(self).to_string())
+        if self.kind == RecipientKind::Phone && is_general {
+            return None;
+        }
+        Some(serde_json::json!(self).to_string())
     }
 }
 
+/// The opt-outs that have one defect.
 pub(crate) struct DefectiveRows {
     pub defect: Defect,
     ids: Vec<i64>,
@@ -91,6 +95,7 @@ pub(crate) fn defective_rows(
     let mut next_shape = inbox
         .prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
     let mut ids = inbox.prepare_cached("SELECT id FROM opt_out WHERE shape = ?1 LIMIT ?2")?;
+
     let mut found = BTreeMap::<Defect, Vec<i64>>::new();
     let mut stored = String::new();
     for _ in 0..SHAPES_MAX {
@@ -101,20 +106,25 @@ pub(crate) fn defective_rows(
             break;
         };
         stored = next;
-        let shape = serde_json::from_str::<Shape>(&stored).map(|mut shape| {
-            let written = shape.scope.destination.trim().to_ascii_lowercase();
-            shape.scope.destination = names.current(&written).to_owned();
-            shape
-        });
-        if let Some(defect) = shape.map_or(Some(Defect::Unreadable), |shape| {
-            defect(shape.kind, &shape.scope, settings)
-        }) {
+
+        let shape_defect = match serde_json::from_str::<Shape>(&stored) {
+            Ok(mut shape) => {
+                let written = shape.scope.destination.trim().to_ascii_lowercase();
+                shape.scope.destination = names.current(&written).to_owned();
+                defect(shape.kind, &shape.scope, settings)
+            }
+            Err(_) => Some(Defect::Unreadable),
+        };
+        if let Some(defect) = shape_defect {
             for id in ids.query_map(params![stored, IDS_MAX as i64 + 1], |row| row.get(0))? {
                 found.entry(defect).or_default().push(id?);
             }
         }
     }
-    found.values_mut().for_each(|ids| ids.sort_unstable());
+
+    for ids in found.values_mut() {
+        ids.sort_unstable();
+    }
     let is_shared = !settings.sources.is_empty();
     Ok(found
         .into_iter()

@@ -1,5 +1,8 @@
 //! The opt-out index: the agent's own copy of `suppress`, searchable by normalised recipient.
-//! `src/engine/dispatcher/opt_outs.rs` keeps it up to date.
+//! `src/engine/dispatcher/opt_outs.rs` keeps it up to date, by applying `suppress_log`.
+//!
+//! Each row of `opt_out` has one row of `opt_out_key` for each way to read its recipient, and
+//! `opt_out_cursor` has the last log entry that was applied.
 
 pub(crate) mod alias;
 mod defects;
@@ -25,6 +28,7 @@ use crate::store::inbox::{Did, Meta};
 /// `published.rs` would miss the new row.
 const LAST_DELETED_ENTRY: Meta = Meta::LastDeletedOptOut;
 
+/// One change of the index.
 pub(crate) enum Change {
     Add(Entry),
     Remove {
@@ -35,7 +39,8 @@ pub(crate) enum Change {
 }
 
 pub(crate) enum Update {
-    /// `cursor` is `None` until the index contains all of `suppress`.
+    /// Applies changes, and stores the position in the log. `cursor` is `None` until the index
+    /// contains all of `suppress`.
     Apply {
         changes: Vec<Change>,
         cursor: Option<LogPosition>,
@@ -47,9 +52,12 @@ impl Turn<'_> {
     pub(crate) fn update_opt_outs(&self, update: &Update) -> rusqlite::Result<()> {
         match update {
             Update::Apply { changes, cursor } => self.apply_opt_outs(changes, *cursor),
-            Update::RememberRegions(regions) => regions.iter().try_for_each(|region| {
-                super::set_meta(self, Meta::Region.of(region), region.as_str())
-            }),
+            Update::RememberRegions(regions) => {
+                for region in regions {
+                    super::set_meta(self, Meta::Region.of(region), region.as_str())?;
+                }
+                Ok(())
+            }
         }
     }
 
@@ -64,18 +72,19 @@ impl Turn<'_> {
                 Change::Add(entry) => self.add_opt_out(entry)?,
                 Change::Remove { row, is_audited } => {
                     self.remove_opt_out(&row.identity)?;
-                    unaudited.extend((!is_audited).then(|| row.id.to_string()));
+                    if !is_audited {
+                        unaudited.push(row.id.to_string());
+                    }
                 }
             }
         }
+
         if !unaudited.is_empty() {
-            let by = By::new(
-                "SQL",
-                Did::OptIn,
-                Some(format!("row ids: {}", unaudited.join(", "))),
-            );
+            let note = format!("row ids: {}", unaudited.join(", "));
+            let by = By::new("SQL", Did::OptIn, Some(note));
             self.audit(&by, "suppress", None, None)?;
         }
+
         self.prepare_cached("DELETE FROM opt_out_cursor")?
             .execute([])?;
         if let Some(LogPosition { seq, token }) = cursor {
@@ -112,11 +121,14 @@ impl Turn<'_> {
                 .execute(row.identity.params(params![row.id, row.note, row.at_ms]))
                 .map(drop);
         }
+
         let entry = self.last_insert_rowid();
         let mut insert =
             self.prepare_cached("INSERT OR IGNORE INTO opt_out_key VALUES (?1, ?2)")?;
-        keys.iter()
-            .try_for_each(|key| insert.execute(params![key, entry]).map(drop))
+        for key in keys {
+            insert.execute(params![key, entry])?;
+        }
+        Ok(())
     }
 
     fn remove_opt_out(&self, identity: &Identity) -> rusqlite::Result<()> {
@@ -129,14 +141,18 @@ impl Turn<'_> {
         let Some((entry, keys)) = deleted else {
             return Ok(());
         };
+
         self.prepare_cached(
             "INSERT INTO meta (key, value) VALUES (?1, ?2) ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), ?2)",
         )?
         .execute(params![LAST_DELETED_ENTRY, entry])?;
+
         let mut delete =
             self.prepare_cached("DELETE FROM opt_out_key WHERE key = ?1 AND entry = ?2")?;
-        keys.iter()
-            .try_for_each(|key| delete.execute(params![key, entry]).map(drop))
+        for key in &keys {
+            delete.execute(params![key, entry])?;
+        }
+        Ok(())
     }
 }
 
@@ -166,6 +182,7 @@ pub(crate) fn regions(inbox: &Connection) -> rusqlite::Result<Vec<Region>> {
         .collect())
 }
 
+/// The opt-outs that block a normalised recipient.
 pub(crate) fn with_key(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<Entry>> {
     inbox
         .prepare_cached(
@@ -189,23 +206,20 @@ pub(crate) fn of_recipient(
 ) -> rusqlite::Result<Vec<OptOut>> {
     let mut scopes = Vec::new();
     for key in alias::Salts::in_index(inbox)?.expand(consent::keys(message, region)) {
-        scopes.extend(
-            with_key(inbox, &key)?
-                .iter()
-                .map(|entry| entry.row.identity.scope()),
-        );
+        let entries = with_key(inbox, &key)?;
+        scopes.extend(entries.iter().map(|entry| entry.row.identity.scope()));
     }
     if scopes.iter().all(|scope| scope.destination.is_empty()) {
         return Ok(scopes);
     }
+
     Names::read(inbox)?.extend_opt_outs(&mut scopes);
     // A message that has failed over is still covered by the opt-outs of its original destination.
     if let Some(origin) = super::destinations::failover::origin(inbox, &message.message_id)? {
-        for scope in scopes
-            .iter_mut()
-            .filter(|scope| scope.covers_destination(origin.as_str()))
-        {
-            scope.destination.clear();
+        for scope in &mut scopes {
+            if scope.covers_destination(origin.as_str()) {
+                scope.destination.clear();
+            }
         }
     }
     Ok(scopes)

@@ -22,10 +22,7 @@ impl Turn<'_> {
         epoch: &str,
         entry: i64,
     ) -> rusqlite::Result<()> {
-        set_meta(
-            self,
-            Meta::OptOutsPublished.of(source),
-            &format!("{epoch} {entry}"),
-        )
+        let key = Meta::OptOutsPublished.of(source);
+        set_meta(self, key, &format!("{epoch} {entry}"))
     }
 }

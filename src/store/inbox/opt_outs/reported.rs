@@ -64,9 +64,11 @@ impl Turn<'_> {
         entries: &[VendorOptOut],
         region: Region,
     ) -> rusqlite::Result<()> {
-        entries.iter().try_for_each(|one| {
-            self.add_reported(from, &one.recipient, one.scope.into(), &one.entry, region)
-        })
+        for opt_out in entries {
+            let scope = opt_out.scope.into();
+            self.add_reported(from, &opt_out.recipient, scope, &opt_out.entry, region)?;
+        }
+        Ok(())
     }
 
     /// Adds an opt-out for the recipient of a message that the vendor has blocked.
@@ -80,6 +82,7 @@ impl Turn<'_> {
         if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope, region)? {
             return Ok(());
         }
+
         let recipient = recipient::with_origin(&message.recipient, &message.payload, region);
         self.add_reported(
             &message.destination,
@@ -90,6 +93,8 @@ impl Turn<'_> {
         )
     }
 
+    /// Stores a reported opt-out, and adds it to the index. One that was reported before is not
+    /// added again, so that it does not undo a removal. `entry` identifies it at the vendor.
     pub(super) fn add_reported(
         &self,
         from: &DestinationName,
@@ -98,11 +103,8 @@ impl Turn<'_> {
         entry: &str,
         region: Region,
     ) -> rusqlite::Result<()> {
-        let digest = fingerprint::of_parts(
-            entry,
-            recipient,
-            &format!("{}/{}", scope.channel, scope.class),
-        );
+        let scope_text = format!("{}/{}", scope.channel, scope.class);
+        let digest = fingerprint::of_parts(entry, recipient, &scope_text);
         let recipient = recipient::stored_form(recipient, region);
         if !(1..=200).contains(&recipient.chars().count()) {
             log::warn!(
@@ -110,6 +112,7 @@ impl Turn<'_> {
             );
             return Ok(());
         }
+
         let opt_out = ReportedOptOut {
             digest,
             recipient,
@@ -129,6 +132,7 @@ impl Turn<'_> {
                 .execute(params![opt_out.digest, self.now_ms, SEEN_EVERY_MS])
                 .map(drop);
         }
+
         let row = opt_out.row();
         let is_indexed = self
             .prepare_cached(
@@ -136,10 +140,9 @@ impl Turn<'_> {
             )?
             .exists(row.identity.params(&[]))?;
         if is_indexed {
-            Ok(())
-        } else {
-            self.add_opt_out(&Entry::new(row, &[region]))
+            return Ok(());
         }
+        self.add_opt_out(&Entry::new(row, &[region]))
     }
 
     /// Records that these opt-outs are now in `suppress`. Only their hashes stay in
@@ -147,8 +150,10 @@ impl Turn<'_> {
     pub(crate) fn mark_opt_outs_copied(&self, done: &[ReportedOptOut]) -> rusqlite::Result<()> {
         let mut update = self
             .prepare("UPDATE vendor_opt_out SET is_copied = 1, pending = NULL WHERE digest = ?1")?;
-        done.iter()
-            .try_for_each(|one| update.execute([&one.digest]).map(drop))
+        for opt_out in done {
+            update.execute([&opt_out.digest])?;
+        }
+        Ok(())
     }
 
     /// Deletes the hashes of opt-outs that no vendor has reported again for as long as

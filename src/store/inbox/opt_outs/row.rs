@@ -113,12 +113,13 @@ impl Entry {
                 }
             }
         }
+
+        let shape = Shape {
+            kind,
+            scope: row.identity.scope(),
+        };
         Self {
-            shape: Shape {
-                kind,
-                scope: row.identity.scope(),
-            }
-            .stored(),
+            shape: shape.stored(),
             keys,
             row,
         }

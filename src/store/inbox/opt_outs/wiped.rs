@@ -25,13 +25,12 @@ impl Turn<'_> {
         let Some((text, payload)) = recent else {
             return Ok(());
         };
+
         let mut insert = self.prepare_cached("INSERT OR IGNORE INTO wiped_recipient SELECT message_id, ?2, updated_at_ms FROM inbox WHERE id = ?1")?;
         for region in super::regions(self)?.into_iter().chain([Region::KOREA]) {
             let keys = recipient::keys_with_payload(&text, &payload, region);
-            insert.execute(params![
-                id,
-                self.recipient_hash(keys.first().unwrap_or(&text))?
-            ])?;
+            let hash = self.recipient_hash(keys.first().unwrap_or(&text))?;
+            insert.execute(params![id, hash])?;
         }
         Ok(())
     }
@@ -58,6 +57,7 @@ impl Turn<'_> {
             .prepare_cached("SELECT digest FROM wiped_recipient WHERE message_id = ?1")?
             .query_map([&message.message_id], |row| row.lossy(0))?
             .collect::<Result<_, _>>()?;
+
         for alias in &aliases {
             self.add_reported(
                 &message.destination,
@@ -71,12 +71,8 @@ impl Turn<'_> {
     }
 
     fn recipient_hash(&self, key: &str) -> rusqlite::Result<String> {
-        Ok(alias(
-            &letters(hmac::sign(
-                &self.hash_key(Meta::WipedRecipientsKey)?,
-                b"salt",
-            )),
-            key,
-        ))
+        let secret = self.hash_key(Meta::WipedRecipientsKey)?;
+        let salt = letters(hmac::sign(&secret, b"salt"));
+        Ok(alias(&salt, key))
     }
 }

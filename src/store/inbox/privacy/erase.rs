@@ -19,8 +19,8 @@ pub(crate) fn cancel_reason() -> String {
     ReasonCode::Cancel.with("the customer's data was erased")
 }
 
-/// Whether an inbox or outbox row has this customer's data. A row that a release before 0.5.0 has
-/// wiped still has its `ordering_key`, often the phone number.
+/// Whether an inbox or outbox row has this customer's data. A row that a release before 0.5.0
+/// wiped still has its `ordering_key`, which is often the phone number.
 pub(crate) fn is_customers(
     row: &rusqlite::Row<'_>,
     customer: &RecipientSearch,
@@ -46,9 +46,10 @@ pub(crate) fn find(inbox: &Connection, customer: &RecipientSearch) -> rusqlite::
         "SELECT id, recipient, payload, ordering_key FROM inbox WHERE {NOT_ERASED}"
     ))?;
     let ids = statement.query_map([], |row| {
-        is_customers(row, customer)?
-            .then(|| row.get("id"))
-            .transpose()
+        if !is_customers(row, customer)? {
+            return Ok(None);
+        }
+        row.get("id").map(Some)
     })?;
     ids.filter_map(Result::transpose).collect()
 }
@@ -60,21 +61,19 @@ impl Turn<'_> {
         let status = self
             .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
             .query_row([id], |row| row.lossy::<Status>(0));
-        let Some(before) = status
-            .optional()?
-            .filter(|status| *status != Status::Sending)
-        else {
-            return Ok(None);
+        let before = match status.optional()? {
+            None | Some(Status::Sending) => return Ok(None),
+            Some(status) => status,
         };
-        self.keep_last_marks(id, MarkKind::Erased)?;
 
+        self.keep_last_marks(id, MarkKind::Erased)?;
         if !before.is_finished() {
             self.move_on(id, before, Status::Cancelled, Some(&cancel_reason()))?;
         }
 
         let is_new = self.wipe(id)?;
         let record = records(self, &[id])?.pop();
-        if let Some(record) = record.as_ref().filter(|_| is_new) {
+        if is_new && let Some(record) = &record {
             // Keeps retention from deleting its key ahead of schedule.
             set_meta(self, Meta::ErasedEarly.of(id), "")?;
             self.track_wipes(1, true)?;
@@ -108,18 +107,17 @@ impl Turn<'_> {
             });
             message.dedup_key = conflict_key(&message.dedup_key, &fingerprint::of(&message));
         }
-        let message_id = self.ingest_as(
-            source,
-            &Arrival {
-                message,
-                initial: InitialStatus::Wait,
-            },
-            None,
-            relation.as_ref(),
-        )?;
-        named(self, message_id.as_str(), None)?
-            .first()
-            .map_or(Ok(None), |id| self.erase(*id, by))
+
+        let arrival = Arrival {
+            message,
+            initial: InitialStatus::Wait,
+        };
+        let message_id = self.ingest_as(source, &arrival, None, relation.as_ref())?;
+
+        match named(self, message_id.as_str(), None)?.first() {
+            Some(id) => self.erase(*id, by),
+            None => Ok(None),
+        }
     }
 
     /// Makes the next `purge` or round of maintenance rebuild the database files, which removes the

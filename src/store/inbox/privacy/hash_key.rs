@@ -6,6 +6,7 @@ use crate::model::fingerprint;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 impl Turn<'_> {
+    /// The key with this name in `meta`, which is created on first use.
     pub(in crate::store::inbox) fn hash_key(&self, name: Meta) -> rusqlite::Result<hmac::Key> {
         let secret = match meta(self, name)? {
             Some(secret) => secret,

@@ -1,5 +1,5 @@
 //! Tracks across restarts whether the database files may still contain deleted text.
-//! [`crate::service::maintenance`] scrubs or rebuilds such files, and "rebuilt" stands for both
+//! `src/service/maintenance/` scrubs or rebuilds such files, and "rebuilt" stands for both
 //! here.
 
 use rusqlite::Connection;

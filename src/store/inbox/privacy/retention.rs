@@ -1,16 +1,21 @@
 //! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and
 //! later *forgotten* (deleted with its key). `undecided.rs` ends those that wait for a person.
 //!
-//! The table `day` has the change number at the start of each day. Deletion counts these rows
-//! instead of reading the clock, so a wrong clock deletes at most one day of keys per day. Only an
-//! operator can make deletion follow the clock.
+//! The table `day` has the change number at the start of each day. Each of the two stages walks the
+//! messages in order of change number, up to the number of a cutoff day, and keeps a cursor in
+//! `meta`. It works in short steps, because it runs in the dispatcher's turns.
+//!
+//! # Invariants
+//!
+//! - **A wrong clock deletes at most one day of keys per day.** Deletion counts the rows of `day`
+//!   instead of reading the clock. Only an operator can make it follow the clock.
+//! - **The walks skip a message that is unfinished or needs a person.**
 
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
-use crate::base::clock::DAY_MS;
-use crate::base::clock::{self, ms};
+use crate::base::clock::{self, DAY_MS, ms};
 use crate::config::RetentionSettings;
 use crate::model::content::Native;
 use crate::model::fingerprint;
@@ -21,7 +26,9 @@ use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
+/// Maximum number of rows that one query of a step reads or deletes.
 const ROWS: u32 = 50;
+/// The time budget of one walk.
 const STEP: Duration = Duration::from_millis(2);
 
 /// The result of one retention step.
@@ -58,9 +65,11 @@ impl Turn<'_> {
             "INSERT OR IGNORE INTO day (day, began_ms, change) VALUES (?1, ?2, ?3)",
         )?
         .execute(params![self.day, self.now_ms, self.next.get().change])?;
+
         let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
         let (wiped, more_to_wipe) = self.walk(Meta::WipedUpTo, bodies, Self::wipe_on_schedule)?;
         self.track_wipes(wiped, more_to_wipe)?;
+
         // Wiping is a message's last change, so the rest of its key's retention is counted from
         // there.
         let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
@@ -77,9 +86,11 @@ impl Turn<'_> {
             self.forget_days(keys)?;
             self.forget_reported_opt_outs(ROWS)?;
         }
+
         let more_hashes = self.forget_recipient_hashes(ROWS)?;
         let more_rows = self.age_sheet_rows(self.now_ms - ms(settings.bodies), ROWS)?;
         let more_marks = self.age_marks(ROWS)?;
+
         Ok(Aged {
             wiped,
             forgotten,
@@ -110,6 +121,7 @@ impl Turn<'_> {
             .prepare_cached(SOURCES)?
             .query_map([], |row| row.lossy(0))?
             .collect::<rusqlite::Result<_>>()?;
+
         for source in sources {
             let from = meta(self, cursor.of(&source))?
                 .and_then(|change| change.parse().ok())
@@ -128,6 +140,7 @@ impl Turn<'_> {
                 }
                 reached = change;
             }
+
             if reached > from {
                 has_advanced = true;
                 set_meta(self, cursor.of(&source), &reached.to_string())?;
@@ -150,8 +163,9 @@ impl Turn<'_> {
     }
 
     /// Replaces recipient and payload with a fingerprint. The relay then wipes the outbox row.
+    /// Returns false if the message was wiped already.
     pub(in crate::store::inbox) fn wipe(&self, id: i64) -> rusqlite::Result<bool> {
-        // It is often the phone number. Earlier releases left it in wiped rows.
+        // The ordering key is often the phone number. Releases before 0.5.0 left it in wiped rows.
         self.prepare_cached(
             "UPDATE inbox SET ordering_key = NULL WHERE id = ?1 AND ordering_key IS NOT NULL",
         )?
@@ -167,15 +181,15 @@ impl Turn<'_> {
                 // Rows from earlier releases have no `message_type`. Derive it now, because that is
                 // impossible without the payload.
                 let message_type = Native::parse(&payload).message_type();
-                Ok((
-                    fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload),
-                    message_type,
-                ))
+                let fingerprint =
+                    fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload);
+                Ok((fingerprint, message_type))
             })
             .optional()?;
         let Some((fingerprint, message_type)) = kept else {
             return Ok(false);
         };
+
         self.keep_recipient_hash(id)?;
         self.keep_last_marks(id, MarkKind::Wiped)?;
         self.prepare_cached(
@@ -187,6 +201,7 @@ impl Turn<'_> {
             "DELETE FROM fact WHERE subject = (SELECT message_id FROM inbox WHERE id = ?1) AND kind = 'TO_CALL'",
         )?
         .execute([id])?;
+
         self.prepare_cached(
             "UPDATE inbox SET recipient = '', phone = NULL, payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
                               message_type = coalesce(message_type, ?4) WHERE id = ?1",
@@ -195,10 +210,12 @@ impl Turn<'_> {
         Ok(true)
     }
 
+    /// Deletes a wiped message, with all rows that refer to it. Returns whether it did.
     fn forget(&self, id: i64) -> rusqlite::Result<bool> {
         if self.is_erased_early(id)? {
             return Ok(false);
         }
+
         self.note_deletion(id)?;
         self.store_enqueued()?;
         let message_id: Option<String> = self
@@ -210,6 +227,7 @@ impl Turn<'_> {
         let Some(message_id) = message_id else {
             return Ok(false);
         };
+
         self.remove_doubt(id)?;
         self.stop_awaiting_report(id)?;
         self.prepare_cached("DELETE FROM lookup WHERE message = ?1")?
@@ -234,6 +252,7 @@ impl Turn<'_> {
             .execute([change])?;
         // The page's chart needs 30 days, however short retention is.
         self.prepare_cached("DELETE FROM tally WHERE day > '' AND day < min((SELECT min(day) FROM day), date(?1, '-30 days'))")?.execute([&self.day])?;
+
         for (table, message) in [
             ("report", "message_id"),
             ("audit", "target"),

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
-use crate::base::clock::DAY_MS;
-use crate::base::clock::ms;
+use crate::base::clock::{DAY_MS, ms};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
@@ -15,8 +14,9 @@ use crate::store::inbox::doubt::was_never_requested;
 use crate::store::inbox::problems::alerts::IN_TROUBLE;
 use crate::store::inbox::{Record, Turn, records};
 
-/// In one step.
+/// Maximum number of messages that one step reads.
 const READ_MAX: usize = 500;
+/// Maximum number of messages that one step ends.
 const ENDED_MAX: usize = 50;
 const IS_UNDECIDED: &str =
     "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED') AND fingerprint IS NULL";
@@ -41,7 +41,8 @@ impl Walk {
     }
 }
 
-/// How many undecided messages have had their texts, and have been due, since before this time.
+/// Counts the undecided messages that are not wiped, and have been unchanged and due since before
+/// this time.
 pub(crate) fn count_before(inbox: &Connection, time_ms: i64) -> Result<u32> {
     let sql = format!(
         "SELECT count(*) FROM inbox WHERE {IS_UNDECIDED} AND max(updated_at_ms, not_before_ms) < ?1"
@@ -55,6 +56,7 @@ impl Turn<'_> {
         let Some(period) = settings.undecided else {
             return Ok(Walk::default());
         };
+
         let day = self.first_day_of(period)?;
         if walk.has_ended() && walk.day != day {
             walk = Walk {
@@ -66,7 +68,7 @@ impl Turn<'_> {
             return Ok(walk);
         };
 
-        // That day may have had a wrong date.
+        // Also apply the clock, because that day may have had a wrong date.
         let due_ms = day.began_ms.min(self.now_ms - ms(period));
         let rows: Vec<(i64, i64, bool)> = self
             .prepare_cached(&format!(
@@ -80,7 +82,9 @@ impl Turn<'_> {
         let mut ids = Vec::new();
         walk.position = None;
         for (id, change, is_over) in rows {
-            ids.extend(is_over.then_some(id));
+            if is_over {
+                ids.push(id);
+            }
             walk.position = Some(change);
             if ids.len() == ENDED_MAX {
                 break;
@@ -88,8 +92,8 @@ impl Turn<'_> {
         }
 
         for record in records(self, &ids)? {
-            // The messages behind it are still in the shared outbox, where this agent cannot hold
-            // them.
+            // Skip a waiting message that has an ordering key in a shared outbox. The messages
+            // behind it are still in that outbox, where this agent cannot hold them.
             let is_shared = settings
                 .sources
                 .iter()
@@ -101,6 +105,7 @@ impl Turn<'_> {
         Ok(walk)
     }
 
+    /// The day that began `period` ago, by counting the rows of `day`.
     fn first_day_of(&self, period: Duration) -> Result<Day> {
         let days = (ms(period) + DAY_MS - 1) / DAY_MS;
         self.prepare_cached(
@@ -116,6 +121,8 @@ impl Turn<'_> {
         .map(Option::unwrap_or_default)
     }
 
+    /// Ends a message. It expires if it was certainly never sent, and is otherwise wiped as an
+    /// ERROR.
     fn end(&self, record: &Record) -> Result<()> {
         const WHY: &str = "nobody decided within [retention] undecided";
 
@@ -125,27 +132,21 @@ impl Turn<'_> {
 
             if record.doubt.is_none() && was_never_requested(self, record.id)? {
                 // It is alerted, and wiped later, as any expired message is.
-                self.move_on(
-                    record.id,
-                    record.status,
-                    Status::Expired,
-                    Some(&ReasonCode::MaxAge.with(WHY)),
-                )?;
+                let reason = ReasonCode::MaxAge.with(WHY);
+                self.move_on(record.id, record.status, Status::Expired, Some(&reason))?;
                 return Ok(());
             }
-            self.move_on(
-                record.id,
-                record.status,
-                Status::Error,
-                Some(&ReasonCode::MayBeSent.with(WHY)),
-            )?;
+
+            let reason = ReasonCode::MayBeSent.with(WHY);
+            self.move_on(record.id, record.status, Status::Error, Some(&reason))?;
         }
 
         self.wipe(record.id)?;
         self.track_wipes(1, true)
     }
 
-    /// Those that have been due for a day. Otherwise its end would send them, however old they are.
+    /// Holds the messages that have been due for a day behind `record`. Otherwise ending it would
+    /// send them, however old they are.
     fn hold_those_behind(&self, record: &Record) -> Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(
@@ -161,9 +162,8 @@ impl Turn<'_> {
                 |row| row.get(0),
             )?
             .collect::<Result<_>>()?;
-        self.hold(
-            &ids,
-            &ReasonCode::Hold.with("it has waited behind a message that nobody decided"),
-        )
+
+        let reason = ReasonCode::Hold.with("it has waited behind a message that nobody decided");
+        self.hold(&ids, &reason)
     }
 }

@@ -2,9 +2,15 @@
 //! started.
 //!
 //! Each becomes a *tombstone*: a CANCELLED row under another key and id, so that the message counts
-//! as new if it is ingested again. A tombstone has a change number. The next reconciliation applies
-//! it together with the outbox's cursor, and therefore exactly once.
-//! `tests/model/hand_back.rs` checks the protocol.
+//! as new if it is ingested again. `tests/model/hand_back.rs` checks the protocol.
+//!
+//! # Invariants
+//!
+//! - **A hand-back gives up the right to send first.** The tombstone commits before the shared
+//!   outbox frees the row.
+//! - **A tombstone is applied exactly once.** It has a change number, and the next reconciliation
+//!   applies it to the shared outbox together with the agent's cursor. After a failover of the
+//!   database, that holds the row instead of freeing it.
 
 use rusqlite::{Connection, params};
 
@@ -52,24 +58,25 @@ impl Turn<'_> {
         if needs_adopt(self)?.is_some() || drift::is_suspended(self, source)? {
             return Ok(0);
         }
+
         let mut give_up = self.prepare(&give_up_sql())?;
-        let ids = could_be_sent(self, source)?.into_iter();
-        ids.map(|id| {
+        let mut count = 0;
+        for id in could_be_sent(self, source)? {
             // A cancellation that arrived during a request must be applied now, because the outbox
             // row does not show it to the next agent.
             if self.apply_late_cancel(id)? || !self.outbox_can_carry_history(id)? {
-                return Ok(0);
+                continue;
             }
-            give_up.execute(params![
+            count += give_up.execute(params![
                 id,
                 KEY_PREFIX,
                 REASON_PREFIX,
                 with_holds,
                 self.next_change(),
                 self.now_ms
-            ])
-        })
-        .sum()
+            ])?;
+        }
+        Ok(count)
     }
 
     /// Whether the outbox row can tell the next agent enough about earlier requests. A row can say
@@ -103,25 +110,23 @@ pub(crate) fn count_incomplete(
 /// Returns `None` for any other record. A wiped tombstone gives `None` too, because its new change
 /// number would repeat the hand-back.
 pub(crate) fn original(tombstone: &Record) -> Option<Record> {
-    let key = &tombstone
-        .relation
-        .as_ref()
-        .filter(|relation| relation.role == Role::Tombstone)?
-        .parent;
+    let relation = tombstone.relation.as_ref()?;
+    if relation.role != Role::Tombstone || tombstone.wiped {
+        return None;
+    }
     let (id, _) = tombstone.message.message_id.as_str().rsplit_once('#')?;
-    let hold = tombstone
-        .reason
-        .as_deref()?
-        .strip_prefix(REASON_PREFIX)
-        .filter(|_| !tombstone.wiped)?;
+    let hold = tombstone.reason.as_deref()?.strip_prefix(REASON_PREFIX)?;
+
     let mut record = tombstone.clone();
-    (record.message.dedup_key, record.message.message_id) = (key.to_owned(), MessageId::new(id));
+    record.message.dedup_key = relation.parent.clone();
+    record.message.message_id = MessageId::new(id);
     record.relation = Relation::of_arrival(&record.message);
-    record.status = if hold.is_empty() {
-        Status::Pending
+    if hold.is_empty() {
+        record.status = Status::Pending;
+        record.reason = None;
     } else {
-        Status::Held
-    };
-    record.reason = (!hold.is_empty()).then(|| hold.to_owned());
+        record.status = Status::Held;
+        record.reason = Some(hold.to_owned());
+    }
     Some(record)
 }

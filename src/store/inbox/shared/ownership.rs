@@ -33,6 +33,7 @@ pub fn busy(
         all = Scope::All.as_str(),
         open = DestinationCondition::Open.as_str(),
     ))?;
+
     let mut busy = Vec::new();
     for (name, size) in sizes {
         let (waiting, is_paused, is_closed): (u32, bool, bool) =
@@ -43,8 +44,10 @@ pub fn busy(
                     row.get("is_closed")?,
                 ))
             })?;
+
         // A destination that is not OPEN needs only one message, as a probe.
-        if is_paused || waiting >= if is_closed { 1 } else { size.div_ceil(2) } {
+        let enough = if is_closed { 1 } else { size.div_ceil(2) };
+        if is_paused || waiting >= enough {
             busy.push(name.clone());
         }
     }
@@ -90,6 +93,7 @@ pub fn could_be_sent(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<i
 }
 
 impl Turn<'_> {
+    /// Ingests a row of a shared outbox, and blocks it until [`Turn::confirm`].
     pub(crate) fn ingest_shared(
         &self,
         source: &str,
@@ -98,6 +102,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<MessageId> {
         let id = self.ingest(source, arrival, rendered)?;
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
+
         // Restores `limit_state` after a hand-back, so that a release still overrides the limit and
         // nothing is counted twice.
         self.prepare_cached(
@@ -114,8 +119,10 @@ impl Turn<'_> {
     pub fn confirm(&self, ids: &[MessageId]) -> rusqlite::Result<()> {
         let mut confirm = self
             .prepare_cached(&format!("UPDATE inbox SET behind = behind & {EarlierMessage} WHERE message_id = ?1 AND behind >= {Confirmation}"))?;
-        ids.iter()
-            .try_for_each(|id| confirm.execute([id]).map(drop))
+        for id in ids {
+            confirm.execute([id])?;
+        }
+        Ok(())
     }
 
     /// Cancels messages that another agent now owns. Their keys and ids get a suffix, so that they
@@ -152,14 +159,15 @@ impl Turn<'_> {
         for (name, url) in settings {
             self.add_source(name, url)?;
         }
+
         let listed = self
             .prepare(&format!("SELECT name FROM source WHERE {IS_SHARED}"))?
             .query_map([], |row| row.get(0))?
             .collect::<rusqlite::Result<Vec<String>>>()?;
-        for name in listed
-            .iter()
-            .filter(|name| settings.iter().all(|(known, _)| known != name))
-        {
+        for name in &listed {
+            if settings.iter().any(|(known, _)| known == name) {
+                continue;
+            }
             if could_be_sent(self, name)?.is_empty() {
                 self.remove_source(name)?;
             } else {

@@ -27,6 +27,7 @@ impl PauseOrder {
     }
 }
 
+/// When a destination was last paused, as stored in `meta`.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(in crate::store::inbox) enum LastPause {
     /// Paused on this server alone, at this time by the server's clock.
@@ -35,6 +36,7 @@ pub(in crate::store::inbox) enum LastPause {
     Shared(i64),
 }
 
+/// The last order for each destination that this agent has applied from a source.
 pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<PauseOrder>> {
     Ok(meta(inbox, Meta::SharedPauses.of(source))?
         .and_then(|json| serde_json::from_str(&json).ok())
@@ -52,26 +54,27 @@ impl Turn<'_> {
     ) -> rusqlite::Result<()> {
         let mut known = applied(self, source)?;
         let names = Names::read(self)?;
+
         for order in orders {
             if !order.is_newer_than(&known) {
                 continue;
             }
+
             let name = names.current(&order.destination);
             let by = |did| By::new(&order.who, did, order.note.clone());
-            let paused_since = match self.paused()?.iter().any(|paused| paused == name) {
-                true => Some(self.last_pause_ms(name, clock_offset_ms)?),
-                false => None,
-            };
+            let mut paused_since = None;
+            if self.paused()?.iter().any(|paused| paused == name) {
+                paused_since = Some(self.last_pause_ms(name, clock_offset_ms)?);
+            }
             let later_pause = paused_since.filter(|since| *since > order.revision);
+
             if order.is_paused {
                 self.pause(name, &by(Did::Pause))?;
                 let backdate =
                     "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
                 self.execute(backdate, params![name, order.revision])?;
-                self.note_pause(
-                    name,
-                    LastPause::Shared(later_pause.unwrap_or(order.revision)),
-                )?;
+                let paused_at_ms = later_pause.unwrap_or(order.revision);
+                self.note_pause(name, LastPause::Shared(paused_at_ms))?;
             } else if later_pause.is_none() {
                 self.resume(name, &by(Did::Resume))?;
             } else {
@@ -79,14 +82,13 @@ impl Turn<'_> {
                     "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume {name}` to end it"
                 );
             }
+
             known.retain(|one| one.destination != order.destination);
             known.push(order.clone());
         }
-        set_meta(
-            self,
-            Meta::SharedPauses.of(source),
-            &serde_json::json!(known).to_string(),
-        )
+
+        let json = serde_json::json!(known).to_string();
+        set_meta(self, Meta::SharedPauses.of(source), &json)
     }
 
     pub(in crate::store::inbox) fn note_pause(
@@ -94,11 +96,8 @@ impl Turn<'_> {
         destination: &str,
         pause: LastPause,
     ) -> rusqlite::Result<()> {
-        set_meta(
-            self,
-            Meta::LastPause.of(destination),
-            &serde_json::json!(pause).to_string(),
-        )
+        let json = serde_json::json!(pause).to_string();
+        set_meta(self, Meta::LastPause.of(destination), &json)
     }
 
     /// When the destination was last paused, by the shared database's clock. A resume order from

@@ -113,6 +113,7 @@ pub(crate) fn foreign_before(
         "{SELECT} WHERE id < ?1 ORDER BY id DESC LIMIT 1000"
     ))?;
     let mut rows = select.query([before])?;
+
     let mut page = ReportPage::default();
     while let Some(row) = rows.next()? {
         if row.lossy::<i64>("at_ms")? > now_ms - RETENTION_MS {
@@ -141,11 +142,16 @@ pub(crate) fn vendor_ids(
         .collect()
 }
 
+/// Reads a report, unless it is about this agent's own request or names no message.
 fn read_foreign(row: &Row<'_>) -> rusqlite::Result<Option<SharedReport>> {
     if row.get("is_own")? {
         return Ok(None);
     }
-    let report: rusqlite::Result<_> = from_row!(row => SharedReport { account, item, message_id, vendor_ref, delivery, failed_channel, code, text, account_trouble, opt_out });
+
+    let report: rusqlite::Result<_> = from_row!(row => SharedReport {
+        account, item, message_id, vendor_ref, delivery, failed_channel, code, text,
+        account_trouble, opt_out
+    });
     Ok(Some(report?).filter(|report| !report.subject().is_empty()))
 }
 
@@ -155,22 +161,17 @@ impl Turn<'_> {
         source: &str,
         cursor: &ReportCursor,
     ) -> rusqlite::Result<()> {
-        set_meta(
-            self,
-            Meta::SharedReports.of(source),
-            &serde_json::json!(cursor).to_string(),
-        )
+        let json = serde_json::json!(cursor).to_string();
+        set_meta(self, Meta::SharedReports.of(source), &json)
     }
 
     /// Makes this source's relay publish all recent reports again.
     pub(crate) fn republish_reports(&self, source: &str) -> rusqlite::Result<()> {
-        self.store_report_log_cursor(
-            source,
-            &ReportCursor {
-                republish_before: Some(i64::MAX),
-                ..cursor(self, source)?
-            },
-        )
+        let cursor = ReportCursor {
+            republish_before: Some(i64::MAX),
+            ..cursor(self, source)?
+        };
+        self.store_report_log_cursor(source, &cursor)
     }
 
     /// Applies reports that other agents have received. Idempotent.
@@ -183,6 +184,7 @@ impl Turn<'_> {
                 "" => self.message_with_ref(&destination, report.subject())?,
                 id => Some(MessageId::new(id)),
             };
+
             self.prepare_cached(KEEP_REPORT)?.execute(params![
                 self.now_ms,
                 destination,
@@ -196,11 +198,8 @@ impl Turn<'_> {
                 report.account_trouble,
                 report.opt_out
             ])?;
-            self.apply_to_message(
-                &destination,
-                message_id.as_ref(),
-                report.vendor_ref.as_deref(),
-            )?;
+            let vendor_ref = report.vendor_ref.as_deref();
+            self.apply_to_message(&destination, message_id.as_ref(), vendor_ref)?;
         }
         Ok(())
     }
