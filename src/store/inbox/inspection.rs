@@ -14,7 +14,7 @@ use crate::model::recipient::{self, Region};
 use crate::store::db::Lossy;
 use crate::store::inbox::{Meta, meta, remove_meta, set_meta};
 
-/// `v_agent` calls an agent SILENT after 150 seconds without a heartbeat.
+/// The interval of the heartbeat. `v_agent` calls an agent SILENT after 150 seconds without one.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(60);
 /// The calendar is extended to 400 days ahead when fewer than 366 are left, and begins at most
 /// about ten years ago.
@@ -50,7 +50,7 @@ impl From<&Problem> for StoredProblem {
     }
 }
 
-/// Ordered by kind and subject. Empty in a format that has no such table.
+/// The stored problems, ordered by kind and subject. Empty in a format that has no such table.
 pub(crate) fn stored_problems(inbox: &Connection) -> rusqlite::Result<Vec<StoredProblem>> {
     if !inbox.table_exists(None, "problem")? {
         return Ok(Vec::new());
@@ -66,7 +66,7 @@ pub(crate) fn last_seen_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> 
     Ok(meta(inbox, Meta::Seen)?.and_then(|text| text.parse().ok()))
 }
 
-/// A copy of a running agent's file must not look like a running agent.
+/// Records that the agent is not running. A copy of a running agent's file needs this too.
 pub(crate) fn mark_stopped(inbox: &Connection) -> rusqlite::Result<()> {
     remove_meta(inbox, Meta::Running).map(drop)
 }
@@ -78,13 +78,11 @@ pub(in crate::store::inbox) fn phone(
     payload: &str,
     region: Region,
 ) -> Option<String> {
-    Some(recipient)
-        .filter(|text| !text.is_empty())
-        .and_then(|text| {
-            recipient::keys_with_payload(text, payload, region)
-                .into_iter()
-                .next()
-        })
+    if recipient.is_empty() {
+        return None;
+    }
+    let keys = recipient::keys_with_payload(recipient, payload, region);
+    keys.into_iter().next()
 }
 
 pub(crate) fn store_problems(
@@ -125,12 +123,15 @@ pub(crate) fn extend_calendar(
     zone: &TimeZone,
     now_ms: i64,
 ) -> rusqlite::Result<()> {
-    let offset = || clock::local(now_ms, zone).strftime("%:z").to_string();
-    let name = zone.iana_name().map_or_else(offset, str::to_owned);
+    let name = match zone.iana_name() {
+        Some(name) => name.to_owned(),
+        None => clock::local(now_ms, zone).strftime("%:z").to_string(),
+    };
     if meta(inbox, Meta::TimeZone)?.as_ref() != Some(&name) {
         inbox.execute("DELETE FROM calendar", [])?;
         set_meta(inbox, Meta::TimeZone, &name)?;
     }
+
     let first_ms: Option<i64> = inbox.query_row(
         "SELECT (SELECT taken_at_ms FROM inbox ORDER BY id)",
         [],
@@ -139,6 +140,7 @@ pub(crate) fn extend_calendar(
     let from_ms = first_ms
         .unwrap_or(now_ms)
         .clamp(now_ms - DAYS_BACK_MAX * DAY_MS, now_ms - DAY_MS);
+
     let mut covers = inbox.prepare_cached(
         "SELECT 1 FROM calendar WHERE starts_ms BETWEEN ?1 - 2 * ?2 AND ?1 AND ?1 < ends_ms",
     )?;
@@ -149,20 +151,16 @@ pub(crate) fn extend_calendar(
     if is_complete {
         return Ok(());
     }
+
     let days = clock::local(from_ms, zone).date().series(1.day());
     let starts = days.map_while(|day| {
-        Some((
-            day,
-            DateTime::from(day)
-                .to_zoned_datetime(zone.clone())
-                .ok()?
-                .timestamp()
-                .as_millisecond(),
-        ))
+        let start = DateTime::from(day).to_zoned_datetime(zone.clone()).ok()?;
+        Some((day, start.timestamp().as_millisecond()))
     });
     let starts: Vec<_> = starts
         .take_while(|(_, ms)| *ms < now_ms + DAYS_AHEAD * DAY_MS)
         .collect();
+
     let mut insert = inbox.prepare_cached("INSERT OR IGNORE INTO calendar VALUES (?1, ?2, ?3)")?;
     for ((day, starts_ms), (_, ends_ms)) in starts.iter().zip(starts.iter().skip(1)) {
         insert.execute(params![starts_ms, ends_ms, day.to_string()])?;
@@ -176,18 +174,17 @@ pub(crate) fn fill_missing_phones(inbox: &Connection, region: Region) -> rusqlit
     if !remove_meta(inbox, Meta::PhonesMissing)? {
         return Ok(());
     }
+
     let mut select = inbox.prepare(
         "SELECT id, recipient, payload FROM inbox NOT INDEXED WHERE recipient <> '' AND +phone IS NULL",
     )?;
     let mut update = inbox.prepare("UPDATE inbox SET phone = ?2 WHERE id = ?1")?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
-        let (recipient, payload): (String, String) =
-            (row.lossy("recipient")?, row.lossy("payload")?);
-        update.execute(params![
-            row.get::<_, i64>("id")?,
-            phone(&recipient, &payload, region)
-        ])?;
+        let recipient: String = row.lossy("recipient")?;
+        let payload: String = row.lossy("payload")?;
+        let id: i64 = row.get("id")?;
+        update.execute(params![id, phone(&recipient, &payload, region)])?;
     }
     Ok(())
 }

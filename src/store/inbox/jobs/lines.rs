@@ -1,10 +1,9 @@
 //! The messages of `enqueue --job`. They enter the inbox directly, so that each commits together
-//! with its holds.
+//! with its holds. The row in `outbox.db` only shows the result.
 
 use rusqlite::{Connection, OptionalExtension, Result};
 
-use crate::base::clock::DAY_MS;
-use crate::base::clock::ms;
+use crate::base::clock::{DAY_MS, ms};
 use crate::config::RetentionSettings;
 use crate::model::content::Rendered;
 use crate::model::fingerprint;
@@ -21,7 +20,7 @@ use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key
 pub(crate) struct KnownKey {
     id: i64,
     change: i64,
-    /// `None` once the message is wiped.
+    /// The fingerprint of its content, or `None` once the message is wiped.
     pub(crate) fingerprint: Option<String>,
     /// When its retention began. `None` while it waits, or needs a person.
     ended_ms: Option<i64>,
@@ -34,22 +33,25 @@ pub(crate) fn look_up(inbox: &Connection, key: &str) -> Result<Option<KnownKey>>
     )?;
     let read = |row: &rusqlite::Row<'_>| {
         let text = |column: &str| row.lossy::<String>(column);
-        let fingerprint = match row.get("is_wiped")? {
-            true => None,
-            false => Some(fingerprint::of_parts(
+        let is_wiped: bool = row.get("is_wiped")?;
+        let fingerprint = if is_wiped {
+            None
+        } else {
+            Some(fingerprint::of_parts(
                 &text("kind")?,
                 &text("recipient")?,
                 &text("payload")?,
-            )),
+            ))
         };
+
         let status: Status = row.lossy("status")?;
-        let ended_ms = (status.is_finished() && !status.needs_a_person())
-            .then_some(row.lossy("updated_at_ms")?);
+        let updated_at_ms = row.lossy("updated_at_ms")?;
+        let has_ended = status.is_finished() && !status.needs_a_person();
         Ok(KnownKey {
             id: row.get("id")?,
             change: row.lossy("change")?,
             fingerprint,
-            ended_ms,
+            ended_ms: has_ended.then_some(updated_at_ms),
         })
     };
     select.query_row([OWN, key], read).optional()
@@ -57,11 +59,8 @@ pub(crate) fn look_up(inbox: &Connection, key: &str) -> Result<Option<KnownKey>>
 
 /// Whether this content is stored as a key conflict already.
 pub(crate) fn has_conflict(inbox: &Connection, message: &Message) -> Result<bool> {
-    has_key(
-        inbox,
-        OWN,
-        &conflict_key(&message.dedup_key, &fingerprint::of(message)),
-    )
+    let key = conflict_key(&message.dedup_key, &fingerprint::of(message));
+    has_key(inbox, OWN, &key)
 }
 
 /// The last tenth of the retention of keys. Retention counts days and `purge` reads the clock, so a
@@ -138,24 +137,24 @@ pub(crate) fn may_have_forgotten_keys(inbox: &Connection) -> Result<bool> {
     Ok(meta(inbox, Meta::ForgottenUpTo.of(OWN))?.is_some())
 }
 
-/// Derived from the line, so that a lookup finds the message after the agent has lost its record.
+/// The id of a job's message. It is derived from the line, so that a lookup finds the message after
+/// the agent has lost its record.
 pub(crate) fn message_id(message: &Message) -> MessageId {
-    derived_id(
-        "ow-j",
-        &format!("{} {}", fingerprint::of(message), message.dedup_key),
-    )
+    let text = format!("{} {}", fingerprint::of(message), message.dedup_key);
+    derived_id("ow-j", &text)
 }
 
+/// A valid line of a job's output.
 pub(crate) struct JobLine {
-    /// With its destination.
+    /// The message, with its destination already chosen.
     pub(crate) message: Message,
     pub(crate) rendered: Option<Rendered>,
     pub(crate) named_destination: Option<DestinationName>,
 }
 
 impl Turn<'_> {
-    /// `new_job` is the name of the job, if it holds its messages. A key conflict has a hold of its
-    /// own instead.
+    /// Ingests a line with its holds. `new_job` is the name of the job, if it holds its messages. A
+    /// key conflict has a hold of its own instead.
     pub(crate) fn take_job_line(
         &self,
         line: &JobLine,
@@ -163,11 +162,15 @@ impl Turn<'_> {
         is_doubted: bool,
     ) -> Result<()> {
         let is_known = has_key(self, OWN, &line.message.dedup_key)?;
-        let new_job = new_job.filter(|_| !is_known);
+        let new_job = if is_known { None } else { new_job };
         let review = new_job.map(jobs::new_job_hold);
-        let doubt = (is_doubted && !is_known || MissingPeriod::read(self)?.is_some()).then(|| {
-            ReasonCode::Adopted.with("its job may have sent it in a period that a restore has lost")
-        });
+
+        let mut doubt = None;
+        if is_doubted && !is_known || MissingPeriod::read(self)?.is_some() {
+            let detail = "its job may have sent it in a period that a restore has lost";
+            doubt = Some(ReasonCode::Adopted.with(detail));
+        }
+
         let holds = Holds::parse(doubt.as_deref()).with(&Holds::parse(review.as_deref()));
         let initial = if holds.is_empty() {
             InitialStatus::Wait

@@ -19,7 +19,7 @@ const COLUMNS: &str = "name, command, overdue_ms, is_new, failure, since_ms, boo
                        gap_from_ms, gap_until_ms, cancelled_at_ms";
 const COLUMNS_SINCE_25: &str =
     "started_boot_id, started_uptime_ms, has_printed, warnings, time_zone";
-/// Read-only commands do not migrate.
+/// Stand-ins for those columns in an earlier format, because read-only commands do not migrate.
 const COLUMNS_BEFORE_25: &str = "'' AS started_boot_id, 0 AS started_uptime_ms, 1 AS has_printed, '{}' AS warnings, NULL AS time_zone";
 
 const WARNINGS_KEPT_MS: i64 = 86_400_000;
@@ -27,7 +27,7 @@ const WARNINGS_KEPT_MS: i64 = 86_400_000;
 /// Identifies an invalid line.
 pub(crate) type Digest = [u8; 6];
 
-/// `schema.sql` describes the fields.
+/// A row of the table `job`, whose columns `schema.sql` describes.
 #[derive(Clone, Default)]
 pub(crate) struct Job {
     pub(crate) name: String,
@@ -62,6 +62,7 @@ impl Job {
         job
     }
 
+    /// Sets `since_ms`, from which the job can become overdue, to now.
     pub(crate) fn restart_wait(&mut self) {
         self.since_ms = clock::wall_ms();
         self.boot_id = clock::boot_id().to_owned();
@@ -96,13 +97,13 @@ impl Job {
         true
     }
 
-    /// The codes of the last success, and of those in the day before it. Each has the time of the
-    /// last success that had it.
+    /// The warning codes of the last success, and of those in the day before it. Each has the time
+    /// of the last success that had it.
     pub(crate) fn warnings(&self) -> BTreeMap<String, i64> {
         serde_json::from_str(&self.warnings).unwrap_or_default()
     }
 
-    /// Call this after [`Self::restart_wait`].
+    /// Records the warnings of a success. Call this after [`Self::restart_wait`].
     pub(crate) fn note_warnings(&mut self, codes: &BTreeSet<String>) {
         let mut warnings = self.warnings();
         warnings.retain(|_, at_ms| (1..WARNINGS_KEPT_MS).contains(&(self.since_ms - *at_ms)));
@@ -124,7 +125,7 @@ impl Job {
     }
 }
 
-/// By name. Empty in a format that has no such table.
+/// All jobs, ordered by name. Empty in a format that has no such table.
 pub(crate) fn all(inbox: &Connection) -> Result<Vec<Job>> {
     if !inbox.table_exists(None, "job")? {
         return Ok(Vec::new());
@@ -152,7 +153,7 @@ pub(crate) fn named(inbox: &Connection, name: &str) -> Result<Option<Job>> {
     Ok(all(inbox)?.into_iter().find(|job| job.name == name))
 }
 
-/// The names of those that have not succeeded under this agent's id, which a restore changes.
+/// The names of the jobs that have not succeeded under this agent's id, which a restore changes.
 pub(crate) fn not_run_since_restore(inbox: &Connection) -> Result<Vec<String>> {
     let agent = agent_id(inbox)?;
     let waiting = all(inbox)?
@@ -177,13 +178,10 @@ fn digests(inbox: &Connection, column: &str, name: &str) -> Result<BTreeSet<Dige
         .prepare_cached(&format!("SELECT {column} FROM job WHERE name = ?1"))?
         .query_row([name], |row| row.get(0))
         .optional()?;
-    Ok(bytes
-        .unwrap_or_default()
-        .as_chunks()
-        .0
-        .iter()
-        .copied()
-        .collect())
+
+    let bytes = bytes.unwrap_or_default();
+    let (digests, _) = bytes.as_chunks();
+    Ok(digests.iter().copied().collect())
 }
 
 /// The reason with which a new job holds its messages.
@@ -262,7 +260,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// False if it is unknown.
+    /// Deletes a job's record. False if the job is unknown.
     pub(crate) fn remove_job(&self, name: &str) -> Result<bool> {
         Ok(self.execute("DELETE FROM job WHERE name = ?1", [name])? == 1)
     }

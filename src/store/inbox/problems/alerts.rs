@@ -39,10 +39,8 @@ pub(crate) struct Explained {
 /// problems that an operator caused.
 pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
     let (groups, last) = explained_trouble(inbox, after)?;
-    Ok((
-        groups.into_iter().map(|group| group.trouble).collect(),
-        last,
-    ))
+    let trouble = groups.into_iter().map(|group| group.trouble).collect();
+    Ok((trouble, last))
 }
 
 /// Like [`new_trouble`], with each group's reason code and a few of its messages.
@@ -58,6 +56,7 @@ pub(crate) fn explained_trouble(
     let Some(last) = last else {
         return Ok((Vec::new(), after));
     };
+
     let mut statement = inbox
         .prepare_cached(&format!(
             "SELECT status, destination, reason, kind, message_id, dedup_key
@@ -68,10 +67,11 @@ pub(crate) fn explained_trouble(
               ORDER BY change"
         ))?;
     let mut rows = statement.query([after, last])?;
+
     let mut found = BTreeMap::new();
     while let Some(row) = rows.next()? {
-        let (status, destination): (Status, String) =
-            (row.lossy("status")?, row.lossy("destination")?);
+        let status: Status = row.lossy("status")?;
+        let destination: String = row.lossy("destination")?;
         let stored: Option<String> = row.lossy("reason")?;
         let reason = stored.as_deref().map(Reason::parse);
         let cause = reason.map(Reason::alert_label).unwrap_or_default();
@@ -90,9 +90,11 @@ pub(crate) fn explained_trouble(
             examples: Examples::default(),
         });
         group.trouble.count += 1;
-        let [kind, id, key] =
-            ["kind", "message_id", "dedup_key"].map(|column| row.lossy::<String>(column));
-        group.examples.add(&kind?, &id?, &key?);
+
+        let kind: String = row.lossy("kind")?;
+        let id: String = row.lossy("message_id")?;
+        let key: String = row.lossy("dedup_key")?;
+        group.examples.add(&kind, &id, &key);
     }
     Ok((found.into_values().collect(), last))
 }

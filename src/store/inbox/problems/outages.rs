@@ -11,13 +11,14 @@ use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::inspection::last_seen_ms;
 use crate::store::inbox::{Meta, Turn, meta, needs_adopt, remove_meta, set_meta};
 
-/// A summary is shown, and its waiting messages are followed, for this long after the outage.
+/// How long after an outage its summary is shown, and its waiting messages are tracked.
 const SUMMARY_LASTS_MS: i64 = 86_400_000;
-/// As in `v_agent`: a shorter gap between heartbeats is no downtime.
+/// The shortest gap between heartbeats that counts as downtime, as in `v_agent`.
 const DOWNTIME_MIN_MS: i64 = 150_000;
 /// A message counts as sent late if its request began this long after it was meant to go.
 const LATE_MS: i64 = 60_000;
-/// Requests that get no response end before their destination closes. This is the longest timeout.
+/// How long before an outage an unknown outcome still counts towards it. Requests that get no
+/// response end before their destination closes, and this is the longest timeout.
 const UNKNOWN_BEFORE_MS: i64 = 300_000;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -55,8 +56,8 @@ impl Outage {
         read(inbox, Meta::Outage)
     }
 
-    /// Reads every message that has ended since the outage began, so keep this out of the
-    /// dispatcher.
+    /// Counts what has become of the outage's messages. This reads every message that has ended
+    /// since the outage began, so keep it out of the dispatcher.
     pub(crate) fn count(&self, inbox: &Connection) -> Result<Counts> {
         let in_status = |table: &str, status: &str| {
             format!(
@@ -74,6 +75,7 @@ impl Outage {
             in_status("ended_message", "ERROR"),
             in_status("inbox", "PENDING"),
         );
+
         let values = params![self.began_ms, self.ended_ms, LATE_MS, UNKNOWN_BEFORE_MS];
         inbox.query_row(
             &sql,
@@ -93,7 +95,7 @@ impl Outage {
 }
 
 impl Summary {
-    /// `None` if no outage has ended recently.
+    /// The summary of the last outage, or `None` if none has ended recently.
     pub(crate) fn recent(inbox: &Connection, now_ms: i64) -> Result<Option<Self>> {
         Ok(read::<Self>(inbox, Meta::LastOutage)?
             .filter(|summary| (now_ms - summary.ended_ms()).abs() < SUMMARY_LASTS_MS))
@@ -107,12 +109,14 @@ impl Summary {
 /// Whether an outage is under way, or has left messages that still wait. A destination that is
 /// closed for over 30 days is no outage.
 pub(crate) fn has_backlog(turn: &Turn<'_>) -> Result<bool> {
-    Ok(
-        Outage::current(turn)?
-            .is_some_and(|outage| turn.now_ms - outage.began_ms < 30 * 86_400_000)
-            || Summary::recent(turn, turn.now_ms)?
-                .is_some_and(|summary| summary.counts.waiting > 0),
-    )
+    let is_under_way = Outage::current(turn)?
+        .is_some_and(|outage| turn.now_ms - outage.began_ms < 30 * 86_400_000);
+    if is_under_way {
+        return Ok(true);
+    }
+
+    let summary = Summary::recent(turn, turn.now_ms)?;
+    Ok(summary.is_some_and(|summary| summary.counts.waiting > 0))
 }
 
 impl Turn<'_> {
@@ -124,11 +128,8 @@ impl Turn<'_> {
     }
 
     pub(crate) fn store_outage_summary(&self, summary: &Summary) -> Result<()> {
-        set_meta(
-            self,
-            Meta::LastOutage,
-            &serde_json::json!(summary).to_string(),
-        )
+        let json = serde_json::json!(summary).to_string();
+        set_meta(self, Meta::LastOutage, &json)
     }
 
     /// At startup, before the first heartbeat: counts the time since the last one as an outage. A
@@ -143,6 +144,7 @@ impl Turn<'_> {
         else {
             return Ok(());
         };
+
         let outage = Outage::current(self)?.unwrap_or(Outage {
             began_ms: seen_ms,
             ..Outage::default()

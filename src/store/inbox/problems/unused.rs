@@ -1,5 +1,5 @@
-//! The table `unused_input`. A refusal ends when its key has a message, so accepting a message
-//! costs nothing here.
+//! The table `unused_input`: input that was refused or partly ignored. A refusal counts as ended
+//! once its key has a message, so accepting a message needs no write here.
 
 use std::collections::{HashMap, HashSet};
 
@@ -13,15 +13,16 @@ use crate::store::inbox::lists::batches::PREFIX;
 
 pub(crate) const SHOWN_MS: i64 = 7 * 86_400_000;
 
-/// The end of the key of a row that a job has missed. Its entry outlasts the row.
+/// The suffix of the key of a row that a job has missed. Its entry outlasts the row.
 pub(crate) const MISSED: &str = ":late";
 
-/// `?1` is the time, and `?2` is [`SHOWN_MS`]. The rows of other sources are about keys that have a
-/// message already.
+/// SQL: whether an entry is still a problem. `?1` is the time, and `?2` is [`SHOWN_MS`]. A message
+/// ends only an entry of the built-in source, because those of other sources are about keys that
+/// have a message already.
 const IS_OPEN: &str = "abs(?1 - at_ms) < ?2 AND NOT (source = 'outbox' AND EXISTS (
     SELECT 1 FROM inbox WHERE inbox.source = 'outbox' AND inbox.dedup_key = unused_input.dedup_key))";
 
-/// The latest comes first. Empty in a format that has no such table.
+/// The open entries, latest first. Empty in a format that has no such table.
 pub(crate) fn open(inbox: &Connection, now_ms: i64) -> Result<Vec<UnusedInput>> {
     if !inbox.table_exists(None, "unused_input")? {
         return Ok(Vec::new());
@@ -41,7 +42,7 @@ fn entry(row: &Row<'_>) -> Result<UnusedInput> {
 /// The entries that somebody has dealt with.
 #[derive(Clone)]
 pub(crate) struct Handled {
-    /// `None` stands for all.
+    /// The key of one entry, or `None` for all.
     pub(crate) key: Option<String>,
     pub(crate) source: Option<String>,
     pub(crate) until_ms: i64,
@@ -59,7 +60,8 @@ impl Handled {
 }
 
 impl Turn<'_> {
-    /// Each replaces the earlier entry of its key.
+    /// Stores entries, each of which replaces the earlier entry of its key. Keeps only the latest
+    /// [`KEPT_MAX`].
     pub(crate) fn note_unused(&self, source: &str, inputs: &[UnusedInput]) -> Result<()> {
         let mut insert = self.prepare_cached(
             "INSERT OR REPLACE INTO unused_input (at_ms, source, dedup_key, origin, field, cause) SELECT ?1, ?2, ?3, ?4, ?5, ?6
@@ -91,8 +93,11 @@ impl Turn<'_> {
 
         let invalid_keys =
             HashSet::<_>::from_iter(invalid.iter().filter_map(|line| line.dedup_key.as_ref()));
-        let entry_keys =
-            HashSet::<_>::from_iter(entries.iter().filter_map(|(_, one)| one.dedup_key.as_ref()));
+        let entry_keys = HashSet::<_>::from_iter(
+            entries
+                .iter()
+                .filter_map(|(_, entry)| entry.dedup_key.as_ref()),
+        );
 
         // An entry without a key stands for any line that has its cause, and no entry of its own.
         let mut unmatched = HashMap::<&str, u32>::new();
@@ -110,11 +115,13 @@ impl Turn<'_> {
             let is_current = match &entry.dedup_key {
                 Some(key) if key.ends_with(MISSED) && key.starts_with(PREFIX) => continue,
                 Some(key) => invalid_keys.contains(key),
-                None => unmatched
-                    .get_mut(&*entry.cause)
-                    .filter(|left| **left > 0)
-                    .map(|left| *left -= 1)
-                    .is_some(),
+                None => match unmatched.get_mut(&*entry.cause) {
+                    Some(left) if *left > 0 => {
+                        *left -= 1;
+                        true
+                    }
+                    _ => false,
+                },
             };
 
             if !is_current {
@@ -130,7 +137,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Returns how many entries have ended.
+    /// Deletes the entries that were handled, and returns their number.
     pub(crate) fn end_unused(&self, handled: &Handled) -> Result<usize> {
         let ids = handled.ids(self, self.now_ms)?;
         for id in &ids {
@@ -146,18 +153,20 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// An entry has no recipient, so any key may be the customer's. Those that do not name the
-    /// customer stay without their keys. A job's keys stay, because its next run has them again.
+    /// Erases a customer from the entries. An entry has no recipient, so any key may be the
+    /// customer's. Those that do not name the customer stay without their keys. A job's keys stay,
+    /// because its next run has them again.
     pub(crate) fn erase_unused(&self, customer: &RecipientSearch) -> Result<()> {
         self.delete_ended_unused()?;
-        for key in open(self, self.now_ms)?
-            .into_iter()
-            .filter_map(|input| input.dedup_key)
-        {
-            if customer.occurs_in(&key) {
+
+        for input in open(self, self.now_ms)? {
+            if let Some(key) = input.dedup_key
+                && customer.occurs_in(&key)
+            {
                 self.execute("DELETE FROM unused_input WHERE dedup_key = ?1", [key])?;
             }
         }
+
         self.execute(
             "UPDATE unused_input SET dedup_key = NULL WHERE origin NOT GLOB 'job *'",
             [],

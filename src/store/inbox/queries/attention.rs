@@ -41,6 +41,7 @@ pub(crate) fn open(
             found.push(problem?);
         }
     }
+
     found.sort_by_key(|problem| std::cmp::Reverse(problem.id));
     Ok(found)
 }
@@ -58,6 +59,7 @@ pub(crate) fn of_message(
     let names: Vec<String> = formats::prepare(inbox, &sql)?
         .query_map([message_id], |row| row.get(0))?
         .collect::<Result<_>>()?;
+
     Ok(ProblemKind::TO_HANDLE
         .into_iter()
         .filter(|kind| names.iter().any(|name| name == kind.as_str()))

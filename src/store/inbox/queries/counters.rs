@@ -50,6 +50,7 @@ pub(crate) fn finished(inbox: &Connection) -> rusqlite::Result<Vec<(String, Stat
 }
 
 impl Turn<'_> {
+    /// Counts a message that was just inserted. This writes only if its row id was used before.
     pub(in crate::store::inbox) fn count_enqueued(&self) -> rusqlite::Result<()> {
         self.prepare_cached(
             "UPDATE meta SET value = CAST(value AS INTEGER) + 1 WHERE key = ?1 AND CAST(value AS INTEGER) >= ?2",
@@ -58,7 +59,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Call this before deleting messages.
+    /// Stores the number of messages ever ingested. Call this before deleting messages.
     pub(in crate::store::inbox) fn store_enqueued(&self) -> rusqlite::Result<()> {
         set_meta(self, ENQUEUED, &taken_over(self)?.to_string())
     }
@@ -70,6 +71,7 @@ impl Turn<'_> {
         destinations: impl Iterator<Item = &'a str>,
     ) -> rusqlite::Result<()> {
         self.store_enqueued()?;
+
         let stored = labels(self)?;
         let mut labels = stored.clone().unwrap_or_default();
         for name in destinations {

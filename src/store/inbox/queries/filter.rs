@@ -1,5 +1,15 @@
 //! The message filter for listings and actions. Most searches use an index and take milliseconds
 //! among millions of messages. Others, such as by kind among SENT messages, return partial pages.
+//!
+//! A search runs from the newest id down, and `Selection::build_query` chooses the first method
+//! that applies:
+//!
+//! 1. the index of keys, if the source and key match few rows;
+//! 2. the index of the recipients' last four digits;
+//! 3. the partial indexes of the wanted statuses, if each has one;
+//! 4. a scan in steps of `SCAN_ROWS` ids.
+//!
+//! A scan ends its page after `SCAN_TIMEOUT`, unless it looks for a recipient or a key.
 
 use std::ops::Deref;
 use std::time::Duration;
@@ -91,7 +101,9 @@ pub struct Matches {
     pub next: Option<i64>,
 }
 
+/// The number of ids that one query of a scan covers.
 const SCAN_ROWS: i64 = 10_000;
+/// How long a scan runs before it returns a partial page.
 const SCAN_TIMEOUT: Duration = Duration::from_millis(20);
 
 // SQLite has no statistics on statuses, so each query names its index.
@@ -133,12 +145,15 @@ impl Filter {
 
     /// The statuses that the filter allows. `None` means all.
     pub fn states(&self) -> Option<Vec<Status>> {
+        if !self.trouble && self.states.is_empty() {
+            return None;
+        }
+
         let wanted = |status: &Status| {
             (self.states.is_empty() || self.states.contains(status))
                 && (!self.trouble || status.needs_a_person())
         };
-        let narrows = self.trouble || !self.states.is_empty();
-        narrows.then(|| Status::ALL.into_iter().filter(wanted).collect())
+        Some(Status::ALL.into_iter().filter(wanted).collect())
     }
 
     pub(crate) fn recipient(&self, region: Region) -> Option<RecipientSearch> {
@@ -182,11 +197,10 @@ impl Selection {
         let mut sql = String::new();
         let mut and = |condition: &str, value: String| {
             values.push(value.into());
-            sql.push_str(&format!(
-                " AND {}",
-                condition.replace('?', &format!("?{}", values.len()))
-            ));
+            let parameter = format!("?{}", values.len());
+            sql.push_str(&format!(" AND {}", condition.replace('?', &parameter)));
         };
+
         if let Some(destination) = &self.destination {
             and("destination = ?", destination.clone());
         }
@@ -198,13 +212,12 @@ impl Selection {
                 Some((begin, _)) => {
                     and(&format!("{column} >= ?"), begin.to_owned());
                     and(&format!("{column} < ? || char(1114111)"), begin.to_owned());
-                    and(
-                        &format!("{column} GLOB ?"),
-                        pattern.replace('[', "[[]").replace('?', "[?]"),
-                    );
+                    let glob = pattern.replace('[', "[[]").replace('?', "[?]");
+                    and(&format!("{column} GLOB ?"), glob);
                 }
             }
         }
+
         if let Some(before_ms) = self.meant_before_ms {
             sql.push_str(&format!(
                 " AND max(created_at_ms, ifnull(not_before_ms, 0)) < {before_ms}"
@@ -226,14 +239,15 @@ impl Selection {
         limit: u32,
     ) -> rusqlite::Result<Matches> {
         self.prepare(inbox, region)?;
-        let (first, last): (i64, i64) = inbox
+
+        let (mut first, last): (i64, i64) = inbox
             .prepare_cached(
                 "SELECT (SELECT coalesce(min(id), 0) FROM inbox) AS first, (SELECT coalesce(max(id), 0) FROM inbox) AS last",
             )?
             .query_row([], |row| Ok((row.lossy("first")?, row.lossy("last")?)))?;
-        let mut first = self.since_ms.map_or(Ok(first), |since_ms| {
-            first_since(inbox, since_ms, first, last)
-        })?;
+        if let Some(since_ms) = self.since_ms {
+            first = first_since(inbox, since_ms, first, last)?;
+        }
         if self.to.is_some() {
             first = first.max(first_unwiped(inbox)?.unwrap_or(last + 1));
         }
@@ -242,6 +256,7 @@ impl Selection {
         let mut values = vec![Value::Null; 3];
         let (sql, mut step) = self.build_query(inbox, region, &mut values)?;
         let mut statement = inbox.prepare(&formats::adapt(inbox, &sql)?)?;
+
         let mut found = Matches::default();
         let end = clock::mono() + SCAN_TIMEOUT;
         while before > first {
@@ -251,12 +266,13 @@ impl Selection {
             for id in statement.query_map(params_from_iter(&values), |row| row.lossy(0))? {
                 found.ids.push(id?);
             }
+
             before = from;
             if found.ids.len() == limit as usize {
                 found.next = found.ids.last().copied();
                 break;
             } else if self.to.is_some() || self.key.is_some() {
-                // no timeout: an empty result must prove that there is no message
+                // No timeout applies, because an empty result must prove that there is no message.
                 step = step.saturating_mul(2);
             } else if clock::mono() > end && before > first {
                 found.next = Some(before);
@@ -274,6 +290,7 @@ impl Selection {
         ids: &[i64],
     ) -> rusqlite::Result<Vec<i64>> {
         self.prepare(inbox, region)?;
+
         let mut values = vec![
             serde_json::json!(ids).to_string().into(),
             self.since_ms.unwrap_or(i64::MIN).into(),
@@ -284,6 +301,7 @@ impl Selection {
             .iter()
             .map(|(_, condition)| format!("{condition} OR "))
             .collect();
+
         let sql = format!(
             "SELECT id FROM inbox {BY_ID} WHERE id IN (SELECT value FROM json_each(?1)) AND taken_at_ms >= ?2
                 AND ({any} FALSE) {conditions} ORDER BY id DESC"
@@ -333,36 +351,36 @@ impl Selection {
             .map(|(_, condition)| format!("{condition} OR "))
             .collect();
         let any = any + "FALSE";
-        Ok(if self.has_few_keys(inbox)? {
-            (
-                walk(BY_KEY, &format!("source IN ({SOURCES}) AND ({any})")),
-                i64::MAX,
-            )
-        } else if let Some(search) = self.recipient(region) {
+
+        if self.has_few_keys(inbox)? {
+            let sql = walk(BY_KEY, &format!("source IN ({SOURCES}) AND ({any})"));
+            return Ok((sql, i64::MAX));
+        }
+
+        if let Some(search) = self.recipient(region) {
             values.push(serde_json::json!(search.tail_ranges()).to_string().into());
             let candidates = format!(
                 "SELECT id FROM (SELECT value ->> 0 AS low, value ->> 1 AS high FROM json_each(?{})) CROSS JOIN inbox {BY_NUMBER}
                   WHERE {BLOCKS} AND substr(recipient, -4) >= low AND substr(recipient, -4) < high",
                 values.len()
             );
-            (
-                walk(BY_ID, &format!("id IN ({candidates}) AND ({any})")),
-                SCAN_ROWS,
-            )
-        } else if groups.is_empty() || groups.iter().any(|(index, _)| *index == BY_ID) {
-            (walk(BY_ID, &any), SCAN_ROWS)
-        } else {
-            let walks: Vec<String> = groups
-                .iter()
-                .map(|(index, condition)| walk(index, condition))
-                .collect();
-            (
-                format!("{} ORDER BY id DESC LIMIT ?3", walks.join(" UNION ALL ")),
-                i64::MAX,
-            )
-        })
+            let sql = walk(BY_ID, &format!("id IN ({candidates}) AND ({any})"));
+            return Ok((sql, SCAN_ROWS));
+        }
+
+        if groups.is_empty() || groups.iter().any(|(index, _)| *index == BY_ID) {
+            return Ok((walk(BY_ID, &any), SCAN_ROWS));
+        }
+
+        let walks: Vec<String> = groups
+            .iter()
+            .map(|(index, condition)| walk(index, condition))
+            .collect();
+        let sql = format!("{} ORDER BY id DESC LIMIT ?3", walks.join(" UNION ALL "));
+        Ok((sql, i64::MAX))
     }
 
+    /// The wanted messages as alternatives, each an index and a condition that it can serve.
     fn groups(&self, inbox: &Connection) -> rusqlite::Result<Vec<(&'static str, String)>> {
         let recent = || (UNDELIVERED, undelivered_since(wall_ms()));
         if self.undelivered {
@@ -372,11 +390,13 @@ impl Selection {
             } else {
                 (UNDELIVERED, NOT_ARRIVED.to_owned())
             };
-            return Ok(fits.then_some(group).into_iter().collect());
+            return Ok(if fits { vec![group] } else { Vec::new() });
         }
+
         let Some(states) = self.states() else {
             return Ok(vec![(BY_ID, "TRUE".to_owned())]);
         };
+
         let group = |status| {
             let index = match status {
                 Status::Sent => BY_ID,
@@ -386,6 +406,7 @@ impl Selection {
             (index, format!("status = '{status}'"))
         };
         let mut groups: Vec<_> = states.into_iter().map(group).collect();
+
         if self.trouble && self.states.is_empty() {
             // As in `v_attention`, a copy that has failed stands for its original.
             let ids = format!(
@@ -409,6 +430,7 @@ impl Selection {
             (None, Some(_)) => "",
             (None, None) => return Ok(false),
         };
+
         inbox
             .prepare_cached(&format!(
                 "SELECT count(*) < 5000 FROM (
@@ -434,6 +456,7 @@ fn first_unwiped(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
 fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusqlite::Result<i64> {
     let mut at = inbox
         .prepare_cached("SELECT id, taken_at_ms FROM inbox WHERE id >= ?1 ORDER BY id LIMIT 1")?;
+
     let mut low = first;
     let mut high = last + 1;
     while low < high {
@@ -461,6 +484,7 @@ pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::
     if let Some(id) = by_id {
         return Ok(vec![id]);
     }
+
     inbox
         .prepare_cached(&format!(
             "SELECT id FROM inbox WHERE dedup_key = ?1 AND source IN ({SOURCES}) AND source = coalesce(?2, source)"

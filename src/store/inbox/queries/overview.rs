@@ -110,27 +110,26 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
             Ok((row.lossy("destination")?, load))
         })?
         .collect::<rusqlite::Result<_>>()?;
+
     let mut add = |counts: Vec<(String, u32)>, field: fn(&mut Load) -> &mut u32| {
         for (name, count) in counts {
-            let at = loads
-                .iter()
-                .position(|(known, _)| *known == name)
-                .unwrap_or_else(|| {
+            let index = match loads.iter().position(|(known, _)| *known == name) {
+                Some(index) => index,
+                None => {
                     loads.push((name, Load::default()));
                     loads.len() - 1
-                });
-            *field(&mut loads[at].1) += count;
+                }
+            };
+            *field(&mut loads[index].1) += count;
         }
     };
     add(count(inbox, Status::Sending)?, |load| &mut load.sending);
-    add(count_where(inbox, &undelivered_since(now_ms))?, |load| {
-        &mut load.undelivered
-    });
-    for status in Status::ALL
-        .into_iter()
-        .filter(|status| status.needs_a_person())
-    {
-        add(count(inbox, status)?, |load| &mut load.needs_you);
+    let undelivered = count_where(inbox, &undelivered_since(now_ms))?;
+    add(undelivered, |load| &mut load.undelivered);
+    for status in Status::ALL {
+        if status.needs_a_person() {
+            add(count(inbox, status)?, |load| &mut load.needs_you);
+        }
     }
     Ok(loads)
 }
@@ -142,7 +141,7 @@ pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SEN
 /// SQL for the last week's undelivered messages, except handled ones and those with a copy that has
 /// not failed or ended unsent.
 pub(super) fn undelivered_since(now_ms: i64) -> String {
-    // rounded, so the cached statement lasts a day
+    // Rounded to days, so that the cached statement lasts a day.
     let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000;
     format!(
         "{NOT_ARRIVED} AND updated_at_ms > {since_ms}
@@ -157,7 +156,8 @@ pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> 
     wait_for_clock_up_to(inbox, now_ms, u32::MAX)
 }
 
-/// Such a delay is at most ten minutes, so this reads only that range of each queue in the index.
+/// Like [`wait_for_clock`], but counts at most `limit`. Such a delay is at most ten minutes, so
+/// this reads only that range of each queue in the index.
 pub(crate) fn wait_for_clock_up_to(
     inbox: &Connection,
     now_ms: i64,

@@ -9,6 +9,7 @@ use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Reason, ReasonCode};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::{Lossy, NamedRow, from_row};
+use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::relation::{Relation, Role};
 use crate::store::inbox::doubt::{self, Cause};
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
@@ -59,6 +60,7 @@ pub struct Record {
 }
 
 impl Record {
+    /// The record of a message that is still only in its outbox.
     pub(crate) fn not_ingested(message: Message, source: &str) -> Self {
         Self {
             id: 0,
@@ -83,6 +85,7 @@ impl Record {
         }
     }
 
+    /// The message as it is sent, after rendering.
     pub(crate) fn outgoing(&self) -> Message {
         rendered::apply(self.rendered.as_ref(), self.message.clone())
     }
@@ -101,12 +104,14 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
     } else {
         "phone"
     };
+
     let mut statement = formats::prepare(inbox, &format!(
         "SELECT {MESSAGE}, {phone}, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
                 vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
                 {doubt} AS doubt, inbox.role AS role, inbox.parent AS parent,
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
     ))?;
+
     let mut found = Vec::with_capacity(ids.len());
     for id in ids {
         found.extend(statement.query_map([id], record)?.next().transpose()?);
@@ -123,6 +128,7 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     let relation = role
         .zip(row.lossy("parent")?)
         .map(|(role, parent)| Relation { role, parent });
+
     from_row!(row => Record {
         relation: relation,
         message: message(row)?, phone, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
@@ -130,7 +136,7 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     })
 }
 
-/// The later of a message's insertion and its send time.
+/// A message's *meant time*: the later of its insertion and its send time.
 pub(crate) fn meant_ms(inbox: &Connection, message_id: &str) -> rusqlite::Result<Option<i64>> {
     inbox
         .prepare_cached(
@@ -236,11 +242,7 @@ pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEn
 
 /// The id of a HELD key conflict of this message.
 pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<MessageId>> {
-    let event = crate::store::inbox::actions::event_group::members(
-        inbox,
-        &record.source,
-        &record.message.dedup_key,
-    )?;
+    let event = event_group::members(inbox, &record.source, &record.message.dedup_key)?;
     let conflict = event
         .into_iter()
         .find(|member| member.id != record.id && member.is_held_conflict());

@@ -8,7 +8,7 @@ use super::filter::SOURCES;
 use crate::store::db::Lossy;
 
 const MATCHES_MAX: usize = 1_000;
-/// No index finds a part of a name, so a search reads this many rows at most.
+/// Maximum number of rows that a search by name reads. No index finds a part of a name.
 const ROWS_READ_MAX: u32 = 200_000;
 
 #[derive(Default)]
@@ -19,7 +19,8 @@ pub(crate) struct Candidates {
     pub(crate) is_partial: bool,
 }
 
-/// Ignores case, spaces, and the form in which Hangul is encoded.
+/// Normalises a name, so that a comparison ignores case, spaces, and the form in which Hangul is
+/// encoded.
 fn fold(text: &str) -> String {
     text.nfkc()
         .filter(|letter| !letter.is_whitespace())
@@ -43,6 +44,7 @@ pub(crate) fn by_name(
     let mut messages = inbox.prepare_cached(&format!(
         "SELECT id FROM inbox WHERE source IN ({SOURCES}) AND dedup_key >= ?1 AND dedup_key < ?1 || '$'"
     ))?;
+
     let part = fold(part);
     let mut found = Candidates::default();
     let mut rows = rows.query(params![key_prefix, ROWS_READ_MAX])?;
@@ -50,10 +52,8 @@ pub(crate) fn by_name(
     let mut matched = 0;
     while let Some(row) = rows.next()? {
         read += 1;
-        if row
-            .lossy::<Option<String>>(1)?
-            .is_some_and(|name| fold(&name).contains(&part))
-        {
+        let name: Option<String> = row.lossy(1)?;
+        if name.is_some_and(|name| fold(&name).contains(&part)) {
             let ids = messages.query_map([row.lossy::<String>(0)?], |row| row.get(0))?;
             let ids: Vec<i64> = ids.collect::<Result<_>>()?;
             found.is_partial |= ids.is_empty();
@@ -85,6 +85,7 @@ pub(crate) fn by_last_two(
               ORDER BY id / 2000 DESC LIMIT {MATCHES_MAX}"
         ),
     };
+
     let ids: Vec<i64> = inbox
         .prepare_cached(&sql)?
         .query_map(params![digits, key_prefix], |row| row.get(0))?

@@ -32,17 +32,15 @@ pub(crate) struct Used {
 /// vendor. NULL if none is recorded.
 pub(in crate::store::inbox) fn requested_ms(inbox: &Connection) -> rusqlite::Result<String> {
     let attempt = "SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'";
-    Ok(
-        match inbox
-            .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'lookup'")?
-            .exists([])?
-        {
-            true => format!(
-                "(SELECT max(ms) FROM ({attempt} UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))"
-            ),
-            false => format!("({attempt})"),
-        },
-    )
+    let has_lookups = inbox
+        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'lookup'")?
+        .exists([])?;
+    if !has_lookups {
+        return Ok(format!("({attempt})"));
+    }
+    Ok(format!(
+        "(SELECT max(ms) FROM ({attempt} UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))"
+    ))
 }
 
 /// Visits the messages whose request was made in `period`. Reads only rows that were created before
@@ -63,11 +61,10 @@ pub(crate) fn visit(
             WHERE source IN ({SOURCES}) AND change > ?1 AND id < ?2 AND status IN ('SENT', 'FAILED', 'ERROR')
               AND (?3 IS NULL OR dedup_key GLOB ?3))"
     ))?;
-    let mut rows = statement.query((
-        change_bound(inbox, period.start)?,
-        id_bound(inbox, period.end)?,
-        key_pattern,
-    ))?;
+
+    let after_change = change_bound(inbox, period.start)?;
+    let before_id = id_bound(inbox, period.end)?;
+    let mut rows = statement.query((after_change, before_id, key_pattern))?;
     while let Some(row) = rows.next()? {
         if period.contains(&row.lossy("at_ms")?) {
             visitor(used(&NamedRow::new(row)?)?);
@@ -77,15 +74,15 @@ pub(crate) fn visit(
 }
 
 fn used(row: &NamedRow<'_>) -> rusqlite::Result<Used> {
+    let stored: Option<String> = row.lossy("message_type")?;
+    let payload: String = row.lossy("payload")?;
     // Release 0.1.0 stored no type.
-    let message_type = match (
-        row.lossy::<Option<String>>("message_type")?,
-        row.lossy::<String>("payload")?,
-    ) {
-        (Some(stored), _) => stored,
-        (None, payload) if payload.is_empty() => "UNKNOWN".into(),
-        (None, payload) => Native::parse(&payload).message_type().as_str().into(),
+    let message_type = match stored {
+        Some(stored) => stored,
+        None if payload.is_empty() => "UNKNOWN".into(),
+        None => Native::parse(&payload).message_type().as_str().into(),
     };
+
     from_row!(row => Used { at_ms, kind, destination, message_type: message_type, status, delivery })
 }
 
@@ -121,11 +118,12 @@ pub(crate) fn deleted_until_ms(
     if let Some(ms) = meta(inbox, DELETED_UNTIL)? {
         return Ok(ms.parse().ok());
     }
+
     // Release 0.1.0 did not store this time, so estimate it if retention has left a cursor.
-    let has_run = !Meta::ForgottenUpTo.all(inbox)?.is_empty();
-    has_run
-        .then(|| forgotten_before_ms(inbox, wiped_after))
-        .transpose()
+    if Meta::ForgottenUpTo.all(inbox)?.is_empty() {
+        return Ok(None);
+    }
+    forgotten_before_ms(inbox, wiped_after).map(Some)
 }
 
 pub(crate) fn sent_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
@@ -137,6 +135,7 @@ pub(crate) fn sent_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
 }
 
 impl Turn<'_> {
+    /// Advances [`DELETED_UNTIL`] to a message that retention is about to delete.
     pub(in crate::store::inbox) fn note_deletion(&self, id: i64) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO meta (key, value) SELECT ?1, updated_at_ms FROM inbox WHERE id = ?2 AND fingerprint IS NOT NULL

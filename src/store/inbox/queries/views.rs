@@ -1,8 +1,13 @@
-//! Runs the views of `schema.sql` that define a fact, so that plain SQL and the agent cannot
-//! disagree.
+//! Runs the views of `schema.sql` that define a fact.
 //!
 //! A query uses the view's text, not the stored view. It then works on an inbox of any format, and
 //! can supply the agent's own clock and state in the place of `v_agent`.
+//!
+//! # Invariants
+//!
+//! - **Two views own a fact each:** `wait_reason` says why a message waits, and `troubled_message`
+//!   which messages are a problem. Rust runs their text, so SQL and the agent cannot disagree.
+//! - **A new gate of the dispatcher needs a case in `wait_reason`.**
 
 use std::sync::LazyLock;
 
@@ -14,11 +19,13 @@ use crate::model::wait::WaitReason;
 use crate::store::db::{self, Lossy, from_row};
 use crate::store::inbox::formats;
 
-/// Larger counts would make the list of problems as slow as the backlog is long.
+/// The limit of a problem's count. Larger counts would make the list of problems as slow as the
+/// backlog is long.
 pub(crate) const COUNT_MAX: u32 = 10_000;
 
 static TROUBLED_MESSAGE: LazyLock<&str> = LazyLock::new(|| select_of("troubled_message"));
 
+/// The SELECT statement of a view, cut out of `schema.sql`.
 fn select_of(view: &str) -> &'static str {
     let (_, rest) = db::schema("inbox")
         .split_once(&format!("CREATE VIEW {view} AS"))
@@ -26,7 +33,7 @@ fn select_of(view: &str) -> &'static str {
     rest.split_once(";\n").map_or(rest, |(select, _)| select)
 }
 
-/// The columns of a message that its reason to wait depends on. It need not be in the inbox, or
+/// The columns that a message's reason to wait depends on. The message need not be in the inbox, or
 /// have this status there.
 pub(crate) struct WaitFacts<'a> {
     pub message_id: &'a str,
@@ -39,7 +46,8 @@ pub(crate) struct WaitFacts<'a> {
     pub due_ms: i64,
 }
 
-/// `None` if the message is finished. `suspension` is the problem that stops all sending now.
+/// Why a message waits, or `None` if it is finished. `suspension` is the problem that stops all
+/// sending now.
 pub(crate) fn waits_for(
     inbox: &Connection,
     message: &WaitFacts<'_>,
@@ -56,6 +64,7 @@ pub(crate) fn waits_for(
             select_of("wait_reason")
         )
     });
+
     let WaitFacts {
         message_id,
         source,
@@ -76,15 +85,17 @@ pub(crate) fn waits_for(
         not_before_ms,
         due_ms
     ];
+
     let spelling: Option<String> = inbox
         .prepare_cached(&SQL)?
         .query_row(values, |row| row.get("waits_for"))?;
-    spelling
-        .map(|text| {
-            WaitReason::parse(&text)
-                .ok_or_else(|| db::other(format!("unknown reason to wait {text}")))
-        })
-        .transpose()
+    let Some(text) = spelling else {
+        return Ok(None);
+    };
+    match WaitReason::parse(&text) {
+        Some(reason) => Ok(Some(reason)),
+        None => Err(db::other(format!("unknown reason to wait {text}"))),
+    }
 }
 
 /// How many messages have this problem, up to [`COUNT_MAX`], and when the first of those got it.
@@ -101,9 +112,8 @@ pub(crate) fn troubled(
     );
     formats::prepare(inbox, &sql)?.query_row([], |row| {
         let count: u32 = row.get(0)?;
-        Ok(row
-            .lossy::<Option<i64>>(1)?
-            .map(|since_ms| (count, since_ms)))
+        let since_ms: Option<i64> = row.lossy(1)?;
+        Ok(since_ms.map(|since_ms| (count, since_ms)))
     })
 }
 
@@ -129,7 +139,8 @@ pub(crate) struct DayCounts {
     pub(crate) skipped: u32,
 }
 
-/// Reads each message that was sent on the local date `day`, which must have begun.
+/// The counts for the local date `day`, which must have begun. This reads each message that was
+/// sent on it.
 pub(crate) fn day_counts(inbox: &Connection, day: &str) -> rusqlite::Result<DayCounts> {
     let sql = format!(
         "WITH v_agent (now_ms) AS (VALUES ({})) SELECT sent, delivered, failed, skipped FROM ({}) WHERE day = ?1",
@@ -159,7 +170,8 @@ pub(in crate::store::inbox) fn troubled_messages(
     } else {
         ", ended_message AS (SELECT * FROM inbox)"
     };
-    // as the view rounds it, so that a cached statement lasts a day
+
+    // Round to days as the view does, so that a cached statement lasts a day.
     let day_ms = now_ms / 86_400_000 * 86_400_000;
     Ok(format!(
         "WITH v_agent (now_ms) AS (VALUES ({day_ms})){stand_in} {}",

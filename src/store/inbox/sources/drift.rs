@@ -15,6 +15,7 @@ pub(crate) fn is_suspended(inbox: &Connection, source: &str) -> Result<bool> {
     Ok(meta(inbox, Meta::Drift.of(source))?.is_some())
 }
 
+/// The source's PENDING, HELD and PARKED messages.
 pub(crate) fn queued(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
     inbox
         .prepare(
@@ -78,6 +79,7 @@ impl Turn<'_> {
         self.end_waits(source, ReasonCode::SourceDrift)
     }
 
+    /// Postpones a due message if its source is suspended. Returns whether it is.
     pub(crate) fn postpone_if_suspended(&self, id: i64, source: &str) -> Result<bool> {
         let is_suspended = is_suspended(self, source)?;
         if is_suspended {
@@ -91,12 +93,10 @@ impl Turn<'_> {
 
     /// Holds a message whose outbox row may have changed during the drift.
     pub(crate) fn hold_for_drift(&self, id: i64, what_happened: &str) -> Result<()> {
-        self.hold(
-            &[id],
-            &ReasonCode::RowChanged.with(format_args!(
-                "{what_happened} while the outbox schema had drifted"
-            )),
-        )
+        let reason = ReasonCode::RowChanged.with(format_args!(
+            "{what_happened} while the outbox schema had drifted"
+        ));
+        self.hold(&[id], &reason)
     }
 
     /// Holds a suspended source's queued messages at `source remove`, because no relay will compare

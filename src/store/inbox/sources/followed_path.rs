@@ -16,19 +16,20 @@ use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct FollowedPath {
-    /// As `source add` has stored it.
+    /// The path as `source add` stored it.
     pub(crate) named: String,
     /// The same path without links, as of the last read.
     pub(crate) target: String,
 }
 
 impl FollowedPath {
-    /// `None` unless the source is followed. Handles old formats, because read-only commands do not
-    /// migrate.
+    /// The source's path, or `None` unless it is followed. Handles old formats, because read-only
+    /// commands do not migrate.
     pub(crate) fn read(inbox: &Connection, source: &str) -> Result<Option<Self>> {
         if INBOX.version(inbox)? < 17 {
             return Ok(None);
         }
+
         let named: Option<Option<String>> = inbox
             .prepare_cached("SELECT follows FROM source WHERE name = ?1")?
             .query_row([source], |row| row.lossy(0))
@@ -84,10 +85,7 @@ fn was_deleted(path: &Path) -> bool {
 
 impl Turn<'_> {
     pub(crate) fn remember_link_target(&self, source: &str, path: &FollowedPath) -> Result<()> {
-        set_meta(
-            self,
-            Meta::LinkTarget.of(source),
-            &serde_json::json!(path).to_string(),
-        )
+        let json = serde_json::json!(path).to_string();
+        set_meta(self, Meta::LinkTarget.of(source), &json)
     }
 }

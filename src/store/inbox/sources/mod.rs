@@ -65,7 +65,7 @@ pub(crate) fn known_since_ms(inbox: &Connection, source: &str) -> rusqlite::Resu
 }
 
 impl Turn<'_> {
-    /// Registers a followed source, or makes a registered outbox one.
+    /// Registers a followed source, or turns a registered outbox into one.
     pub(crate) fn follow_source(
         &self,
         name: &str,
