@@ -1,5 +1,45 @@
 -- Onceward uses two SQLite databases. Applications insert messages into the outbox, and the agent tracks their state in the
 -- inbox. Timestamps are Unix time in milliseconds. The outbox works with SQLite 3.26 or later, in any journal mode.
+--
+-- Where to start
+--
+-- Open inbox.db with `sqlite3 -readonly`, or use `onceward sql`. Read its views first. They are a stable interface, with a cookbook
+-- in docs/operators/sql.md, whereas its tables can change in any release.
+--
+--   v_agent, v_problem    Is the agent running, and what is wrong?
+--   v_record, v_history   What is the state of this message, and what has happened to it?
+--   v_queue, v_attention  Which messages wait, and why? Which need a person?
+--   v_day, v_result       How many messages ended on a day, and which?
+--
+-- Of the tables, read `outbox` and `inbox` first, then `attempt` and `report`: they hold the path of a message. A message that is
+-- not ingested yet is only in its outbox.
+--
+-- Contents
+--
+-- outbox.db has the first two parts. An application's own database has only the first.
+--
+--   Part "outbox"                     outbox, outbox_conflict, outbox_request, outbox_meta
+--   Part "opt-outs"                   suppress, suppress_log
+--
+-- inbox.db has the part "inbox", in these sections:
+--
+--    1. Messages                      inbox
+--    2. Attempts and doubt            attempt, doubt
+--    3. What vendors report           report, awaited_report, lookup, vendor_account, vendor_opt_out, wiped_recipient
+--    4. The event feed                event
+--    5. Actions, limits and requests  audit, fact, admission, request
+--    6. Lists and reminders           sheet_row, mark
+--    7. The agent's state             page_login, destination, source, tally, day, problem, calendar, turn
+--    8. The opt-out index             opt_out, opt_out_key, opt_out_cursor
+--    9. Unused input and jobs         unused_input, job
+--   10. Metadata                      meta
+--   11. Views of the agent            v_agent, v_problem
+--   12. Internal views                known_source, ended_message, wait_reason, troubled_message
+--   13. Views of messages             v_record, v_queue, v_attention, v_result, v_history, v_day
+--   14. Views of features             v_job, v_opt_out, v_batch
+--   15. Older views                   v_message, v_waiting, v_trouble, v_today
+--
+-- The agent and the client library cut this file at the three lines that name a part, so keep those lines as they are.
 
 -- part: outbox
 -- Onceward's tables for applications. To send a message, insert a row in the transaction that records the event:
@@ -226,6 +266,9 @@ INSERT INTO suppress_log (seq, token) VALUES (0, 0);
 -- These tables are in inbox.db, which only the agent's dispatcher writes. The inbox table has one row per message, from all
 -- sources.
 
+-- ==== 1. Messages ================================================================================================================
+-- One row holds the state of a message from its ingest on. The triggers guard its status and keep the order of an ordering_key.
+
 CREATE TABLE inbox (
   id            INTEGER PRIMARY KEY,          -- insertion order
   message_id    TEXT NOT NULL UNIQUE,         -- reference sent to the vendor
@@ -346,6 +389,9 @@ BEGIN
    WHERE id = NEW.id;
 END;
 
+-- ==== 2. Attempts and doubt ======================================================================================================
+-- What was sent, and what may have been sent. Both refer to a message by inbox.id.
+
 -- One row per request to the vendor.
 CREATE TABLE attempt (
   message       INTEGER NOT NULL,             -- inbox.id
@@ -372,6 +418,9 @@ CREATE TABLE doubt (
   is_traceable    INTEGER NOT NULL DEFAULT 1  -- 0 if it may have been sent under another id, account or route, so that a lookup can miss it
 ) STRICT;
 CREATE INDEX doubt_until ON doubt (until_uptime_ms);
+
+-- ==== 3. What vendors report =====================================================================================================
+-- Delivery reports, lookups, the state of each account, and reported opt-outs. inbox.delivery is derived from `report`.
 
 -- Delivery reports, deduplicated by destination and item.
 CREATE TABLE report (
@@ -454,6 +503,9 @@ CREATE TABLE wiped_recipient (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX wiped_recipient_age ON wiped_recipient (at_ms);
 
+-- ==== 4. The event feed ==========================================================================================================
+-- Results for applications, which read them through the API or a webhook. Triggers on `inbox` write them.
+
 -- The event feed: a snapshot of a message at each change of its status or delivery, without recipient or text. The first row is not an
 -- event: it marks how far retention has deleted. There are no constraints, so that a damaged message can still change its status.
 CREATE TABLE event (
@@ -496,6 +548,9 @@ BEGIN
          NEW.status, NEW.delivery, substr(text, 1, instr(text || ':', ':') - 1), code, NEW.vendor_ref, NEW.traceparent
     FROM (SELECT max(id), at_ms, text, code FROM report WHERE message_id = NEW.message_id AND delivery = NEW.delivery);
 END;
+
+-- ==== 5. Actions, limits and requests ============================================================================================
+-- `audit` is the history for people. The other three are the history from which the agent decides.
 
 -- Audit log of operator actions and of messages settled by lookups. Whether a message may be sent does not depend on it.
 CREATE TABLE audit (
@@ -546,6 +601,9 @@ CREATE TABLE request (
 ) STRICT;
 CREATE INDEX request_message ON request (message_id);
 
+-- ==== 6. Lists and reminders =====================================================================================================
+-- What the agent keeps about uploaded spreadsheets. The keys of their messages begin with `batch:`.
+
 -- What a list's sheet says about each of its messages. A row is deleted when its message is wiped.
 CREATE TABLE sheet_row (
   dedup_key TEXT PRIMARY KEY,
@@ -575,6 +633,9 @@ CREATE TABLE mark (
   PRIMARY KEY (dedup_key, kind, time, is_deadline, name_digest, key_digest)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX mark_time ON mark (is_deadline, time);
+
+-- ==== 7. The agent's state =======================================================================================================
+-- Logins, destinations, sources, daily counts and problems, which `onceward status` and the page read, and the last commit.
 
 -- Logins for the web page: single-use links from `onceward page`, and browser sessions.
 CREATE TABLE page_login (
@@ -652,6 +713,9 @@ BEGIN
   SELECT RAISE(ABORT, 'the format version is 2 or later, and this program supports only version 1. Install the newer Onceward again');
 END;
 
+-- ==== 8. The opt-out index =======================================================================================================
+-- The opt-outs that the agent checks before it sends, by normalised recipient. Read them through v_opt_out.
+
 -- The agent's copy of `suppress` in outbox.db. Only a removal in `suppress_log` deletes a row.
 CREATE TABLE opt_out (
   entry       INTEGER PRIMARY KEY,
@@ -671,6 +735,9 @@ CREATE TABLE opt_out_key (key TEXT NOT NULL, entry INTEGER NOT NULL, PRIMARY KEY
 -- The last entry of `suppress_log` that was applied. Empty while the two lists are being merged.
 CREATE TABLE opt_out_cursor (seq INTEGER NOT NULL, token INTEGER NOT NULL);
 INSERT INTO opt_out_cursor VALUES (0, 0);
+
+-- ==== 9. Unused input and jobs ===================================================================================================
+-- The facts behind the problems of producers: input that was not used, and jobs that have failed or are overdue.
 
 -- Input that was refused or partly ignored: the latest 1,000 of the last seven days.
 CREATE TABLE unused_input (
@@ -709,12 +776,16 @@ CREATE TABLE job (
   time_zone       TEXT                        -- of the database session in which `onceward job` last selected messages
 ) STRICT;
 
+-- ==== 10. Metadata ===============================================================================================================
+
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 INSERT INTO meta (key, value) VALUES ('schema', '25');
 
--- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
+-- ==== 11. Views of the agent =====================================================================================================
+-- The views named v_* are the stable SQL interface, described in docs/operators/sql.md. All views must work in a stock sqlite3 3.37.
 
+-- One row: whether the agent is running, and why sending is suspended.
 CREATE VIEW v_agent AS
 SELECT (SELECT value FROM meta WHERE key = 'agent') AS agent, state, strftime('%Y-%m-%dT%H:%M:%SZ', seen_ms / 1000, 'unixepoch') AS seen_at,
        CASE WHEN EXISTS (SELECT 1 FROM meta WHERE key = 'held') THEN 'NEEDS_ADOPT'
@@ -728,6 +799,7 @@ SELECT (SELECT value FROM meta WHERE key = 'agent') AS agent, state, strftime('%
           FROM (SELECT CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER) AS now_ms,
                        (SELECT CAST(value AS INTEGER) FROM meta WHERE key = 'seen') AS seen_ms));
 
+-- One row per problem, with what to do about it.
 CREATE VIEW v_problem AS
 SELECT 'NOT_RUNNING' AS kind, '' AS subject, 'critical' AS severity, seen_at AS since, NULL AS count,
        iif(state = 'STOPPED', 'The agent is not running', 'The agent has crashed, hangs, or cannot write')
@@ -736,6 +808,9 @@ SELECT 'NOT_RUNNING' AS kind, '' AS subject, 'critical' AS severity, seen_at AS 
   FROM v_agent WHERE state <> 'RUNNING'
 UNION ALL
 SELECT kind, subject, severity, strftime('%Y-%m-%dT%H:%M:%SZ', since_ms / 1000, 'unixepoch'), count, what, to_do FROM problem;
+
+-- ==== 12. Internal views =========================================================================================================
+-- The other views are built on these. They can change in any release.
 
 -- Not part of the interface. Lets a lookup by key alone use the index on (source, dedup_key).
 CREATE VIEW known_source AS
@@ -794,6 +869,10 @@ SELECT id, problem, updated_at_ms
                       AND copy.dedup_key > ended.dedup_key || '#' AND copy.dedup_key < ended.dedup_key || '$'  -- for the index
                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED'));
 
+-- ==== 13. Views of messages ======================================================================================================
+-- Times are in UTC, and days in the configured time zone.
+
+-- One row per message, with its state and what it waits for.
 -- A message that was handed back to a shared outbox belongs to another agent, so its tombstone is in no view.
 CREATE VIEW v_record AS
 SELECT id, message_id, source, dedup_key, kind, destination, phone, status, delivery,
@@ -812,15 +891,18 @@ SELECT id, message_id, source, dedup_key, kind, destination, phone, status, deli
          WHERE starts_ms <= updated_at_ms ORDER BY starts_ms DESC LIMIT 1) AS day
   FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE';
 
+-- The messages that wait, are in flight, or are in ERROR.
 CREATE VIEW v_queue AS
 SELECT * FROM v_record
  WHERE id IN (SELECT id FROM inbox WHERE status = 'PENDING' UNION ALL SELECT id FROM inbox WHERE status = 'SENDING'
               UNION ALL SELECT id FROM inbox WHERE status = 'HELD' UNION ALL SELECT id FROM inbox WHERE status = 'PARKED'
               UNION ALL SELECT id FROM inbox WHERE status = 'ERROR');
 
+-- One row per problem of a message.
 CREATE VIEW v_attention AS
 SELECT problem, v_record.* FROM troubled_message CROSS JOIN v_record USING (id);
 
+-- The messages that have ended or are in ERROR, with their day.
 CREATE VIEW v_result AS
 SELECT calendar.day, strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixepoch') AS ended_at,
        message_id, source, dedup_key, kind, destination, phone, status, delivery,
@@ -831,6 +913,7 @@ SELECT calendar.day, strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixe
  WHERE status IN ('SENT', 'FAILED', 'ERROR', 'SKIPPED', 'EXPIRED', 'CANCELLED')
    AND role IS NOT 'TOMBSTONE';
 
+-- One row per step of a message. Order them by `position`.
 CREATE VIEW v_history AS
 SELECT message_id, source, dedup_key, at_ms * 10 + rank AS position,
        strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS at, step, detail
@@ -871,6 +954,9 @@ SELECT day,
                                              AND role IS NOT 'TOMBSTONE') AS cancelled
   FROM calendar WHERE starts_ms <= (SELECT now_ms FROM v_agent);
 
+-- ==== 14. Views of features ======================================================================================================
+
+-- One row per job, with its state.
 CREATE VIEW v_job AS
 SELECT name, command,
        CASE WHEN failure IS NOT NULL THEN 'FAILED'
@@ -884,11 +970,13 @@ SELECT name, command,
        failure
   FROM job;
 
+-- One row per opted-out number and scope.
 CREATE VIEW v_opt_out AS
 SELECT key AS phone, recipient, nullif(destination, '') AS destination, nullif(channel, '') AS channel, nullif(class, '') AS class, note,
        strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS since
   FROM opt_out_key CROSS JOIN opt_out USING (entry);
 
+-- The messages of each list, counted by status and delivery.
 -- A row of the list counts once: as its delivered version, or else as its latest copy that has not ended unsent.
 CREATE VIEW v_batch AS
 SELECT substr(batch.key, 7) AS batch, latest.status, latest.delivery, count(*) AS messages
@@ -903,6 +991,7 @@ SELECT substr(batch.key, 7) AS batch, latest.status, latest.delivery, count(*) A
  WHERE batch.key > 'batch:' AND batch.key < 'batch;' AND first.dedup_key NOT GLOB '*#*'
  GROUP BY 1, 2, 3;
 
+-- ==== 15. Older views ============================================================================================================
 -- The views of release 0.1.0, with masked recipients, and times in the zone of the process that reads them.
 
 CREATE VIEW v_message AS
