@@ -10,7 +10,7 @@ use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Reassigned, SharingAgent};
 
-/// After this long without a heartbeat, an agent can no longer start a request. It covers the
+/// How long after its last stored heartbeat an agent can no longer start a request. It covers the
 /// lease, the interval between stored heartbeats, and a margin for clock drift.
 const SILENCE_MIN: Duration = Duration::from_secs(45);
 
@@ -36,6 +36,7 @@ impl Server {
               GROUP BY agent.id ORDER BY agent.id",
             &[],
         )?;
+
         let agent = |row: &tokio_postgres::Row| SharingAgent {
             id: row.get("id"),
             is_this: row.get::<_, &str>("id") == this,
@@ -63,6 +64,7 @@ impl Server {
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             client.batch_execute(&format!("SET LOCAL statement_timeout = {longest_ms}")).await?;
+
             let silent_s = (SILENCE_MIN + longest).as_secs() as i64;
             let seen = client
                 .query_typed_one(
@@ -70,12 +72,17 @@ impl Server {
                     &[(from, Type::TEXT)],
                 )
                 .await?;
-            if let Some(seen_s) = seen.get::<_, Option<i64>>(0).filter(|seen_s| *seen_s < silent_s) {
+            let seen_s: Option<i64> = seen.get(0);
+            if let Some(seen_s) = seen_s
+                && seen_s < silent_s
+            {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(Reassigned::TooEarly(seen_s, silent_s));
             }
+
             let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was last seen at {last_seen}"));
             let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not been seen since the database failed over"));
+
             // If the lost agent has not reconciled with the server that a failover promoted, it may
             // have sent any row that looks unclaimed.
             let held = client
@@ -87,6 +94,7 @@ impl Server {
                     &[(from, Type::TEXT), (to, Type::TEXT), (&forgotten, Type::TEXT)],
                 )
                 .await?;
+
             // Also hold the rows that other agents are ingesting: the failover may have lost a
             // hand-back that gave them to the lost agent.
             let claimed = client
@@ -97,6 +105,8 @@ impl Server {
                     &[(from, Type::TEXT), (&forgotten, Type::TEXT)],
                 )
                 .await?;
+
+            // The lost agent certainly did not send these rows.
             let free = client
                 .execute_typed(
                     "UPDATE onceward.outbox AS row SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
@@ -105,6 +115,8 @@ impl Server {
                     &[(from, Type::TEXT)],
                 )
                 .await?;
+
+            // It may have sent all of its other open rows.
             let doubtful = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $2, claimed_at_ms = onceward.now_ms(),
@@ -113,6 +125,7 @@ impl Server {
                     &[(from, Type::TEXT), (to, Type::TEXT), (&reason, Type::TEXT)],
                 )
                 .await?;
+
             client
                 .execute_typed(
                     "UPDATE onceward.agent SET seen_at = NULL, compared = onceward.server_id() WHERE id = $1",

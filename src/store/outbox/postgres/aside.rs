@@ -43,10 +43,12 @@ pub(super) async fn bring_back_for<T>(
     let Some(cursor) = cursor else {
         return claim.await;
     };
+
     let next: Option<String> = client
         .query_typed_one(BRING_BACK, &[(&cursor, Type::TEXT)])
         .await?
         .try_get(0)?;
+
     let claimed = claim.await?;
     client
         .execute_typed(

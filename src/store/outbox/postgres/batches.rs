@@ -12,6 +12,7 @@ use crate::model::message::Message;
 use crate::store::db::DbError;
 use crate::store::inbox::lists::batches::{Member, MemberQuery, RowFacts};
 
+/// Selects the definition of each batch.
 const DEFINITIONS: &str = "
     WITH RECURSIVE batch (key) AS (
       SELECT min(dedup_key) FROM onceward.outbox_key WHERE dedup_key > 'batch:'
@@ -23,7 +24,7 @@ const DEFINITIONS: &str = "
 
 const DEFINE: &str = "INSERT INTO onceward.outbox_key (dedup_key, content) SELECT * FROM unnest($1, $2) ORDER BY 1 ON CONFLICT DO NOTHING";
 
-/// Without this lock, two uploads could both find a key unused, and the trigger would store the
+/// Serializes uploads. Otherwise two could both find a key unused, and the trigger would store the
 /// second row as a conflict.
 const LOCK_UPLOADS: &str =
     "SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint)";
@@ -36,18 +37,13 @@ const INSERT: &str = "
 
 impl Server {
     pub(crate) fn has_all_keys(&mut self) -> Result<bool, DbError> {
-        Ok(self
-            .ask("SELECT onceward.all_known()", &[])?
-            .iter()
-            .any(|row| row.get(0)))
+        let rows = self.ask("SELECT onceward.all_known()", &[])?;
+        Ok(rows.iter().any(|row| row.get(0)))
     }
 
     pub(crate) fn batch_definitions(&mut self) -> Result<Vec<String>, DbError> {
-        Ok(self
-            .ask(DEFINITIONS, &[])?
-            .iter()
-            .map(|row| row.get("content"))
-            .collect())
+        let rows = self.ask(DEFINITIONS, &[])?;
+        Ok(rows.iter().map(|row| row.get("content")).collect())
     }
 
     pub(crate) fn define_batches(
@@ -81,8 +77,10 @@ impl Server {
                    FROM onceward.outbox WHERE dedup_key = used.dedup_key LIMIT 1) AS message ON true
               ORDER BY dedup_key"
         );
+
         let mut after = format!("{}:", query.batch_key);
         let end = format!("{};", query.batch_key);
+
         loop {
             let rows = self.ask(
                 &sql,
@@ -96,6 +94,7 @@ impl Server {
                 return Ok(());
             };
             after = last.get("dedup_key");
+
             for row in rows {
                 visit(Member {
                     key: row.get("dedup_key"),
@@ -125,14 +124,14 @@ impl Server {
             })
         });
         let rows = rows.collect::<Value>().to_string();
+
         self.run(async |client| {
             client
                 .batch_execute(&format!("{BEGIN}; {LOCK_UPLOADS}"))
                 .await?;
             let inserted = client.execute_typed(INSERT, &[(&rows, Type::TEXT)]).await?;
-            commit_durably(client, inserted)
-                .await
-                .map(|()| inserted as u32)
+            commit_durably(client, inserted).await?;
+            Ok(inserted as u32)
         })
     }
 }

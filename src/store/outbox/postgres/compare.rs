@@ -1,10 +1,27 @@
 //! Reconciles the inbox with the shared outbox: at startup, after a failover or after
 //! `source reassign`. `tests/model/shared.rs` checks these rules in every interleaving.
+//!
+//! A failover or restore can lose commits, so that a row that was sent looks new or is missing. The
+//! inboxes still have those messages, so each agent writes its records back, in batches. A batch is
+//! one transaction, which blocks all claims:
+//!
+//! 1. Refuse the agent if another one has its id.
+//! 2. Register it. The final batch also records that it has reconciled with this server.
+//! 3. Apply its hand-backs and holds (`hand_back.rs`), unless its messages were reassigned.
+//! 4. Write its statuses, insert the rows that are missing, and report the messages that now belong
+//!    to another agent or may have been sent.
+//!
+//! # Invariants
+//!
+//! - **After a failover, no agent sends until every registered agent has reconciled** with the new
+//!   server (`onceward.all_known()`), because any of them may have sent a row that now looks new.
+//! - **An unfinished message reclaims an unclaimed row only then.** A final status is written at
+//!   once.
 
 use std::collections::HashSet;
 
 use tokio_postgres::types::Type;
-use tokio_postgres::{Client, Error};
+use tokio_postgres::{Client, Error, Row};
 
 use super::BEGIN;
 use crate::model::reason::{self, ReasonCode};
@@ -35,6 +52,7 @@ fn outbox_reason(mine: &Record) -> Option<&str> {
     )
 }
 
+/// The outcome of one batch.
 pub(super) enum Joined {
     Compared(Compared),
     /// The database records a start of this agent that is not in `runs`. Two agents therefore have
@@ -63,16 +81,14 @@ impl Comparing<'_> {
     /// another agent.
     pub(super) async fn run(&self, client: &Client) -> Result<Joined, Error> {
         client.batch_execute(BEGIN).await?;
-        if let Some(last_server_id) = self.last_server_id.filter(|_| self.is_last)
-            && client
-                .query_typed_one("SELECT onceward.server_id()", &[])
-                .await?
-                .get::<_, &str>(0)
-                != last_server_id
+        if self.is_last
+            && let Some(last_server_id) = self.last_server_id
+            && has_server_changed(client, last_server_id).await?
         {
             client.batch_execute("ROLLBACK").await?;
             return Ok(Joined::Compared(Compared::default()));
         }
+
         // Locking `onceward.server` blocks all claims, so time out and retry rather than wait for a
         // row that an application has locked. If the server id has changed, the UPDATE blocks
         // claims for another 30 s.
@@ -86,9 +102,10 @@ impl Comparing<'_> {
                 "UPDATE onceward.server SET id = onceward.server_id(), since = clock_timestamp() WHERE id <> onceward.server_id()",
             )
             .await?;
+
         // A recent heartbeat from this same state directory does not indicate a copy. The process
         // that sent it has ended, because this process holds the directory's lock.
-        let before = client
+        let registration = client
             .query_typed_opt(
                 "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
                         coalesce(run <> ALL ($2), false) AS is_copy,
@@ -100,23 +117,17 @@ impl Comparing<'_> {
             .await?;
         let mut was_reassigned = false;
         let mut is_same_server = false;
-        if let Some(before) = before {
-            let seen_elsewhere = before
-                .get::<_, Option<i64>>("seen_elsewhere_ms")
-                .map(Joined::SeenElsewhere);
-            if let Some(refused) = if before.get("is_copy") {
-                Some(Joined::IsCopy)
-            } else {
-                seen_elsewhere
-            } {
+        if let Some(registration) = registration {
+            if let Some(refused) = refusal(&registration) {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(refused);
             }
-            (was_reassigned, is_same_server) =
-                (before.get("was_given_up"), before.get("is_same_server"));
+            was_reassigned = registration.get("was_given_up");
+            is_same_server = registration.get("is_same_server");
         } else if !self.mine.is_empty() || !self.known_agents.is_empty() {
             client.batch_execute(RESTART_FIRST_WAIT).await?;
         }
+
         if !was_reassigned && !is_same_server {
             // Register the agents whose registration the failover lost, so that every agent waits
             // for them to reconcile. They may have sent rows that now look new.
@@ -130,6 +141,7 @@ impl Comparing<'_> {
             }
         }
         self.join(client).await?;
+
         let all_known = self.is_last
             && client
                 .query_typed_one("SELECT onceward.all_known()", &[])
@@ -142,24 +154,27 @@ impl Comparing<'_> {
             self.hand_back(client, is_same_server).await?;
             self.restore_holds(client).await?;
         }
+
         let outdated = self.outdated(client).await?;
         let current: Vec<Record> = self
             .mine
             .iter()
-            .filter(|one| !outdated.contains(&one.id))
+            .filter(|record| !outdated.contains(&record.id))
             .cloned()
             .collect();
-        let mut compared = Comparing {
+        let current = Comparing {
             mine: &current,
             ..*self
-        }
-        .put_back(client, !was_reassigned, all_known)
-        .await?;
+        };
+        let mut compared = current.put_back(client, !was_reassigned, all_known).await?;
         compared.lost.extend(outdated);
+
         client.batch_execute("COMMIT").await?;
         Ok(Joined::Compared(compared))
     }
 
+    /// Registers this start of the agent, and its cursor. The final batch also stores a heartbeat,
+    /// and marks the agent as reconciled with this server.
     async fn join(&self, client: &Client) -> Result<(), Error> {
         let join = if self.is_last {
             "INSERT INTO onceward.agent (id, version, told, run, seen_at, compared)
@@ -170,6 +185,7 @@ impl Comparing<'_> {
             "INSERT INTO onceward.agent (id, version, told, run, seen_at) VALUES ($1, $2, $3, $4, clock_timestamp())
              ON CONFLICT (id) DO UPDATE SET version = $2, told = greatest(onceward.agent.told, $3), run = $4"
         };
+
         let version = env!("CARGO_PKG_VERSION");
         client
             .execute_typed(
@@ -195,20 +211,18 @@ impl Comparing<'_> {
         registered: bool,
         all_known: bool,
     ) -> Result<Compared, Error> {
-        let keys: Vec<&str> = self
-            .mine
-            .iter()
-            .map(|one| one.message.dedup_key.as_str())
+        let records = || self.mine.iter();
+        let keys: Vec<&str> = records()
+            .map(|record| record.message.dedup_key.as_str())
             .collect();
-        let ids: Vec<&str> = self
-            .mine
-            .iter()
-            .map(|one| one.message.message_id.as_str())
+        let ids: Vec<&str> = records()
+            .map(|record| record.message.message_id.as_str())
             .collect();
-        let statuses: Vec<&str> = self.mine.iter().map(|one| one.status.in_outbox()).collect();
-        let reasons: Vec<Option<&str>> = self.mine.iter().map(outbox_reason).collect();
-        let times: Vec<i64> = self.mine.iter().map(|one| one.updated_at_ms).collect();
-        let found = client
+        let statuses: Vec<&str> = records().map(|record| record.status.in_outbox()).collect();
+        let reasons: Vec<Option<&str>> = records().map(outbox_reason).collect();
+        let times: Vec<i64> = records().map(|record| record.updated_at_ms).collect();
+
+        let updated = client
             .query_typed(
                 "UPDATE onceward.outbox AS row SET status = my.status, reason = my.reason, updated_at_ms = my.at_ms, claimed_by = $1,
                                                   claimed_at_ms = coalesce(claimed_at_ms, onceward.now_ms()), is_aside = false
@@ -230,6 +244,7 @@ impl Comparing<'_> {
                 ],
             )
             .await?;
+
         if self.is_last {
             // The outbox says that this agent owns these rows, but the inbox has no record of them.
             // The agent gave them away in commits that the database has lost, so it ingests them as
@@ -247,45 +262,45 @@ impl Comparing<'_> {
                 )
                 .await?;
         }
-        let found: HashSet<&str> = found.iter().map(|row| row.get(0)).collect();
-        let is_given_away =
-            |one: &Record| reason::code(one.reason.as_deref()) == Some(ReasonCode::GivenAway);
+
+        // Decide about each record whose row the first statement did not update.
+        let updated: HashSet<&str> = updated.iter().map(|row| row.get(0)).collect();
         let mut compared = Compared {
             may_send: all_known,
             ..Compared::default()
         };
-        for one in self
-            .mine
-            .iter()
-            .filter(|one| !found.contains(one.message.dedup_key.as_str()))
-        {
-            if is_given_away(one) {
+        for record in self.mine {
+            if updated.contains(record.message.dedup_key.as_str())
+                || reason::code(record.reason.as_deref()) == Some(ReasonCode::GivenAway)
+            {
                 continue;
             }
-            let waits = !one.status.is_finished();
-            let is_doubted = one.holds().has(ReasonCode::MayBeSent);
-            match self.find(client, one).await? {
-                Found::OwnedByOther => compared.lost.push(one.id),
+
+            let is_open = !record.status.is_finished();
+            let is_doubted = record.holds().has(ReasonCode::MayBeSent);
+            match self.find(client, record).await? {
+                Found::OwnedByOther => compared.lost.push(record.id),
                 // The message was reassigned. Only finished rows are deleted, so its new owner has
                 // finished it.
-                Found::KeyOnly if !registered => compared.lost.push(one.id),
+                Found::KeyOnly if !registered => compared.lost.push(record.id),
                 // Do not restore a wiped message that is unfinished. Restore a finished one,
                 // because its event may be inserted again.
-                _ if one.wiped && waits => {}
+                _ if record.wiped && is_open => {}
                 // Another agent may have sent it before a failover, or an operator requeued it
                 // after its row was deleted.
-                Found::KeyOnly if waits && !is_doubted => compared.doubtful.push(one.id),
+                Found::KeyOnly if is_open && !is_doubted => compared.doubtful.push(record.id),
                 Found::KeyOnly => {}
                 // Another agent may have sent it so long ago that its key has expired, or a
                 // failover lost the row.
-                Found::Nothing if waits && !is_doubted && !registered => {
-                    compared.doubtful.push(one.id)
+                Found::Nothing if is_open && !is_doubted && !registered => {
+                    compared.doubtful.push(record.id)
                 }
-                Found::Nothing | Found::Free if waits && !all_known => {}
-                Found::Nothing | Found::Free => self.insert_again(client, one).await?,
+                Found::Nothing | Found::Free if is_open && !all_known => {}
+                Found::Nothing | Found::Free => self.insert_again(client, record).await?,
             }
         }
-        // once they are HELD, they are compared again
+
+        // The doubtful messages are compared again once they are HELD.
         compared.may_send &= compared.doubtful.is_empty();
         Ok(compared)
     }
@@ -304,6 +319,7 @@ impl Comparing<'_> {
                 Found::Free
             });
         }
+
         let key = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
         let key = client
             .query_typed_opt(key, &[(&mine.message.dedup_key, Type::TEXT)])
@@ -315,18 +331,21 @@ impl Comparing<'_> {
         })
     }
 
+    /// Inserts the row of a message that the outbox has lost, owned by this agent.
     pub(super) async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
         let message = &mine.message;
         let status = mine.status.in_outbox();
         let key = &message.dedup_key;
         let id = message.message_id.as_str();
         let class = message.class.as_str();
+
         // Blocks while the application is inserting the same key again.
         let insert_key =
             "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
         client
             .execute_typed(insert_key, &[(key, Type::TEXT)])
             .await?;
+
         // The application may have inserted the key again. Delete that row if it has the same
         // content. If its content differs, the next statement renames it to KEY#FINGERPRINT and
         // holds it, unless that key exists already, in which case it is deleted here too.
@@ -353,6 +372,7 @@ impl Comparing<'_> {
                 &[(key, Type::TEXT)],
             )
             .await?;
+
         // Inserts nothing if this agent has already claimed the row that the application inserted
         // again.
         client
@@ -385,4 +405,21 @@ impl Comparing<'_> {
             .await?;
         Ok(())
     }
+}
+
+/// Whether `onceward.server_id()` differs from `last_id`.
+async fn has_server_changed(client: &Client, last_id: &str) -> Result<bool, Error> {
+    let row = client
+        .query_typed_one("SELECT onceward.server_id()", &[])
+        .await?;
+    Ok(row.get::<_, &str>(0) != last_id)
+}
+
+/// Why the agent may not join, if its earlier registration shows another agent with its id.
+fn refusal(registration: &Row) -> Option<Joined> {
+    let seen_elsewhere_ms: Option<i64> = registration.get("seen_elsewhere_ms");
+    if registration.get("is_copy") {
+        return Some(Joined::IsCopy);
+    }
+    seen_elsewhere_ms.map(Joined::SeenElsewhere)
 }

@@ -20,6 +20,7 @@ const TRIGGER_STAMP: &str = "
     SELECT string_agg(xmin || '/' || (SELECT p.xmin FROM pg_catalog.pg_proc AS p WHERE p.oid = tgfoid), ',' ORDER BY tgname)
       FROM pg_catalog.pg_trigger WHERE tgrelid = pg_catalog.to_regclass('onceward.outbox')";
 
+/// Selects one row for each table, column, index, trigger, view and function of the schema.
 const CATALOG: &str = "
     WITH ours AS (SELECT oid, relname::text, relkind FROM pg_class WHERE relnamespace = 'onceward'::regnamespace AND relkind IN ('r', 'p', 'v'))
     SELECT 'column' AS kind, relname AS owner, attname::text AS name, format_type(atttypid, NULL) AS data_type, attnotnull AS flag,
@@ -50,31 +51,37 @@ impl Server {
         let stamp =
             self.run(async |client| client.query_typed_one(TRIGGER_STAMP, &[]).await?.try_get(0))?;
         let now = clock::mono();
-        if let Some(last) = self
-            .last_comparison
-            .as_ref()
-            .filter(|last| last.stamp == stamp && now < last.valid_until)
+        if let Some(last) = &self.last_comparison
+            && last.stamp == stamp
+            && now < last.valid_until
         {
             return Ok(last.drift.clone());
         }
+
         let drift = self.drift()?;
-        self.last_comparison = (!drift.stops_sending()).then(|| LastComparison {
-            stamp,
-            valid_until: now + COMPARE_EVERY,
-            drift: drift.clone(),
-        });
+        self.last_comparison = if drift.stops_sending() {
+            None
+        } else {
+            Some(LastComparison {
+                stamp,
+                valid_until: now + COMPARE_EVERY,
+                drift: drift.clone(),
+            })
+        };
         Ok(drift)
     }
 
     pub(crate) fn drift(&mut self) -> Result<Drift, DbError> {
         let version = self.format_version()?;
         let actual: Shape = self.ask(CATALOG, &[])?.iter().map(describe).collect();
+
         let mut empty = Vec::new();
         for (table, row) in [("server", "id"), ("schema_version", "version")] {
             if actual.contains_key(&Object::table(table)) && self.is_empty(table)? {
                 empty.push((table, row));
             }
         }
+
         let expected = |version| shape::of(shape::objects(version));
         // A migration must not run twice. So if the version number is lost, assume the latest
         // version whose migration added an object that the schema still has.
@@ -88,10 +95,11 @@ impl Server {
         let version = (version + 1..=POSTGRES.latest())
             .rfind(|next| !has_number && has_left_object(next))
             .unwrap_or(version);
+
         let mut drift = Drift::between(version, &expected(version), &actual);
-        empty
-            .into_iter()
-            .for_each(|(table, row)| drift.add_missing_row(table, row));
+        for (table, row) in empty {
+            drift.add_missing_row(table, row);
+        }
         Ok(drift)
     }
 
@@ -101,24 +109,24 @@ impl Server {
             &format!("SELECT WHERE has_table_privilege('onceward.{table}', 'SELECT')"),
             &[],
         )?;
-        Ok(!may_read.is_empty()
-            && self
-                .ask(&format!("SELECT FROM onceward.{table}"), &[])?
-                .is_empty())
+        if may_read.is_empty() {
+            return Ok(false);
+        }
+
+        let rows = self.ask(&format!("SELECT FROM onceward.{table}"), &[])?;
+        Ok(rows.is_empty())
     }
 
     pub(super) fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {
         let sql = format!("SELECT {MESSAGE} FROM onceward.outbox WHERE dedup_key = ANY ($1)");
         self.run(async |client| {
-            super::server::statement(client, &sql, &[(&keys, Type::TEXT_ARRAY)])
-                .await?
-                .iter()
-                .map(read)
-                .collect()
+            let rows = super::server::statement(client, &sql, &[(&keys, Type::TEXT_ARRAY)]).await?;
+            rows.iter().map(read).collect()
         })
     }
 }
 
+/// Converts a row of [`CATALOG`] into an object and its normalized definition.
 fn describe(row: &tokio_postgres::Row) -> (Object, String) {
     let sql = row.get::<_, Option<&str>>("sql").unwrap_or_default();
     let (kind, definition) = match row.get("kind") {
@@ -133,8 +141,7 @@ fn describe(row: &tokio_postgres::Row) -> (Object, String) {
         "view" => (Kind::View, String::new()),
         _ => (Kind::Table, String::new()),
     };
-    (
-        Object::new(kind, row.get("owner"), row.get("name")),
-        definition,
-    )
+
+    let object = Object::new(kind, row.get("owner"), row.get("name"));
+    (object, definition)
 }

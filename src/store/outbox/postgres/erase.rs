@@ -22,7 +22,8 @@ pub(super) fn may_match(text: &str, needle: &str) -> String {
 }
 
 impl Server {
-    /// Scans the whole table, because no index covers every spelling of a recipient.
+    /// Finds a customer's rows. It scans the whole table, because no index covers every spelling of
+    /// a recipient.
     pub(crate) fn rows_of_customer(
         &mut self,
         customer: &RecipientSearch,
@@ -34,15 +35,14 @@ impl Server {
             &[(&customer.needle(), Type::TEXT)],
             this,
         )?;
-        rows.retain(
-            |SharedRow {
-                 record: Record { message, wiped, .. },
-                 ..
-             }| match &message.ordering_key {
+
+        rows.retain(|row| {
+            let Record { message, wiped, .. } = &row.record;
+            match &message.ordering_key {
                 Some(key) if *wiped => customer.occurs_in(key),
                 _ => customer.matches(&message.recipient, &message.payload),
-            },
-        );
+            }
+        });
         Ok(rows)
     }
 
@@ -54,6 +54,7 @@ impl Server {
         const REFUSE_OTHERS: &str = "
             UPDATE onceward.outbox_request SET result = 'REFUSED', reason = $2, answered_at_ms = onceward.now_ms()
              WHERE result IS NULL AND xmin = pg_current_xact_id()::xid AND dedup_key <> ALL ($1)";
+
         let reason = ReasonCode::OtherContent.with("it is not a message of the erased customer");
         self.run(async |client| {
             if !has_table(client).await?
@@ -61,6 +62,7 @@ impl Server {
             {
                 return Ok(Vec::new());
             }
+
             client.batch_execute(BEGIN).await?;
             let rows = client
                 .query_typed(INSERT, &[(&keys, Type::TEXT_ARRAY)])
@@ -72,6 +74,7 @@ impl Server {
                 )
                 .await?;
             client.batch_execute("COMMIT").await?;
+
             Ok(rows
                 .iter()
                 .map(|row| (row.get("dedup_key"), row.get("id")))
@@ -87,6 +90,7 @@ impl Server {
             record.delivery.as_deref(),
             record.reason.as_deref(),
         );
+
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             let sql = "UPDATE onceward.outbox SET status = $3, reason = $4, updated_at_ms = $5
@@ -113,13 +117,10 @@ impl Server {
         const FOUND: &str = "(dedup_key, recipient) IN (SELECT * FROM unnest($1, $2))";
         let (keys, recipients): (Vec<&str>, Vec<&str>) = rows
             .iter()
-            .map(|row| {
-                (
-                    &*row.record.message.dedup_key,
-                    &*row.record.message.recipient,
-                )
-            })
+            .map(|row| &row.record.message)
+            .map(|message| (&*message.dedup_key, &*message.recipient))
             .unzip();
+
         let cancel = format!(
             "UPDATE onceward.outbox SET status = 'CANCELLED', reason = $3, updated_at_ms = onceward.now_ms(), is_aside = false
               WHERE {FOUND} AND status = 'PENDING'"
@@ -128,6 +129,7 @@ impl Server {
             "UPDATE onceward.outbox SET recipient = '', payload = onceward.content(kind, recipient, payload), ordering_key = NULL
               WHERE {FOUND} AND status NOT IN ('PENDING', 'PUBLISHING', 'PUBLISHED')"
         );
+
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             client

@@ -18,7 +18,8 @@ impl PostgresOutbox {
     ) -> Result<Vec<Row>, DbError> {
         let agent = &self.agent;
         let run = &self.run;
-        let claims = wanted.most > 0 && self.clocks_agree;
+        let may_claim = wanted.most > 0 && self.clocks_agree;
+
         let mut to_write = std::mem::take(&mut self.deferred);
         for change in changes {
             to_write.retain(|known| known.message_id != change.message_id);
@@ -28,7 +29,8 @@ impl PostgresOutbox {
         // changes again.
         let cursor =
             std::mem::take(&mut self.cursor).max(changes.last().map_or(0, |last| last.change));
-        let done = self.server.run(async |client| {
+
+        let committed = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
             // This heartbeat also locks the agent's row, which blocks `source reassign`.
             let known = client
@@ -43,19 +45,27 @@ impl PostgresOutbox {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(None);
             }
+
             let deferred = write_changes(client, agent, &to_write, cursor).await?;
-            let rows = if claims { aside::bring_back_for(client, claim(client, agent, wanted)).await? } else { Vec::new() };
+            let rows = if may_claim {
+                aside::bring_back_for(client, claim(client, agent, wanted)).await?
+            } else {
+                Vec::new()
+            };
             client.batch_execute("COMMIT").await?;
             Ok(Some((rows, deferred)))
         })?;
-        self.needs_reconcile = done.is_none();
-        let Some((rows, deferred)) = done else {
+
+        self.needs_reconcile = committed.is_none();
+        let Some((rows, deferred)) = committed else {
             return Err(self
                 .server
                 .error("this agent no longer owns some of its messages"));
         };
+
         to_write.retain(|change| deferred.contains(&change.message_id));
-        (self.cursor, self.deferred) = (cursor, to_write);
+        self.cursor = cursor;
+        self.deferred = to_write;
         Ok(rows)
     }
 }
@@ -70,11 +80,13 @@ async fn mark_published(
     if taken.is_empty() {
         return Ok(0);
     }
+
     let rows: Vec<i64> = taken.iter().map(|taken| taken.place.id()).collect();
     let ids: Vec<&str> = taken
         .iter()
         .map(|taken| taken.message_id.as_str())
         .collect();
+
     client
         .execute_typed(
             "UPDATE onceward.outbox AS row SET status = 'PUBLISHED', message_id = taken.message_id, updated_at_ms = onceward.now_ms()
@@ -96,26 +108,30 @@ async fn write_changes(
     if changes.is_empty() {
         return Ok(Vec::new());
     }
+
     // The inbox stores a key conflict as KEY#FINGERPRINT, while its outbox row may have the plain
     // key.
-    let rows: Vec<(&str, &StatusChange)> = changes
-        .iter()
-        .flat_map(|one| {
-            let plain_key = one.dedup_key.rsplit_once('#').map(|(key, _)| key);
-            [Some(one.dedup_key.as_str()), plain_key]
-                .into_iter()
-                .flatten()
-                .map(move |key| (key, one))
-        })
-        .collect();
+    let mut rows: Vec<(&str, &StatusChange)> = Vec::new();
+    for change in changes {
+        rows.push((change.dedup_key.as_str(), change));
+        if let Some((plain_key, _)) = change.dedup_key.rsplit_once('#') {
+            rows.push((plain_key, change));
+        }
+    }
+
     let keys: Vec<&str> = rows.iter().map(|(key, _)| *key).collect();
-    let ids: Vec<&str> = rows
-        .iter()
-        .map(|(_, one)| one.message_id.as_str())
+    let row_changes = || rows.iter().map(|(_, change)| *change);
+    let ids: Vec<&str> = row_changes()
+        .map(|change| change.message_id.as_str())
         .collect();
-    let statuses: Vec<&str> = rows.iter().map(|(_, one)| one.status.in_outbox()).collect();
-    let reasons: Vec<Option<&str>> = rows.iter().map(|(_, one)| one.reason.as_deref()).collect();
-    let times: Vec<i64> = rows.iter().map(|(_, one)| one.at_ms).collect();
+    let statuses: Vec<&str> = row_changes()
+        .map(|change| change.status.in_outbox())
+        .collect();
+    let reasons: Vec<Option<&str>> = row_changes()
+        .map(|change| change.reason.as_deref())
+        .collect();
+    let times: Vec<i64> = row_changes().map(|change| change.at_ms).collect();
+
     let locked = client
         .query_typed(
             "WITH mine AS MATERIALIZED (
@@ -141,25 +157,28 @@ async fn write_changes(
         .iter()
         .map(|row| MessageId::new(row.get::<_, String>(0)))
         .collect();
+
     // Keep the stored cursor before the first skipped change, so that the agent writes that change
     // again after a restart.
     let first_locked = changes
         .iter()
-        .filter(|one| locked.contains(&one.message_id))
-        .map(|one| one.change)
+        .filter(|change| locked.contains(&change.message_id))
+        .map(|change| change.change)
         .min();
+    let stored_cursor = first_locked.map_or(cursor, |first| first - 1);
     client
         .execute_typed(
             "UPDATE onceward.agent SET told = greatest(told, $2) WHERE id = $1",
-            &[
-                (agent, Type::TEXT),
-                (&first_locked.map_or(cursor, |first| first - 1), Type::INT8),
-            ],
+            &[(agent, Type::TEXT), (&stored_cursor, Type::INT8)],
         )
         .await?;
-    let wiped = rows.iter().filter(|(_, one)| one.fingerprint.is_some());
+
+    // Wipe the rows of the messages that the inbox has wiped.
+    let wiped = rows
+        .iter()
+        .filter(|(_, change)| change.fingerprint.is_some());
     let (keys, ids): (Vec<&str>, Vec<&str>) = wiped
-        .map(|(key, one)| (key, one.message_id.as_str()))
+        .map(|(key, change)| (key, change.message_id.as_str()))
         .unzip();
     if !keys.is_empty() {
         client
@@ -176,6 +195,7 @@ async fn write_changes(
             )
             .await?;
     }
+
     Ok(locked)
 }
 
@@ -200,6 +220,7 @@ async fn claim(
         )
         .await?;
     let mut rows: Vec<Row> = rows.iter().map(read).collect::<Result<_, _>>()?;
+
     // Only a full claim leaves a backlog behind. A larger one repeats claims that are not ingested
     // yet, and must not grow.
     if rows.len() == wanted.most as usize {
@@ -235,6 +256,7 @@ async fn claim_close_deadlines(
             WHERE id = ANY (ARRAY(TABLE chosen)) RETURNING *)
          SELECT {MESSAGE} FROM claimed ORDER BY id"
     );
+
     let rows = client
         .query_typed(
             &sql,

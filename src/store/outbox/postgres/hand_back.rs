@@ -1,5 +1,15 @@
 //! The PostgreSQL side of a hand-back: passes the rows of messages that an agent has given up to
 //! the other agents.
+//!
+//! The agent first leaves a tombstone for each such message
+//! (`src/store/inbox/shared/hand_back.rs`). A reconciliation applies the tombstones, and `leave`
+//! then passes on the rows that the agent has claimed but not ingested.
+//!
+//! # Invariants
+//!
+//! - **A tombstone is applied once,** because it commits together with the agent's cursor.
+//! - **After a failover, a handed-back row is held instead of freed,** because the lost commits may
+//!   include its sending by another agent.
 
 use std::time::Duration;
 
@@ -18,7 +28,9 @@ use crate::store::outbox::shared::{Session, SharedOutbox};
 
 /// Joins the rows with the messages that are passed to [`Comparing::update`].
 const MINE: &str = "FROM unnest($2, $3, $4, $5) AS my (dedup_key, message_id, hold, not_before_ms) WHERE row.dedup_key = my.dedup_key";
+/// An SQL condition: agent `$1` owns the unfinished row, and it is not doubtful.
 const IS_OWN: &str = "row.message_id = my.message_id AND claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED') AND NOT onceward.is_doubtful(row)";
+/// An SQL condition: the send time in the inbox differs from the row's.
 const HAS_OTHER_TIME: &str = "my.not_before_ms <> coalesce(row.not_before_ms, created_at_ms)";
 
 /// Passes on a leaving agent's PUBLISHING rows. Those without a reason become unclaimed. The others
@@ -35,11 +47,9 @@ const PASS_ON: [&str; 2] = [
 impl SharedOutbox for PostgresOutbox {
     fn reconfigure(&mut self, settings: &Settings) {
         self.key_retention = settings.retention.keys;
-        if let Some(source) = settings
-            .sources
-            .iter()
-            .find(|source| source.name == self.server.settings.name)
-        {
+
+        let name = &self.server.settings.name;
+        if let Some(source) = settings.sources.iter().find(|source| source.name == *name) {
             self.server.settings.password.clone_from(&source.password);
         }
     }
@@ -53,7 +63,9 @@ impl SharedOutbox for PostgresOutbox {
     }
 
     fn prepare_to_stop(&mut self, timeout: Duration) {
-        (self.server.timeout, self.cursor, self.deferred) = (timeout, 0, Vec::new());
+        self.server.timeout = timeout;
+        self.cursor = 0;
+        self.deferred = Vec::new();
     }
 
     fn leave(&mut self) -> Result<(), DbError> {
@@ -64,15 +76,15 @@ impl SharedOutbox for PostgresOutbox {
         );
         let agent = &self.agent;
         let run = &self.run;
+
         self.server.run(async |client| {
             client
                 .batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE"))
                 .await?;
-            if client
+            let expired = client
                 .execute_typed(&expire, &[(agent, Type::TEXT), (run, Type::TEXT)])
-                .await?
-                == 1
-            {
+                .await?;
+            if expired == 1 {
                 for sql in PASS_ON {
                     client.execute_typed(sql, &[(agent, Type::TEXT)]).await?;
                 }
@@ -94,14 +106,12 @@ impl Comparing<'_> {
         if !is_same_server {
             return self.hold_after_failover(client, &given_up).await;
         }
+
         // A trigger refuses to change a claimed row's send time, so make the row PENDING within
         // this transaction.
-        self.update(
-            client,
-            &given_up,
-            &format!("status = 'PENDING' {MINE} AND {IS_OWN}"),
-        )
-        .await?;
+        let unlock = format!("status = 'PENDING' {MINE} AND {IS_OWN}");
+        self.update(client, &given_up, &unlock).await?;
+
         let release = format!(
             "status = CASE WHEN hold IS NULL THEN 'PENDING' ELSE 'PUBLISHING' END, reason = hold, updated_at_ms = onceward.now_ms(),
              claimed_by = CASE WHEN hold IS NOT NULL THEN $1 END, claimed_at_ms = CASE WHEN hold IS NOT NULL THEN claimed_at_ms END,
@@ -115,11 +125,12 @@ impl Comparing<'_> {
     /// hand-back and what the next owner did. An agent that has finished the message overwrites the
     /// hold.
     async fn hold_after_failover(&self, client: &Client, given_up: &[Record]) -> Result<(), Error> {
-        for one in given_up {
-            if matches!(self.find(client, one).await?, Found::Nothing) {
-                self.insert_again(client, one).await?;
+        for record in given_up {
+            if matches!(self.find(client, record).await?, Found::Nothing) {
+                self.insert_again(client, record).await?;
             }
         }
+
         let reason = ReasonCode::MayBeSent.with(
             "it was handed back during a database failover, and another agent may have sent it",
         );
@@ -137,7 +148,7 @@ impl Comparing<'_> {
         let held: Vec<Record> = self
             .mine
             .iter()
-            .filter(|one| one.status == Status::Held)
+            .filter(|record| record.status == Status::Held)
             .cloned()
             .collect();
         let restore = format!(
@@ -150,12 +161,19 @@ impl Comparing<'_> {
     /// them back with a hold or a later send time. The caller gives up these inbox rows, so the
     /// outbox's version applies.
     pub(super) async fn outdated(&self, client: &Client) -> Result<Vec<i64>, Error> {
-        let queued = || self.mine.iter().filter(|one| one.status == Status::Pending);
-        let rows: Vec<_> = queued().map(|one| one.id).collect();
+        let queued = || {
+            self.mine
+                .iter()
+                .filter(|record| record.status == Status::Pending)
+        };
+        let rows: Vec<_> = queued().map(|record| record.id).collect();
         let ids: Vec<_> = queued()
-            .map(|one| one.message.message_id.as_str())
+            .map(|record| record.message.message_id.as_str())
             .collect();
-        let times: Vec<_> = queued().map(|one| one.message.not_before_ms).collect();
+        let times: Vec<_> = queued()
+            .map(|record| record.message.not_before_ms)
+            .collect();
+
         let sql = "SELECT my.id FROM unnest($1, $2, $3) AS my (id, message_id, not_before_ms) JOIN onceward.outbox AS row USING (message_id)
                     WHERE status IN ('PENDING', 'PUBLISHING') AND (reason IS NOT NULL OR updated_at_ms IS NOT NULL AND row.not_before_ms > my.not_before_ms)";
         let found = client
@@ -177,16 +195,14 @@ impl Comparing<'_> {
         if records.is_empty() {
             return Ok(());
         }
-        let keys: Vec<_> = records.iter().map(|one| &one.message.dedup_key).collect();
-        let ids: Vec<_> = records
-            .iter()
-            .map(|one| one.message.message_id.as_str())
+
+        let messages = || records.iter().map(|record| &record.message);
+        let keys: Vec<_> = messages().map(|message| &message.dedup_key).collect();
+        let ids: Vec<_> = messages()
+            .map(|message| message.message_id.as_str())
             .collect();
-        let holds: Vec<_> = records.iter().map(|one| &one.reason).collect();
-        let times: Vec<_> = records
-            .iter()
-            .map(|one| one.message.not_before_ms)
-            .collect();
+        let holds: Vec<_> = records.iter().map(|record| &record.reason).collect();
+        let times: Vec<_> = messages().map(|message| message.not_before_ms).collect();
         let values: [(&(dyn ToSql + Sync), Type); 5] = [
             (self.agent, Type::TEXT),
             (&keys, Type::TEXT_ARRAY),
@@ -194,12 +210,8 @@ impl Comparing<'_> {
             (&holds, Type::TEXT_ARRAY),
             (&times, Type::INT8_ARRAY),
         ];
-        client
-            .execute_typed(
-                &format!("UPDATE onceward.outbox AS row SET {change}"),
-                &values,
-            )
-            .await
-            .map(drop)
+
+        let sql = format!("UPDATE onceward.outbox AS row SET {change}");
+        client.execute_typed(&sql, &values).await.map(drop)
     }
 }

@@ -52,6 +52,7 @@ impl Server {
         if rows.is_empty() {
             return Ok(Vec::new());
         }
+
         let drift = self.recent_drift()?;
         if drift.stops_sending() {
             // Without the triggers, ON CONFLICT would silently drop a key conflict.
@@ -59,6 +60,7 @@ impl Server {
                 "its schema has drifted: {drift}. Run `onceward migrate` on an agent's host"
             )));
         }
+
         let json = format!("[{}]", rows.join(","));
         let refused = self.run(async |client| {
             client.batch_execute(BEGIN).await?;
@@ -74,6 +76,7 @@ impl Server {
         if refused.is_none() || rows.len() == 1 {
             return Ok(vec![refused; rows.len()]);
         }
+
         // The server does not say which row it refused, so bisect.
         let (first, rest) = rows.split_at(rows.len() / 2);
         Ok([self.insert(first)?, self.insert(rest)?].concat())

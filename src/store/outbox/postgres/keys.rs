@@ -20,6 +20,7 @@ const INSERT_KEYS: &str = "
 /// Gives the unclaimed rows with these keys a reason, which makes agents ingest them as HELD.
 const HOLD_REPEATS: &str = "UPDATE onceward.outbox SET reason = coalesce(reason, $2) WHERE dedup_key = ANY ($1) AND status = 'PENDING'";
 
+/// Counts the rows with these keys that an agent has sent, or is about to send, as other messages.
 const COUNT_CLAIMED: &str = "
     SELECT count(*) FROM onceward.outbox AS row JOIN unnest($1, $2) AS old (dedup_key, message_id) USING (dedup_key)
      WHERE (status IN ('SENT', 'ERROR') OR status IN ('PUBLISHING', 'PUBLISHED') AND reason IS NULL)
@@ -44,8 +45,10 @@ impl Server {
         let kinds = column(|record| Some(&record.message.kind));
         let recipients = column(|record| Some(&record.message.recipient));
         let payloads = column(|record| (!record.wiped).then_some(&record.message.payload));
+
         let reason =
             format!("{MAY_BE_SENT} its dedup_key was used in the source whose keys were imported");
+
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             let events = [&keys, &kinds, &recipients, &payloads]
@@ -53,12 +56,14 @@ impl Server {
             counts.total += records.len() as u64;
             let added = client.execute_typed(INSERT_KEYS, &events).await?;
             counts.added += added;
+
             counts.held += client
                 .execute_typed(
                     HOLD_REPEATS,
                     &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
                 )
                 .await?;
+
             let claimed = client
                 .query_typed_one(
                     COUNT_CLAIMED,
@@ -66,6 +71,7 @@ impl Server {
                 )
                 .await?;
             counts.claimed += claimed.try_get::<_, i64>(0)?.unsigned_abs();
+
             commit_durably(client, added).await
         })
     }

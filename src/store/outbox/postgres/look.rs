@@ -34,12 +34,14 @@ impl PostgresOutbox {
         let row = self.server.query(sql, &me)?.remove(0);
         self.beats = row.get("beat");
         self.last_server_id = row.get("this_server");
-        self.clocks_agree =
-            (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < CLOCK_SKEW_MAX_MS;
+
+        let skew_ms = clock::wall_ms() - row.get::<_, i64>("now_ms");
+        self.clocks_agree = skew_ms.abs() < CLOCK_SKEW_MAX_MS;
+        // A database on this machine shares its clock, so their agreement proves nothing.
         if self.server.has_own_clock || !self.clocks_agree {
-            // a database on this machine shares its clock, so agreement proves nothing
             clock::compared(self.clocks_agree);
         }
+
         let is_known = row.get::<_, Option<bool>>("is_known").unwrap_or(false);
         // Whenever the database may have lost commits, `is_known` is false for every agent. The
         // opt-out log may then need to be read again.
@@ -47,13 +49,12 @@ impl PostgresOutbox {
             self.opt_outs
                 .enter_epoch(opt_outs::epoch(&mut self.server)?);
         }
-        self.opt_outs.follow(
-            &mut self.server,
-            row.get::<_, Option<i64>>("last_opt_out").unwrap_or(0),
-        )?;
+        let last_opt_out = row.get::<_, Option<i64>>("last_opt_out").unwrap_or(0);
+        self.opt_outs.follow(&mut self.server, last_opt_out)?;
         if is_known {
             self.agents = row.get("all_agents");
         }
+
         let name = &self.server.settings.name;
         let held = row.get::<_, Option<String>>("must_compare").map(|agent| {
             ReasonCode::SourceReconciling.with(format_args!(
@@ -79,6 +80,7 @@ impl PostgresOutbox {
         } else {
             missing
         };
+
         let permission = Permission {
             until: (is_known && !self.needs_reconcile).then(|| began + LEASE),
             agents: row.get::<_, i64>("agents_alive").clamp(1, 1_000) as u32,
@@ -91,15 +93,15 @@ impl PostgresOutbox {
         } else {
             0
         };
+
         if !is_known || permission.held.is_some() || permission.is_new {
             // Reconcile from the cursor that the database has committed.
-            (self.cursor, self.deferred) = (0, Vec::new());
+            self.cursor = 0;
+            self.deferred = Vec::new();
         }
+        let stored_cursor = row.get::<_, Option<i64>>("told").unwrap_or(0);
         Ok(Look {
-            last_change: row
-                .get::<_, Option<i64>>("told")
-                .unwrap_or(0)
-                .max(self.cursor),
+            last_change: stored_cursor.max(self.cursor),
             waiting: waiting + self.deferred.len() as u32,
             permission: Some(permission),
         })

@@ -36,10 +36,10 @@ pub(crate) fn script(drift: &Drift) -> String {
     let steps: String = POSTGRES.after(drift.version).map(step).collect();
     let repair = repair::statements(drift);
     if steps.is_empty() && repair.is_empty() {
-        steps
-    } else {
-        format!("{PREAMBLE}{repair}{READ_VERSION}{steps}END $migration$;\nCOMMIT;\n")
+        return String::new();
     }
+
+    format!("{PREAMBLE}{repair}{READ_VERSION}{steps}END $migration$;\nCOMMIT;\n")
 }
 
 /// Makes the outbox refuse agents of an earlier release than this one. Fails while such an agent is
@@ -58,12 +58,14 @@ impl Server {
 
     pub(crate) fn migrate(&mut self, drift: &Drift) -> Result<(), DbError> {
         self.run(async |client| client.batch_execute(&script(drift)).await)?;
-        match self.drift()? {
-            left if left.is_empty() => Ok(()),
-            left => Err(self.error(format!(
+
+        let left = self.drift()?;
+        if !left.is_empty() {
+            return Err(self.error(format!(
                 "its schema still differs: {left}. Compare it with `onceward schema --postgres`"
-            ))),
+            )));
         }
+        Ok(())
     }
 
     pub(crate) fn refuse_old_agents(&mut self) -> Result<(), DbError> {

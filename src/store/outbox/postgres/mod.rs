@@ -1,12 +1,23 @@
 //! An outbox in PostgreSQL, which several agents share. `schema.postgres.sql` has its tables.
 //!
-//! No message is sent by two agents: a row belongs to the agent in `claimed_by`, which sends it
-//! only after committing the status PUBLISHED. A PUBLISHING row was therefore not sent, and can be
-//! reassigned at any time. A PUBLISHED row may have been sent, so its next owner ingests it as
-//! ERROR. Until then, the row is PUBLISHING with a `reason` that `onceward.is_doubtful` recognizes.
+//! # Ownership
 //!
-//! To support PgBouncer in transaction mode, no state outlives a transaction, and statements are
-//! unnamed.
+//! A claim makes a PENDING row PUBLISHING, and writes the agent to `claimed_by`. The agent ingests
+//! the row, and marks it PUBLISHED in its next exchange (`exchange.rs`). It sends only while it has
+//! a lease, which each heartbeat renews (`look.rs`). It gets a lease after reconciling: writing
+//! back whatever the outbox lacks (`compare.rs`). Rows change their owner in a hand-back
+//! (`hand_back.rs`), or when an operator reassigns those of a lost agent (`agents.rs`).
+//!
+//! # Invariants
+//!
+//! - **Each claimed row has one owner,** which sends the message only after PostgreSQL has
+//!   committed both the ownership and the status PUBLISHED. A PUBLISHING row was therefore not
+//!   sent, and can be reassigned at any time.
+//! - **A PUBLISHED row may have been sent,** so after a reassignment its next owner ingests it as
+//!   ERROR. Until then, the row is PUBLISHING with a `reason` that `onceward.is_doubtful`
+//!   recognizes.
+//! - **No state outlives a transaction, and statements are unnamed,** to support PgBouncer in
+//!   transaction mode.
 
 mod agents;
 mod aside;
@@ -85,9 +96,9 @@ pub struct PostgresOutbox {
     needs_reconcile: bool,
     /// The ids of the registered agents, kept to register them again if a failover loses one.
     agents: Vec<String>,
-    /// The last status change written back, and the changes deferred because an application has
-    /// locked their rows.
+    /// The number of the last status change that was written back.
     cursor: i64,
+    /// The changes that are not written back yet, because an application has locked their rows.
     deferred: Vec<StatusChange>,
     retention_cursor: i64,
     /// Whether this machine's clock agrees with the database's. If not, the agent claims nothing.
@@ -97,8 +108,8 @@ pub struct PostgresOutbox {
 }
 
 impl PostgresOutbox {
-    /// Does not connect yet. `agent` comes from [`name_there`], and `own` is the path of
-    /// `outbox.db`.
+    /// Creates the outbox without connecting. `agent` comes from [`name_there`], and `own` is the
+    /// path of `outbox.db`.
     pub fn new(
         server: Server,
         agent: String,
@@ -161,10 +172,14 @@ impl Outbox for PostgresOutbox {
         let joined = self
             .server
             .run(async |client| comparing.run(client).await)?;
+
         self.run = runs.last().cloned().unwrap_or_default();
-        self.needs_reconcile &= !last;
-        // a restored database may predate the migration that added the table
+        if last {
+            self.needs_reconcile = false;
+        }
+        // A restored database may predate the migration that added the table.
         self.request_table_exists = false;
+
         match joined {
             Joined::Compared(compared) => Ok(Some(compared)),
             Joined::IsCopy => Ok(None),
@@ -212,6 +227,7 @@ impl Outbox for PostgresOutbox {
             tv_sec: wait.as_secs() as i64,
             tv_nsec: i64::from(wait.subsec_nanos()),
         };
+
         let mut fds = [PollFd::new(self.waker.fd(), PollFlags::IN)];
         if poll(&mut fds, Some(&timeout)).unwrap_or(0) > 0 {
             self.waker.drain();
@@ -227,6 +243,7 @@ fn patterns(routes: &[Route]) -> (Vec<String>, Vec<&str>) {
         .unzip()
 }
 
+/// Converts a pattern with `*` into one for SQL's LIKE.
 fn like(pattern: &str) -> String {
     pattern
         .replace('\\', "\\\\")

@@ -71,6 +71,7 @@ pub(super) fn publish_opt_outs(server: &mut Server, rows: &[OptOutRow]) -> Resul
         client
             .batch_execute(&format!("{BEGIN}; SET LOCAL lock_timeout = '200ms'"))
             .await?;
+
         match insert(client, rows).await {
             Err(error) if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
                 client.batch_execute("ROLLBACK").await.map(|()| false)
@@ -94,20 +95,23 @@ pub(super) async fn opt_out_recipient(
         let recipient = recipient::with_origin(row.get("recipient"), row.get("payload"), region);
         OptOutRow::new(&recipient, scope, Some("reported by the vendor"), i64::MAX)
     };
+
     let found = client
         .query_typed(sql, &[(&message_id, Type::TEXT)])
         .await?;
     insert(client, &found.iter().map(opt_out).collect::<Vec<_>>()).await
 }
 
-/// Skips rows with a blank recipient or an unknown class. A time that is in the future or not in
-/// milliseconds becomes the current time, because removals are compared by time.
+/// Appends opt-outs to the log, except those with a blank recipient or an unknown class. A time
+/// that is in the future or not in milliseconds becomes the current time, because removals are
+/// compared by time.
 async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
     let sql = "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, at_ms)
                SELECT left(recipient, 200), destination, channel, class, note,
                       least(CASE WHEN at_ms >= 1e11 THEN at_ms END, onceward.now_ms())
                  FROM unnest($1, $2, $3, $4, $5, $6) AS new (recipient, destination, channel, class, note, at_ms)
                 WHERE btrim(recipient) <> '' AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
+
     // PostgreSQL's text cannot hold NUL.
     let column = |value: fn(&OptOutRow) -> Option<String>| -> Vec<Option<String>> {
         rows.iter()
@@ -122,6 +126,7 @@ async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
         column(|row| row.note.clone()),
     ];
     let times: Vec<i64> = rows.iter().map(|row| row.at_ms).collect();
+
     let mut values: Vec<_> = texts
         .iter()
         .map(|column| (column as _, Type::TEXT_ARRAY))

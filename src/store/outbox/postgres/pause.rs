@@ -17,18 +17,17 @@ pub(super) fn order_pause(server: &mut Server, order: &PauseOrder) -> Result<Opt
     if !server.has_table("pause")? {
         return Ok(None);
     }
+
     server.run(async |client| {
         client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
         let next = "SELECT greatest(max(revision) + 1, onceward.now_ms()) FROM onceward.pause";
         let revision = client.query_typed_one(next, &[]).await?.try_get(0)?;
-        store(
-            client,
-            &PauseOrder {
-                revision,
-                ..order.clone()
-            },
-        )
-        .await?;
+
+        let order = PauseOrder {
+            revision,
+            ..order.clone()
+        };
+        store(client, &order).await?;
         client.batch_execute("COMMIT").await?;
         Ok(Some(revision))
     })
@@ -41,23 +40,27 @@ pub(super) fn pause_orders(
     if !server.has_table("pause")? {
         return Ok(None);
     }
+
     let sql = "SELECT pause.*, onceward.now_ms() AS now_ms,
                       NOT EXISTS (SELECT FROM onceward.pause_confirmation WHERE agent = $1 AND revision >= pause.revision) AS is_unconfirmed
                  FROM onceward.pause ORDER BY revision";
     let before_ms = clock::wall_ms();
     let rows = server.query(sql, &[(&this, Type::TEXT)])?;
     let after_ms = clock::wall_ms();
+
     // The database read its clock between `before_ms` and `after_ms`. Use the smallest clock offset
     // that is consistent with that, so that a slow query does not look like a wrong clock.
     let offset =
         |database_ms: i64| (before_ms - database_ms).max(0) + (after_ms - database_ms).min(0);
     let clock_offset_ms = rows.first().map_or(0, |row| offset(row.get("now_ms")));
+
     let orders = rows
         .iter()
         .map(read)
         .collect::<Result<_, _>>()
         .map_err(|error| server.error(error.to_string()))?;
     let need_confirmation = rows.iter().any(|row| row.get("is_unconfirmed"));
+
     Ok(Some(PauseOrders {
         orders,
         need_confirmation,
@@ -76,6 +79,7 @@ pub(super) fn confirm_pauses(
         for order in orders {
             store(client, order).await?;
         }
+
         let confirm = "INSERT INTO onceward.pause_confirmation VALUES ($1, $2) ON CONFLICT (agent) DO UPDATE SET revision = $2";
         client.execute_typed(confirm, &[(&this, Type::TEXT), (&revision, Type::INT8)]).await?;
         client.batch_execute("COMMIT").await
@@ -89,13 +93,11 @@ pub(super) fn unconfirmed_agents(
     let sql =
         "SELECT id FROM onceward.agent AS registered LEFT JOIN onceward.pause_confirmation ON agent = id
                 WHERE seen_at IS NOT NULL AND coalesce(revision, 0) < $1 ORDER BY id";
-    Ok(server
-        .ask(sql, &[(&revision, Type::INT8)])?
-        .iter()
-        .map(|row| row.get("id"))
-        .collect())
+    let rows = server.ask(sql, &[(&revision, Type::INT8)])?;
+    Ok(rows.iter().map(|row| row.get("id")).collect())
 }
 
+/// Stores an order, unless its destination has one with the same or a later revision.
 async fn store(client: &Client, order: &PauseOrder) -> Result<u64, Error> {
     let sql = "INSERT INTO onceward.pause AS old (destination, revision, is_paused, who, note) VALUES ($1, $2, $3, $4, $5)
                ON CONFLICT (destination) DO UPDATE SET revision = $2, is_paused = $3, who = $4, note = $5 WHERE old.revision < $2";

@@ -50,6 +50,7 @@ impl Server {
                  UNION ALL (SELECT coalesce(not_before_ms, created_at_ms, 0) FROM onceward.outbox WHERE is_aside LIMIT $1)) AS row",
             &[(&i64::from(limit), Type::INT8)],
         )?;
+
         let count = |row: &tokio_postgres::Row, column: &str| row.get::<_, i64>(column) as u32;
         let load = |row| Load {
             waiting: count(row, "waiting"),
@@ -66,11 +67,8 @@ impl Server {
     pub(crate) fn never_due(&mut self) -> Result<Vec<String>, DbError> {
         let sql = "SELECT row.id::text FROM onceward.waiting AS kind JOIN onceward.outbox AS row USING (kind, destination, class, priority)
                     WHERE row.status = 'PENDING' AND NOT row.is_aside AND coalesce(row.not_before_ms, 0) BETWEEN 19000000000000 AND 32471999999999 LIMIT 10";
-        Ok(self
-            .ask(sql, &[])?
-            .iter()
-            .map(|row| row.get("id"))
-            .collect())
+        let rows = self.ask(sql, &[])?;
+        Ok(rows.iter().map(|row| row.get("id")).collect())
     }
 
     pub(crate) fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
@@ -119,6 +117,7 @@ impl Server {
             before,
             limit,
         } = page;
+
         let search = filter.recipient(self.region);
         let (tail, needle) = search
             .as_ref()
@@ -128,13 +127,12 @@ impl Server {
         // match below.
         let may_match = may_match("recipient", "$3");
         let sql_limit = search.is_none().then_some(i64::from(limit));
+
         let key = like(filter.key.as_deref().unwrap_or("*"));
         // An exact key also matches its conflicts, KEY#FINGERPRINT.
-        let other = if filter.key.as_ref().is_some_and(|key| !key.contains('*')) {
-            "#_:%"
-        } else {
-            ""
-        };
+        let is_exact_key = filter.key.as_ref().is_some_and(|key| !key.contains('*'));
+        let other = if is_exact_key { "#_:%" } else { "" };
+
         let kind = like(filter.kind.as_deref().unwrap_or("*"));
         let states = filter.states().unwrap_or(Status::ALL.to_vec());
         let states: Vec<&str> = states.into_iter().map(Status::as_str).collect();
@@ -143,6 +141,7 @@ impl Server {
             Among::Waiting => (FREE, "id DESC"),
             Among::WaitingInLine => (FREE, "id"),
         };
+
         let (kinds, destinations) = patterns(routes);
         let mut rows = self.rows_with_ids(
             &format!("{free} AND ($2 IS NULL OR recipient <> '' AND right(recipient, 4) = ANY (ARRAY({ODD_TAILS}) || $2) AND {may_match})
@@ -170,6 +169,7 @@ impl Server {
             ],
             this,
         )?;
+
         if let Some(search) = search {
             rows.retain(|(_, row)| {
                 search.matches(&row.record.message.recipient, &row.record.message.payload)
@@ -216,6 +216,7 @@ impl Server {
               WHERE claimed_by = $1 AND id > $2 ORDER BY id LIMIT $3",
             &[(&this, Type::TEXT), (&after, Type::INT8), (&i64::from(limit), Type::INT8)],
         )?;
+
         let last_change = rows.first().and_then(|row| row.get("told")).unwrap_or(0);
         let rows = rows
             .iter()
@@ -231,17 +232,15 @@ impl Server {
         Ok(OutboxPage { last_change, rows })
     }
 
+    /// The rows that meet an SQL `condition`, which may end with ORDER BY and LIMIT.
     pub(super) fn rows(
         &mut self,
         condition: &str,
         values: &[(&(dyn ToSql + Sync), Type)],
         this: &str,
     ) -> Result<Vec<SharedRow>, DbError> {
-        Ok(self
-            .rows_with_ids(condition, values, this)?
-            .into_iter()
-            .map(|(_, row)| row)
-            .collect())
+        let rows = self.rows_with_ids(condition, values, this)?;
+        Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
     fn rows_with_ids(
@@ -255,6 +254,7 @@ impl Server {
                FROM onceward.outbox WHERE {condition}"
         );
         let rows = self.ask(&sql, values)?;
+
         let read = |row| {
             shared_row(row, &self.settings.name, this)
                 .map_err(|error| self.error(error.to_string()))
@@ -275,6 +275,7 @@ impl Server {
                 )
                 .await?;
             client.batch_execute("COMMIT").await?;
+
             let warnings = [
                 ("is_unsynced", "fsync is off: a power failure can corrupt the database and cause duplicate messages"),
                 ("is_asynchronous", "replication is asynchronous (synchronous_standby_names is empty), so a failover can lose recent commits. \
@@ -285,40 +286,40 @@ impl Server {
     }
 }
 
+/// Converts a selected row into its id and its message, as `this` agent sees it.
 fn shared_row(
     row: &tokio_postgres::Row,
     source: &str,
     this: &str,
 ) -> Result<(i64, SharedRow), tokio_postgres::Error> {
     let message = read(row)?.message;
-    let (status, agent): (&str, Option<String>) = (row.get("inbox_status"), row.get("claimed_by"));
-    let (reason, is_claimed): (Option<String>, bool) = (row.get("reason"), row.get("is_claimed"));
+    let status: &str = row.get("inbox_status");
+    let mut agent: Option<String> = row.get("claimed_by");
+    let reason: Option<String> = row.get("reason");
+    let is_claimed: bool = row.get("is_claimed");
+
     let did_not_arrive =
         status == "SENT" && reason::code(reason.as_deref()) == Some(ReasonCode::Undelivered);
     let taken_at_ms = row
         .get::<_, Option<i64>>("claimed_at_ms")
         .unwrap_or(message.created_at_ms);
+    let is_in_doubt = reason::code(row.get("reason")).is_some_and(|code| code.implies_doubt());
     let record = Record {
-        doubt: reason::code(row.get("reason"))
-            .filter(|code| code.implies_doubt())
-            .map(|_| Cause::Unrecorded),
+        doubt: is_in_doubt.then_some(Cause::Unrecorded),
         status: Status::parse(status).unwrap_or(Status::Pending),
         taken_at_ms,
         updated_at_ms: row
             .get::<_, Option<i64>>("updated_at_ms")
             .unwrap_or(taken_at_ms),
-        reason: reason.filter(|_| !did_not_arrive),
+        reason: if did_not_arrive { None } else { reason },
         delivery: did_not_arrive.then(|| "UNDELIVERED".into()),
         wiped: message.recipient.is_empty(),
         ..Record::not_ingested(message, source)
     };
+
     // A row that this agent is still ingesting counts as unclaimed.
-    let is_on_its_way = is_claimed && agent.as_deref() == Some(this);
-    Ok((
-        row.try_get("id")?,
-        SharedRow {
-            record,
-            agent: agent.filter(|_| !is_on_its_way),
-        },
-    ))
+    if is_claimed && agent.as_deref() == Some(this) {
+        agent = None;
+    }
+    Ok((row.try_get("id")?, SharedRow { record, agent }))
 }

@@ -24,15 +24,21 @@ UPDATE onceward.outbox_request AS r SET request_id = coalesce(nullif(request_id,
  WHERE result IS NULL AND (coalesce(request_id, '') = '' OR message_id IS NOT NULL);
 ";
 
+/// The statements that repair `drift`. If it does not stop sending, they only recreate indexes.
 pub(super) fn statements(drift: &Drift) -> String {
     let objects = shape::objects(drift.version);
-    let of_kind = |kind: Kind| objects.iter().filter(move |one| one.object.kind == kind);
-    let is_damaged = |one: &&Expected| {
-        let comes_with_table = matches!(one.object.kind, Kind::Column | Kind::Unique)
-            && drift.lacks_table(&one.object.table);
-        !comes_with_table && drift.objects().any(|object| *object == one.object)
+    let of_kind = |kind: Kind| {
+        objects
+            .iter()
+            .filter(move |expected| expected.object.kind == kind)
     };
-    let repair = |one: &Expected| format!("{};\n", one.repair);
+    let is_damaged = |expected: &&Expected| {
+        let comes_with_table = matches!(expected.object.kind, Kind::Column | Kind::Unique)
+            && drift.lacks_table(&expected.object.table);
+        !comes_with_table && drift.objects().any(|object| *object == expected.object)
+    };
+    let repair = |expected: &Expected| format!("{};\n", expected.repair);
+
     let indexes: String = of_kind(Kind::Index)
         .filter(is_damaged)
         .map(repair)
@@ -40,41 +46,41 @@ pub(super) fn statements(drift: &Drift) -> String {
     if !drift.stops_sending() {
         return indexes;
     }
+
     // Drop the triggers first: they would refuse the corrections, and prevent changes of a column's
     // type.
     let mut script = String::from("SET LOCAL check_function_bodies = off;\n");
-    for Expected {
-        object: Object { table, name, .. },
-        ..
-    } in of_kind(Kind::Trigger)
-    {
+    for trigger in of_kind(Kind::Trigger) {
+        let Object { table, name, .. } = &trigger.object;
         script += &format!("DROP TRIGGER IF EXISTS {name} ON onceward.{table};\n");
     }
-    if ["outbox_insert", "outbox_delete"]
+
+    let both_triggers_drifted = ["outbox_insert", "outbox_delete"]
         .iter()
-        .all(|name| drift.objects().any(|object| object.name == *name))
-        && !drift
-            .differences
-            .iter()
-            .any(|one| one.is_missing && one.object.kind == Kind::Column)
-    {
+        .all(|name| drift.objects().any(|object| object.name == *name));
+    let lacks_column = drift
+        .differences
+        .iter()
+        .any(|difference| difference.is_missing && difference.object.kind == Kind::Column);
+    if both_triggers_drifted && !lacks_column {
         script += &format!("{HOLD_REINSERTED};\n");
     }
-    let is_structure = |one: &&Expected| {
+
+    let is_structure = |expected: &&Expected| {
         matches!(
-            one.object.kind,
+            expected.object.kind,
             Kind::Table | Kind::Column | Kind::Function | Kind::View
         )
     };
-    script.extend(
+    let damaged_structures = objects.iter().filter(is_structure).filter(is_damaged);
+    script.extend(damaged_structures.map(repair));
+
+    script += RESTORE_ROWS;
+    let has_table = |name| {
         objects
             .iter()
-            .filter(is_structure)
-            .filter(is_damaged)
-            .map(repair),
-    );
-    script += RESTORE_ROWS;
-    let has_table = |name| objects.iter().any(|one| one.object == Object::table(name));
+            .any(|expected| expected.object == Object::table(name))
+    };
     if has_table("outbox_request") {
         script += RELINK_REQUESTS;
     }
@@ -85,11 +91,8 @@ pub(super) fn statements(drift: &Drift) -> String {
             drift.version
         );
     }
-    script.extend(
-        of_kind(Kind::Unique)
-            .filter(is_damaged)
-            .chain(of_kind(Kind::Trigger))
-            .map(repair),
-    );
+
+    script.extend(of_kind(Kind::Unique).filter(is_damaged).map(repair));
+    script.extend(of_kind(Kind::Trigger).map(repair));
     script + &indexes
 }

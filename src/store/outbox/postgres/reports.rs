@@ -25,6 +25,7 @@ pub(super) fn report_log(server: &mut Server) -> Result<Option<ReportLog>, DbErr
     if !server.has_table("report")? {
         return Ok(None);
     }
+
     let sql = "SELECT concat_ws('/', id, extract(epoch FROM since), 'onceward.report'::regclass::oid) AS epoch,
                       (SELECT coalesce(max(id), 0) FROM onceward.report) AS last_id, onceward.all_known() FROM onceward.server LIMIT 1";
     let row = server
@@ -38,15 +39,18 @@ pub(super) fn report_log(server: &mut Server) -> Result<Option<ReportLog>, DbErr
     }))
 }
 
+/// Appends the entries that the log lacks, and publishes the opt-outs that follow from them.
 pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), DbError> {
     let column = |value: fn(&LogEntry) -> String| entries.iter().map(value).collect::<Vec<_>>();
     let digests = column(|entry| hash(&entry.identity()));
     let subjects = column(|entry| hash(entry.subject()));
     let bodies = column(|entry| serde_json::json!(entry).to_string());
+
     let insert =
         "INSERT INTO onceward.report (digest, subject, body) SELECT * FROM unnest($1, $2, $3)
                   ON CONFLICT DO NOTHING RETURNING digest";
     let region = server.region;
+
     server.run(async |client| {
         // Limit the wait for locks, so that an application's uncommitted opt-out does not block the
         // other agents' reports.
@@ -55,17 +59,21 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
                 "{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'"
             ))
             .await?;
+
         let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
         let inserted = client.query_typed(insert, &columns).await?;
         let inserted: HashSet<&str> = inserted.iter().map(|row| row.get("digest")).collect();
         let added: Vec<&LogEntry> = entries
             .iter()
             .zip(&digests)
-            .filter_map(|(entry, digest)| inserted.contains(digest.as_str()).then_some(entry))
+            .filter(|(_, digest)| inserted.contains(digest.as_str()))
+            .map(|(entry, _)| entry)
             .collect();
+
         for opt_out in new_opt_outs(&added, &related(client, &added).await?) {
             client.batch_execute("SAVEPOINT opt_out").await?;
             match opt_out_recipient(client, opt_out.message_id, &opt_out.scope, region).await {
+                // The sending agent also reads the report, and publishes the opt-out later.
                 Err(error)
                     if opt_out.is_own && error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) =>
                 {
@@ -74,6 +82,7 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
                 result => result?,
             }
         }
+
         let added = inserted.len() as u64;
         // Delete expired rows here too, so that retention keeps pace even if no relay is ever idle.
         client
@@ -100,6 +109,7 @@ async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, 
     if subjects.is_empty() {
         return Ok(Vec::new());
     }
+
     // The limit matters only if a vendor gives the same id to every message.
     let sql = "SELECT body FROM (SELECT DISTINCT unnest($1) AS subject) AS wanted,
                                 LATERAL (SELECT body FROM onceward.report WHERE subject = wanted.subject LIMIT 100) AS found";
@@ -136,6 +146,7 @@ pub(super) fn delete_expired(server: &mut Server) -> Result<bool, DbError> {
     if !server.has_table("report")? {
         return Ok(false);
     }
+
     server.run(async |client| {
         client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
         let deleted = client

@@ -20,6 +20,7 @@ const OWN: &str = "
     FROM onceward.outbox_request AS request
     CROSS JOIN LATERAL (SELECT status, claimed_by, message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key LIMIT 1) AS row
    WHERE claimed_by = $1";
+/// An SQL condition: the request's message is claimed, but not yet marked PUBLISHED.
 const AWAITS_INGESTION: &str = "(status = 'PUBLISHING' AND row.message_id = request.message_id)";
 /// Matches a cancellation answered TOO_LATE. The outbox row does not show it, so each agent that
 /// ingests the message applies it again.
@@ -42,6 +43,7 @@ impl RequestTable for PostgresOutbox {
             .chain(revisions.iter().map(|revision| &revision.dedup_key))
             .collect();
         let agent = &self.agent;
+
         self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
             // A request stays unanswered while an application locks its message's row, or if that
@@ -49,8 +51,16 @@ impl RequestTable for PostgresOutbox {
             let lock = "SELECT dedup_key FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED";
             let rows = client.query_typed(lock, &[(agent, Type::TEXT), (&keys, Type::TEXT_ARRAY)]).await?;
             let ours: Vec<String> = rows.iter().map(|row| row.get("dedup_key")).collect();
-            let revisions: Vec<_> = revisions.iter().filter(|revision| ours.contains(&revision.dedup_key)).collect();
-            let answers: Vec<_> = answers.iter().filter(|answer| ours.contains(&answer.request.dedup_key)).collect();
+
+            let revisions: Vec<_> = revisions
+                .iter()
+                .filter(|revision| ours.contains(&revision.dedup_key))
+                .collect();
+            let answers: Vec<_> = answers
+                .iter()
+                .filter(|answer| ours.contains(&answer.request.dedup_key))
+                .collect();
+
             revise(client, &revisions).await?;
             write_answers(client, &answers).await?;
             client.batch_execute("COMMIT").await?;
@@ -79,13 +89,11 @@ impl PostgresOutbox {
 
     fn requests_of_claimed(&mut self, keys: &[&str]) -> Result<Vec<OutboxRequest>, DbError> {
         let any = "SELECT FROM unnest($1) AS key, LATERAL (SELECT FROM onceward.outbox_request WHERE dedup_key = key LIMIT 1) AS request LIMIT 1";
-        if self
-            .server
-            .query(any, &[(&keys, Type::TEXT_ARRAY)])?
-            .is_empty()
-        {
+        let found = self.server.query(any, &[(&keys, Type::TEXT_ARRAY)])?;
+        if found.is_empty() {
             return Ok(Vec::new());
         }
+
         let condition = format!(
             "dedup_key = ANY ($2) AND (result IS NULL OR {IS_LATE_CANCEL} AND {AWAITS_INGESTION})"
         );
@@ -97,12 +105,11 @@ impl PostgresOutbox {
         if self.server.query(any, &[])?.is_empty() {
             return Ok(Vec::new());
         }
+
         self.handle_unowned()?;
         let keys = format!("ARRAY(SELECT dedup_key {OWN} AND result IS NULL ORDER BY id LIMIT $2)");
-        self.select_own(
-            &format!("dedup_key = ANY ({keys}) AND result IS NULL"),
-            (&i64::from(limit), Type::INT8),
-        )
+        let condition = format!("dedup_key = ANY ({keys}) AND result IS NULL");
+        self.select_own(&condition, (&i64::from(limit), Type::INT8))
     }
 
     /// Handles requests for messages that no agent owns. It runs at most once per `POLL`, because a
@@ -149,6 +156,7 @@ impl Server {
             if !has_table(client).await? {
                 return Ok(None);
             }
+
             client.batch_execute(BEGIN).await?;
             let insert = "INSERT INTO onceward.outbox_request (dedup_key, action, not_before_ms) VALUES ($1, 'reschedule', $2) RETURNING id";
             let row = client.query_typed_one(insert, &[(&key, Type::TEXT), (&not_before_ms, Type::INT8)]).await?;
@@ -173,6 +181,7 @@ impl Server {
         if !self.run(has_table)? {
             return Ok(Vec::new());
         }
+
         let sql = "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, message_id, answered_at_ms
                      FROM onceward.outbox_request
                     WHERE id > $1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT $2";
@@ -183,16 +192,15 @@ impl Server {
             message_id: row.get("message_id"),
             answered_at_ms: row.get::<_, Option<i64>>("answered_at_ms").unwrap_or(0),
         };
-        Ok(self
-            .ask(
-                sql,
-                &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)],
-            )?
-            .iter()
-            .map(read)
-            .collect())
+
+        let rows = self.ask(
+            sql,
+            &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)],
+        )?;
+        Ok(rows.iter().map(read).collect())
     }
 
+    /// Runs one statement in a durable transaction, and returns the number of affected rows.
     fn commit(&mut self, sql: &str, parameter: Parameter<'_>) -> Result<u64, DbError> {
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
@@ -209,12 +217,13 @@ impl Server {
 pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error> {
     let keys: Vec<&String> = mine
         .iter()
-        .filter(|one| !one.status.is_finished())
-        .map(|one| &one.message.dedup_key)
+        .filter(|record| !record.status.is_finished())
+        .map(|record| &record.message.dedup_key)
         .collect();
     if keys.is_empty() || !has_table(client).await? {
         return Ok(());
     }
+
     let reopen = format!("
         UPDATE onceward.outbox_request AS request SET result = NULL, reason = NULL, answered_at_ms = NULL
          WHERE dedup_key = ANY ($1) AND (SELECT claimed_by FROM onceward.outbox WHERE dedup_key = request.dedup_key) IS NULL
@@ -250,16 +259,25 @@ fn read(row: &Row) -> Result<OutboxRequest, Error> {
     })
 }
 
+/// Writes the new send times and the cancellations of messages to their rows.
 async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
-    let keys: Vec<_> = revisions.iter().map(|one| &one.dedup_key).collect();
-    let times: Vec<_> = revisions.iter().map(|one| one.not_before_ms).collect();
-    let reasons: Vec<_> = revisions.iter().map(|one| &one.cancel_reason).collect();
+    let keys: Vec<_> = revisions.iter().map(|revised| &revised.dedup_key).collect();
+    let times: Vec<_> = revisions
+        .iter()
+        .map(|revised| revised.not_before_ms)
+        .collect();
+    let reasons: Vec<_> = revisions
+        .iter()
+        .map(|revised| &revised.cancel_reason)
+        .collect();
+
     // In every format version, a trigger refuses to change a claimed row's send time. So make the
     // row PENDING within this transaction.
     let unlock = "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
     client
         .execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)])
         .await?;
+
     let write = "
         UPDATE onceward.outbox AS row SET status = CASE WHEN cancel_reason IS NULL THEN 'PUBLISHED' ELSE 'CANCELLED' END,
                reason = coalesce(cancel_reason, reason), not_before_ms = coalesce(new.not_before_ms, row.not_before_ms)
@@ -280,12 +298,23 @@ async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
 
 async fn write_answers(client: &Client, answers: &[&Answer]) -> Result<(), Error> {
     if answers.is_empty() {
-        return Ok(()); // the table may not exist
+        return Ok(()); // The table may not exist.
     }
-    let rows: Vec<_> = answers.iter().map(|one| one.request.row).collect();
-    let ids: Vec<_> = answers.iter().map(|one| &one.request.request_id).collect();
-    let results: Vec<_> = answers.iter().map(|one| one.decision.result()).collect();
-    let reasons: Vec<_> = answers.iter().map(|one| one.decision.reason()).collect();
+
+    let rows: Vec<_> = answers.iter().map(|answer| answer.request.row).collect();
+    let ids: Vec<_> = answers
+        .iter()
+        .map(|answer| &answer.request.request_id)
+        .collect();
+    let results: Vec<_> = answers
+        .iter()
+        .map(|answer| answer.decision.result())
+        .collect();
+    let reasons: Vec<_> = answers
+        .iter()
+        .map(|answer| answer.decision.reason())
+        .collect();
+
     let write = "
         UPDATE onceward.outbox_request AS request SET result = new.result, reason = new.reason, answered_at_ms = onceward.now_ms()
           FROM unnest($1, $2, $3, $4) AS new (id, request_id, result, reason)

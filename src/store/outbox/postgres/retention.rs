@@ -7,6 +7,8 @@ use crate::base::clock;
 use crate::store::db::DbError;
 
 impl PostgresOutbox {
+    /// Deletes the old rows in the next page of the outbox, and some expired keys and reports. True
+    /// if there may be more.
     pub(super) fn delete_page(
         &mut self,
         before_ms: i64,
@@ -14,7 +16,7 @@ impl PostgresOutbox {
     ) -> Result<bool, DbError> {
         let after = self.retention_cursor;
         let keys_ms = clock::ms(self.key_retention);
-        let (next, keys) = self.server.run(async |client| {
+        let (next, deleted_keys) = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
             // A row's age also depends on `claimed_at_ms`, which the database's clock sets. An
             // agent with a wrong clock therefore cannot make a recently claimed row look old.
@@ -30,13 +32,21 @@ impl PostgresOutbox {
                     &[(&before_ms, Type::INT8), (&after, Type::INT8)],
                 )
                 .await?;
-            let old = page.try_get::<_, Vec<i64>>("ids")?.into_iter().zip(page.try_get::<_, Vec<&str>>("message_ids")?);
-            let ids: Vec<i64> = old.filter(|(_, message_id)| !is_retained(message_id)).map(|(id, _)| id).collect();
+            let old_ids: Vec<i64> = page.try_get("ids")?;
+            let message_ids: Vec<&str> = page.try_get("message_ids")?;
+            let ids: Vec<i64> = old_ids
+                .into_iter()
+                .zip(message_ids)
+                .filter(|(_, message_id)| !is_retained(message_id))
+                .map(|(id, _)| id)
+                .collect();
+
             // Their keys stay in `outbox_key`. Rows that an application has locked are left for the
             // next pass.
             let delete = "DELETE FROM onceward.outbox WHERE id IN (SELECT id FROM onceward.outbox WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED)";
             client.execute_typed(delete, &[(&ids, Type::INT8_ARRAY)]).await?;
-            let keys = client
+
+            let deleted_keys = client
                 .execute_typed(
                     "DELETE FROM onceward.outbox_key WHERE dedup_key IN (
                        SELECT dedup_key FROM onceward.outbox_key WHERE deleted_ms < onceward.now_ms() - $1 LIMIT 500
@@ -45,9 +55,11 @@ impl PostgresOutbox {
                 )
                 .await?;
             client.batch_execute("COMMIT").await?;
-            Ok((page.try_get::<_, Option<i64>>("next")?, keys))
+            Ok((page.try_get::<_, Option<i64>>("next")?, deleted_keys))
         })?;
+
         self.retention_cursor = next.unwrap_or(0);
-        Ok(super::reports::delete_expired(&mut self.server)? || next.is_some() || keys > 0)
+        let has_more_reports = super::reports::delete_expired(&mut self.server)?;
+        Ok(has_more_reports || next.is_some() || deleted_keys > 0)
     }
 }

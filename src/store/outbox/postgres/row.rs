@@ -3,12 +3,14 @@
 use tokio_postgres::Row as SqlRow;
 
 use crate::ingest::row::{Key, ParsedRow, RawRow};
+use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::damage::carry_over;
 use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::store::inbox::InitialStatus;
 use crate::store::outbox::{Place, Row};
 
+/// The columns that [`read`] needs.
 pub(super) const MESSAGE: &str = "id, message_id, dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, \
                        expires_at_ms, traceparent, created_at_ms, reason, ordering_key";
 
@@ -32,23 +34,24 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
         unreadable: None,
     };
     let ParsedRow { message, damage } = raw.parse();
+
+    let has_hold = |reason: &str| {
+        Holds::parse(Some(reason))
+            .iter()
+            .any(|hold| hold.code.is_hold())
+    };
     let initial = match row.try_get::<_, Option<String>>("reason")? {
         Some(reason) if Reason::parse(&reason).code == ReasonCode::Reassigned => {
-            Some(InitialStatus::Ended(
-                crate::model::lifecycle::Status::Error,
-                Some(carry_over(&reason, damage.as_deref())),
-            ))
+            let reason = carry_over(&reason, damage.as_deref());
+            Some(InitialStatus::Ended(Status::Error, Some(reason)))
         }
-        Some(reason)
-            if Holds::parse(Some(&reason))
-                .iter()
-                .any(|hold| hold.code.is_hold()) =>
-        {
+        Some(reason) if has_hold(&reason) => {
             Some(InitialStatus::Hold(carry_over(&reason, damage.as_deref())))
         }
         // Any other reason means that the message was PARKED at the agent that handed it back.
         reason => damage.or(reason).map(InitialStatus::Park),
     };
+
     Ok(Row {
         place: Place::Outbox(row.try_get("id")?),
         message,

@@ -6,6 +6,7 @@ use crate::store::db::migrate::{POSTGRES, POSTGRES_INITIAL};
 use crate::store::db::sql_text::{self, Token, source, tokens, words};
 use crate::store::outbox::drift::{Kind, Object, Shape};
 
+/// An object that the schema should have.
 pub(super) struct Expected {
     pub(super) object: Object,
     definition: String,
@@ -25,17 +26,17 @@ pub(super) fn objects(version: u32) -> Vec<Expected> {
 pub(super) fn of(objects: Vec<Expected>) -> Shape {
     objects
         .into_iter()
-        .map(|one| (one.object, one.definition))
+        .map(|expected| (expected.object, expected.definition))
         .collect()
 }
 
+/// The objects that the scripts create. A later definition replaces an earlier one in place.
 fn read_scripts<'a>(scripts: impl Iterator<Item = &'a str>) -> Vec<Expected> {
     let mut objects: Vec<Expected> = Vec::new();
     for sql in scripts {
-        for new in tokens(sql)
-            .split(|token| token.text == ";")
-            .flat_map(|statement| read_statement(sql, statement))
-        {
+        let tokens = tokens(sql);
+        let statements = tokens.split(|token| token.text == ";");
+        for new in statements.flat_map(|statement| read_statement(sql, statement)) {
             match objects.iter_mut().find(|old| old.object == new.object) {
                 Some(old) => *old = new,
                 None => objects.push(new),
@@ -45,6 +46,7 @@ fn read_scripts<'a>(scripts: impl Iterator<Item = &'a str>) -> Vec<Expected> {
     objects
 }
 
+/// The objects that a CREATE or ADD COLUMN statement defines. Other statements define none.
 fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
     let all = words(statement);
     let (rest, text) = match &all[..] {
@@ -65,20 +67,22 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
         }
         _ => return Vec::new(),
     };
+
     let table = rest
         .windows(4)
         .find(|part| part[..2] == ["on", "onceward"])
         .map_or("", |part| part[3]);
-    let one = |kind, table, name, definition, repair| {
+    let single = |kind, table, name, definition, repair| {
         vec![Expected {
             object: Object::new(kind, table, name),
             definition,
             repair,
         }]
     };
+
     match *rest {
         ["table", "onceward", ".", name, ..] => {
-            let mut objects = one(
+            let mut objects = single(
                 Kind::Table,
                 name,
                 name,
@@ -92,7 +96,7 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
             );
             objects
         }
-        ["view", "onceward", ".", name, ..] => one(
+        ["view", "onceward", ".", name, ..] => single(
             Kind::View,
             "",
             name,
@@ -104,7 +108,7 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
                 .iter()
                 .find(|word| word.starts_with("$$"))
                 .map_or("", |body| body.trim_matches('$'));
-            one(
+            single(
                 Kind::Function,
                 "",
                 name,
@@ -112,14 +116,14 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
                 format!("CREATE OR REPLACE {text}"),
             )
         }
-        ["index", name, ..] => one(
+        ["index", name, ..] => single(
             Kind::Index,
             table,
             name,
             index(text),
             format!("DROP INDEX IF EXISTS onceward.{name};\nCREATE {text}"),
         ),
-        ["trigger", name, ..] => one(
+        ["trigger", name, ..] => single(
             Kind::Trigger,
             table,
             name,
@@ -134,14 +138,16 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
 /// the last clause before CHECK or UNIQUE.
 fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
     let mut all = words(item);
-    all.truncate(
-        all.iter()
-            .position(|word| matches!(*word, "check" | "constraint"))
-            .unwrap_or(all.len()),
-    );
+    if let Some(at) = all
+        .iter()
+        .position(|word| matches!(*word, "check" | "constraint"))
+    {
+        all.truncate(at);
+    }
     let [name, data_type, ..] = all[..] else {
         return Vec::new();
     };
+
     let is_required = all.contains(&"primary") || all.contains(&"not");
     let end = all.len() - usize::from(all.last() == Some(&"unique"));
     let default = all
@@ -178,6 +184,7 @@ fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
     } else {
         format!("{alter} SET DEFAULT {default}, ALTER {name} DROP NOT NULL")
     };
+
     let definition = column(
         data_type,
         is_required,
@@ -188,6 +195,7 @@ fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
         definition,
         repair,
     }];
+
     if all.contains(&"primary") || all.contains(&"unique") {
         let constraint = if all.contains(&"primary") {
             "PRIMARY KEY"
@@ -212,6 +220,7 @@ pub(super) fn column(data_type: &str, is_required: bool, default: &str) -> Strin
         "timestamp with time zone" => "timestamptz",
         other => other,
     };
+
     let default = tokens(default);
     let default = words(&default);
     let calls: Vec<&str> = default
@@ -219,10 +228,11 @@ pub(super) fn column(data_type: &str, is_required: bool, default: &str) -> Strin
         .filter(|pair| pair[1] == "(" && pair[0].starts_with(char::is_alphabetic))
         .map(|pair| pair[0])
         .collect();
-    let constant = default
-        .first()
-        .filter(|_| calls.is_empty())
-        .map_or("", |value| value.trim_matches('\''));
+    let constant = match default.first() {
+        Some(value) if calls.is_empty() => value.trim_matches('\''),
+        _ => "",
+    };
+
     format!("{data_type} {is_required} {constant}{}", calls.join(" "))
 }
 

@@ -53,6 +53,7 @@ impl SharedStore for Server {
         let agent = name_there(agent, &self.settings.name);
         let own = own_path(&settings.agent.state_dir);
         let server = Server::in_region(*self, settings.agent.region);
+
         let mut outbox = PostgresOutbox::new(server, agent, own, waker, settings.retention.keys);
         outbox.opt_outs.use_index(&settings.agent);
         Box::new(outbox)

@@ -1,6 +1,11 @@
-//! The interface to a database that several agents share. To support another database, implement
-//! [`SharedStore`] in a folder beside `postgres/`, and add its URL scheme to [`SharedDatabase`].
-//! The compiler then names the two places that select it.
+//! The interface to a database that several agents share as their outbox.
+//!
+//! Other modules reach that database only through [`SharedStore`]. The relay's round for it is in
+//! `src/engine/relay/shared/`, and `src/store/outbox/postgres/mod.rs` explains why no two agents
+//! send the same message.
+//!
+//! To support another database, implement [`SharedStore`] in a folder beside `postgres/`, and add
+//! its URL scheme to [`SharedDatabase`]. The compiler then names the two places that select it.
 
 mod member;
 mod opt_outs;

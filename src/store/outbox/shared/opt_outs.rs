@@ -1,5 +1,17 @@
 //! Applies a shared outbox's opt-out log to `suppress` in `outbox.db`.
-//! `engine/relay/shared/opt_outs.rs` has the other direction.
+//! `src/engine/relay/shared/opt_outs.rs` has the other direction.
+//!
+//! The log holds opt-outs and their removals, in commit order. Each agent applies it page by page,
+//! and stores its cursor in `outbox_meta` in the same transaction. The cursor is valid for one
+//! *epoch*, which ends whenever the database may have lost commits. In a new epoch, the agent reads
+//! the log from its beginning.
+//!
+//! # Invariants
+//!
+//! - **A removal lifts no opt-out that is newer than itself.** Such an opt-out is *renewed*: this
+//!   agent publishes it again, for the agents that have applied the removal.
+//! - **The stored cursor does not advance while a renewed opt-out is unpublished,** so the agent
+//!   finds that opt-out again after a restart.
 
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
@@ -18,10 +30,11 @@ use crate::store::outbox::suppress::rows;
 use crate::store::outbox::suppress::search::Matches;
 
 /// A trigger that updates an opt-out's time when it is inserted again, so that an earlier removal
-/// that arrives late does not lift it. It also replaces a stored time that is too large to be in
-/// milliseconds, because no removal could lift that opt-out. It does not use the local clock, which
-/// may be wrong. It accepts times in seconds, which applications may write, and avoids `iif`, which
-/// their SQLite may lack.
+/// that arrives late does not lift it.
+///
+/// It also replaces a stored time that is too large to be in milliseconds, because no removal could
+/// lift that opt-out. It does not use the local clock, which may be wrong. It accepts times in
+/// seconds, which applications may write, and avoids `iif`, which their SQLite may lack.
 const RENEW_ON_INSERT: &str = "
     CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
     BEGIN
@@ -51,8 +64,7 @@ pub(crate) struct OptOutReplica {
     /// removal deletes.
     inbox: Option<PathBuf>,
     region: Region,
-    /// Changes whenever the database may have lost commits. The log is then read from its
-    /// beginning.
+    /// The current epoch: a value that changes whenever the database may have lost commits.
     epoch: String,
     /// The position of the last log entry applied in the current `epoch`. `None` until it is known.
     position: Option<i64>,
@@ -79,8 +91,10 @@ impl OptOutReplica {
         }
     }
 
+    /// Makes removals find their rows through the agent's opt-out index, and in its region.
     pub(crate) fn use_index(&mut self, agent: &AgentSettings) {
-        (self.region, self.inbox) = (agent.region, Some(inbox::path(&agent.state_dir)));
+        self.region = agent.region;
+        self.inbox = Some(inbox::path(&agent.state_dir));
     }
 
     pub(crate) fn epoch(&self) -> &str {
@@ -89,7 +103,8 @@ impl OptOutReplica {
 
     pub(crate) fn enter_epoch(&mut self, epoch: String) {
         if epoch != self.epoch {
-            (self.epoch, self.position) = (epoch, None);
+            self.epoch = epoch;
+            self.position = None;
             self.forget_received();
             self.renewed.clear();
         }
@@ -109,6 +124,7 @@ impl OptOutReplica {
         if !rows.is_empty() && !store.publish_opt_outs(&rows)? {
             return Ok(false);
         }
+
         self.renewed.clear();
         Ok(true)
     }
@@ -118,14 +134,16 @@ impl OptOutReplica {
         if self.position.unwrap_or(0) >= end {
             return Ok(());
         }
+
         let path = self.outbox.clone();
         let failed = |error| DbError::new(&path, error);
         let mut outbox = open_for_sharing(&path)?;
         let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
-        let mut position = self
-            .position
-            .map_or_else(|| self.stored_position(&outbox), Ok)
-            .map_err(failed)?;
+        let mut position = match self.position {
+            Some(position) => position,
+            None => self.stored_position(&outbox).map_err(failed)?,
+        };
+
         while position < end {
             let changes = store.opt_outs_after(position)?;
             let Some(last) = changes.last() else { break };
@@ -133,10 +151,12 @@ impl OptOutReplica {
             self.apply(&mut outbox, inbox.as_ref(), &changes, position)
                 .map_err(failed)?;
         }
+
         self.position = Some(position);
         Ok(())
     }
 
+    /// The position in the stored cursor, or 0 if there is no cursor for the current epoch.
     fn stored_position(&self, outbox: &Connection) -> rusqlite::Result<i64> {
         let cursor: Option<String> = outbox
             .query_row(
@@ -145,6 +165,7 @@ impl OptOutReplica {
                 |row| row.get(0),
             )
             .optional()?;
+
         let in_this_epoch = |cursor: String| {
             cursor
                 .strip_prefix(&self.epoch)?
@@ -170,6 +191,7 @@ impl OptOutReplica {
             .map(|change| &*change.recipient)
             .collect();
         let mut matches = Matches::of_recipients(outbox, inbox, self.region, &removed)?;
+
         let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for change in changes {
             if change.is_removal {
@@ -177,6 +199,7 @@ impl OptOutReplica {
                     self.received.remove(&self.hasher.hash_one(&lifted));
                     self.renewed.remove(&lifted);
                 }
+
                 let newer = matches.exact(&change.recipient, &change.scope);
                 self.renewed
                     .extend(newer.into_iter().map(|row| (row.identity.clone(), row)));
@@ -188,6 +211,7 @@ impl OptOutReplica {
                 matches.add(row);
             }
         }
+
         if self.renewed.is_empty() {
             let cursor = format!("{} {position}", self.epoch);
             tx.execute(
@@ -198,10 +222,12 @@ impl OptOutReplica {
         tx.commit()
     }
 
+    /// The row of `suppress` for an opt-out from the log, normally with a normalized recipient.
     fn local_row(&self, outbox: &Connection, change: &OptOutChange) -> rusqlite::Result<OptOutRow> {
         let row = |text| OptOutRow::new(text, &change.scope, change.note.as_deref(), change.at_ms);
         let verbatim = row(&change.recipient);
         let stored = recipient::stored_form(&change.recipient, self.region);
+
         // If an application wrote the row, keep its spelling: the application's DELETE would miss a
         // normalized copy. Also keep a blank recipient as it is, because the table refuses an empty
         // one. `onceward check` reports such rows.

@@ -74,16 +74,22 @@ pub(crate) fn new_opt_outs<'a>(
             Some(message_id) => (message_id, entry),
             None => only_message(report, related)?,
         };
+
         let is_new_report = added.contains(&entry);
         let is_new_id = added.contains(&named_by);
+        if !is_new_report && !is_new_id {
+            return None;
+        }
+
         // Only the agent that sent a message appends its vendor id. So if the report is not new,
         // this agent is the sender.
-        (is_new_report || is_new_id).then_some(MessageOptOut {
+        Some(MessageOptOut {
             message_id,
             scope,
             is_own: !is_new_report,
         })
     };
+
     related.iter().filter_map(opt_out).collect()
 }
 
@@ -101,7 +107,9 @@ fn only_message<'a>(
         }
         _ => None,
     });
-    found.next().filter(|_| found.next().is_none())
+
+    let first = found.next()?;
+    found.next().is_none().then_some(first)
 }
 
 #[cfg(test)]

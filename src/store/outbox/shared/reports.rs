@@ -13,7 +13,8 @@ use crate::store::db::DbError;
 use crate::store::inbox::shared::report_exchange::{self, SharedReport};
 use crate::store::inbox::{ReportsTaken, Turn};
 
-/// Short, because the vendor's webhook request stays open while the database is called.
+/// The timeout of each database call. It is short, because the vendor's webhook request stays open
+/// meanwhile.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The report logs of all shared outboxes. If no outbox is shared, no report is passed on.
@@ -35,6 +36,7 @@ struct Log {
 /// Reports that are in the inbox, and still have to be passed to [`ReportExchange::pass_on`].
 pub(crate) struct Stored {
     taken: ReportsTaken,
+    /// The reports about other agents' messages.
     foreign: Vec<SharedReport>,
 }
 
@@ -49,10 +51,10 @@ impl ReportExchange {
                 store,
                 failure: None,
             }));
+
             let without_options = source.url.split('?').next();
-            exchange.group += without_options
-                .and_then(|url| url.rsplit('@').next())
-                .unwrap_or_default();
+            let without_login = without_options.and_then(|url| url.rsplit('@').next());
+            exchange.group += without_login.unwrap_or_default();
         }
         Ok(exchange)
     }
@@ -61,6 +63,7 @@ impl ReportExchange {
         &self.group
     }
 
+    /// Whether any shared outbox has a report log.
     pub(crate) fn is_available(&self) -> Result<bool, String> {
         Ok(!self.with_each(|_, _| Ok(()))?.is_empty())
     }
@@ -87,15 +90,18 @@ impl ReportExchange {
         &self,
         Stored { mut taken, foreign }: Stored,
     ) -> Result<ReportsTaken, String> {
-        if !foreign.is_empty() {
-            let entries: Vec<LogEntry> = foreign.into_iter().map(LogEntry::Report).collect();
-            let logs = self.with_each(|store, _| store.append_to_report_log(&entries));
-            if !logs
-                .map_err(|why| format!("cannot pass delivery reports to the other agents: {why}"))?
-                .is_empty()
-            {
-                taken.strange = 0;
-            }
+        if foreign.is_empty() {
+            return Ok(taken);
+        }
+
+        let entries: Vec<LogEntry> = foreign.into_iter().map(LogEntry::Report).collect();
+        let appended = self
+            .with_each(|store, _| store.append_to_report_log(&entries))
+            .map_err(|why| format!("cannot pass delivery reports to the other agents: {why}"))?;
+
+        if !appended.is_empty() {
+            // Another agent may have the messages, so unmatched reports need no warning.
+            taken.strange = 0;
         }
         Ok(taken)
     }
@@ -103,14 +109,15 @@ impl ReportExchange {
     /// Every report that an agent has received about these message ids or vendor ids.
     pub(crate) fn about(&self, ids: &[&str]) -> Result<Vec<SharedReport>, String> {
         let found = self.with_each(|store, log| {
-            log.is_complete
-                .then(|| store.reports_about(ids))
-                .transpose()
+            if !log.is_complete {
+                return Ok(None);
+            }
+            store.reports_about(ids).map(Some)
         })?;
+
         let found: Option<Vec<_>> = found.into_iter().collect();
-        Ok(found
-            .ok_or("the agents are still reconciling after a database failover")?
-            .concat())
+        let found = found.ok_or("the agents are still reconciling after a database failover")?;
+        Ok(found.concat())
     }
 
     /// Runs `call` on each outbox that has a report log, and collects the results. An unmigrated
@@ -121,21 +128,28 @@ impl ReportExchange {
     ) -> Result<Vec<T>, String> {
         let began = clock::mono();
         let mut results = Vec::new();
+
         for log in &self.logs {
             let Log { store, failure } = &mut *log.lock().unwrap_or_else(PoisonError::into_inner);
-            if let Some((_, why)) = failure.as_ref().filter(|(at, _)| *at > began) {
+            if let Some((failed_at, why)) = failure
+                && *failed_at > began
+            {
                 return Err(why.clone());
             }
+
             // Try twice, because the server may have closed an idle connection.
             let state = store.report_log().or_else(|_| store.report_log());
             let result =
                 state.and_then(|state| state.map(|state| call(store.as_mut(), state)).transpose());
-            results.extend(
-                result.map_err(|error| {
-                    failure.insert((clock::mono(), error.to_string())).1.clone()
-                })?,
-            );
+            match result {
+                Ok(value) => results.extend(value),
+                Err(error) => {
+                    let (_, why) = failure.insert((clock::mono(), error.to_string()));
+                    return Err(why.clone());
+                }
+            }
         }
+
         Ok(results)
     }
 }

@@ -31,6 +31,7 @@ pub(crate) trait SharedStore: Send {
     fn with_patience(self: Box<Self>, timeout: Duration) -> Box<dyn SharedStore>;
     /// Sets the region that searches assume for phone numbers without a country code.
     fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore>;
+    /// Turns the connection into the outbox from which the relay of `agent` ingests.
     fn into_outbox(
         self: Box<Self>,
         agent: &str,
@@ -38,8 +39,8 @@ pub(crate) trait SharedStore: Send {
         waker: Waker,
     ) -> Box<dyn Outbox>;
 
-    /// False after a failover or restore, until every agent has put back the keys that the database
-    /// lost.
+    /// Whether the database has every key. False after a failover or restore, until every agent has
+    /// put back the keys that it lost.
     fn has_all_keys(&mut self) -> Result<bool, DbError>;
     fn batch_definitions(&mut self) -> Result<Vec<String>, DbError>;
     /// Stores batch definitions, given as (key, JSON). Never replaces an existing one.
@@ -86,16 +87,12 @@ pub(crate) trait SharedStore: Send {
         limit: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError> {
-        let rows = self.search_page(
-            filter,
-            routes,
-            this,
-            SearchPage {
-                among,
-                before: i64::MAX,
-                limit,
-            },
-        )?;
+        let first_page = SearchPage {
+            among,
+            before: i64::MAX,
+            limit,
+        };
+        let rows = self.search_page(filter, routes, this, first_page)?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
     /// One page of [`Self::search`], with the id of each row.
@@ -153,6 +150,7 @@ pub(crate) trait SharedStore: Send {
         longest: Duration,
     ) -> Result<Reassigned, DbError>;
 
+    /// Every row that matches a customer, whichever agent owns it.
     fn rows_of_customer(
         &mut self,
         customer: &RecipientSearch,

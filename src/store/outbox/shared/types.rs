@@ -44,6 +44,7 @@ pub enum Among {
     WaitingInLine,
 }
 
+/// The page of a search that is asked for.
 #[derive(Clone, Copy)]
 #[cfg_attr(not(feature = "postgres"), allow(dead_code))]
 pub(crate) struct SearchPage {
@@ -69,6 +70,7 @@ pub enum Reassigned {
     TooEarly(i64, i64),
 }
 
+/// The result of importing another source's keys.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct ImportCounts {
     pub(crate) total: u64,
@@ -79,6 +81,7 @@ pub(crate) struct ImportCounts {
     pub(crate) claimed: u64,
 }
 
+/// An entry of the shared opt-out log.
 pub(crate) struct OptOutChange {
     pub(crate) position: i64,
     pub(crate) recipient: String,
@@ -88,6 +91,7 @@ pub(crate) struct OptOutChange {
     pub(crate) at_ms: i64,
 }
 
+/// The latest pause or resume order of each destination, as one agent sees them.
 pub(crate) struct PauseOrders {
     pub(crate) orders: Vec<PauseOrder>,
     /// Whether the calling agent has yet to confirm any of `orders`.
@@ -98,10 +102,10 @@ pub(crate) struct PauseOrders {
 
 /// The state of the log through which agents pass on delivery reports.
 pub(crate) struct ReportLog {
-    /// Changes whenever the database may have lost commits.
+    /// A value that changes whenever the database may have lost commits.
     pub(crate) epoch: String,
     /// The position of the last report.
     pub(crate) end: i64,
-    /// False after a failover, until every agent has reconciled.
+    /// Whether the log has every report. False after a failover, until every agent has reconciled.
     pub(crate) is_complete: bool,
 }

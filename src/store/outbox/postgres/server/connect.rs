@@ -36,11 +36,13 @@ pub(super) async fn connect(
     if url.shuffles_hosts {
         shuffle(&mut url.hosts);
     }
+
     let connector = &Connector {
         url: &url,
         timeout,
         deadline: Instant::now() + timeout,
     };
+
     let count = url.hosts.len();
     let attempts = url.hosts.iter().map(|host| async move {
         let with_name = |error| {
@@ -106,6 +108,7 @@ impl Connector<'_> {
         if self.url.shuffles_hosts {
             shuffle(&mut peers);
         }
+
         let attempts = peers
             .iter()
             .map(|peer| self.within_timeout(self.try_address(host, *peer)));
@@ -122,10 +125,13 @@ impl Connector<'_> {
             }
             None => self.negotiate(&mut config, SslMode::Disable).await?,
         };
+
         check_target(&client, self.url.target).await?;
         Ok(Session { client, peer })
     }
 
+    /// Connects as `mode` says. With `allow` and `prefer`, a failure that may depend on TLS is
+    /// retried with the opposite choice.
     async fn negotiate(&self, config: &mut Config, mode: SslMode) -> Result<Client, String> {
         use driver::SslMode::{Disable, Prefer, Require};
         let (first, fallback) = match mode {
@@ -134,13 +140,16 @@ impl Connector<'_> {
             SslMode::Prefer => (Prefer, Some((Disable, "without TLS"))),
             SslMode::Require | SslMode::VerifyCa | SslMode::VerifyFull => (Require, None),
         };
+
         let failure = match self.handshake(config.ssl_mode(first)).await {
             Ok(client) => return Ok(client),
             Err(failure) => failure,
         };
-        let Some((second, how)) = fallback.filter(|_| failure.may_depend_on_tls) else {
-            return Err(failure.text);
+        let (second, how) = match fallback {
+            Some(fallback) if failure.may_depend_on_tls => fallback,
+            _ => return Err(failure.text),
         };
+
         match self.handshake(config.ssl_mode(second)).await {
             Ok(client) => {
                 log::warn!(
@@ -160,6 +169,7 @@ impl Connector<'_> {
             tokio::spawn(drive(connection));
             return Ok(client);
         }
+
         let tls = tls::config(&self.url.tls).map_err(|text| Failure {
             text,
             may_depend_on_tls: true,
@@ -170,15 +180,18 @@ impl Connector<'_> {
     }
 }
 
+/// The addresses to try for a host. A Unix socket has the single address `None`.
 async fn resolve(host: &Host) -> Result<Vec<Option<IpAddr>>, String> {
     if host.address.is_some() || host.name.starts_with('/') {
         return Ok(vec![host.address]);
     }
+
     let found = tokio::net::lookup_host((host.name.as_str(), host.port)).await;
     let found = found.map_err(|error| format!("error connecting to server: {error}"))?;
     Ok(found.map(|address| Some(address.ip())).collect())
 }
 
+/// Fails if the server is not of the kind that the URL asks for.
 async fn check_target(client: &Client, target: Target) -> Result<(), String> {
     let (sql, problem) = match target {
         Target::Any => return Ok(()),
@@ -191,6 +204,7 @@ async fn check_target(client: &Client, target: Target) -> Result<(), String> {
             "the server is a standby",
         ),
     };
+
     let rows = statement(client, sql, &[])
         .await
         .map_err(|error| describe(&error))?;
@@ -214,6 +228,7 @@ fn driver_config(url: &PostgresUrl) -> Config {
             ChannelBinding::Prefer => driver::ChannelBinding::Prefer,
             ChannelBinding::Require => driver::ChannelBinding::Require,
         });
+
     if url.tls.is_direct {
         config.ssl_negotiation(driver::SslNegotiation::Direct);
     }

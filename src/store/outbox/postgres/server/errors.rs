@@ -19,6 +19,7 @@ pub(super) fn describe(error: &Error) -> String {
     if let Some(error) = error.as_db_error() {
         return server_error(error).into();
     }
+
     let tls = io_cause(error).and_then(|cause| {
         certificate_advice(cause)
             .map(String::from)

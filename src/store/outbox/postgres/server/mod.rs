@@ -54,7 +54,7 @@ impl Drop for Server {
 }
 
 impl Server {
-    /// Does not connect yet.
+    /// Creates the server's handle without connecting.
     pub fn new(settings: &SourceSettings) -> Self {
         Self {
             settings: settings.clone(),
@@ -124,10 +124,14 @@ impl Server {
                 .build()
                 .map_err(|error| self.error(error.to_string()))?,
         };
+
         let done = runtime.block_on(self.run_in_session(work));
         self.runtime = Some(runtime);
+
         // After an error, forget the cached schema comparison, because drift may be the cause.
-        self.last_comparison.take_if(|_| done.is_err());
+        if done.is_err() {
+            self.last_comparison = None;
+        }
         done.map_err(|what| self.error(what))
     }
 
@@ -137,6 +141,7 @@ impl Server {
     ) -> Result<T, String> {
         let timeout = self.timeout;
         let deadline = tokio::time::Instant::now() + timeout;
+
         let open = self
             .session
             .take()
@@ -146,6 +151,7 @@ impl Server {
             Some(session) => session,
             None => connect(&self.settings, timeout).await?,
         };
+
         let work = async {
             if is_check_due {
                 self.inspect(&session).await?;
@@ -157,6 +163,7 @@ impl Server {
         let done = tokio::time::timeout_at(deadline, work)
             .await
             .map_err(|_| no_response(timeout))??;
+
         self.session = Some(session);
         Ok(done)
     }
@@ -173,26 +180,29 @@ impl Server {
             .remove(0);
         self.has_own_clock = is_another_machine(session.peer, row.get("address"), is_own_address)
             || clock::is_set_by_a_test();
+
         let stored: String = if row.get("has_version") {
             // Format version 2 added this table, so an empty table means version 2. The drift check
             // reports the missing row.
             let sql =
                 "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
-            statement(&session.client, sql, &[])
+            let rows = statement(&session.client, sql, &[])
                 .await
-                .map_err(|error| describe(&error))?[0]
-                .get(0)
+                .map_err(|error| describe(&error))?;
+            rows[0].get(0)
         } else {
             "1".into()
         };
+
         self.version = POSTGRES.supported(Some(stored.as_str()))?;
         self.next_version_check = clock::mono() + VERSION_CHECK_INTERVAL;
         Ok(())
     }
 
+    /// Reads the outbox's format version again.
     pub(crate) fn format_version(&mut self) -> Result<u32, DbError> {
         self.next_version_check = clock::mono();
-        // fails if there is no outbox at all
+        // This query fails if there is no outbox at all.
         self.ask("SELECT 'onceward'::regnamespace::oid", &[])?;
         Ok(self.version)
     }
@@ -217,6 +227,7 @@ pub(super) async fn statement(
         client.batch_execute("COMMIT"),
     )
     .await;
+
     let rows = begun.and(rows)?;
     committed.map(|()| rows)
 }

@@ -20,6 +20,7 @@ pub(super) async fn first_success<T>(
         if running.is_empty() {
             return Err(errors.join("; "));
         }
+
         match tokio::time::timeout(head_start, next_finished(&mut running)).await {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) if !errors.contains(&error) => errors.push(error),

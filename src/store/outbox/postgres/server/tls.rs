@@ -24,12 +24,14 @@ pub(super) fn config(options: &TlsOptions) -> Result<ClientConfig, String> {
         .map_err(|error| error.to_string())?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
+
     let mut config = match &options.client {
         Some(files) => {
             builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity(files)?)))
         }
         None => builder.with_no_client_auth(),
     };
+
     config.enable_sni = options.sends_sni;
     if options.is_direct {
         config.alpn_protocols = vec![b"postgresql".to_vec()];
@@ -42,6 +44,7 @@ pub(super) fn config(options: &TlsOptions) -> Result<ClientConfig, String> {
 fn identity(files: &ClientCertificate) -> Result<CertifiedKey, String> {
     let about_chain = |problem: String| format!("`sslcert` {} {problem}", files.chain.display());
     let about_key = |problem: String| format!("`sslkey` {} {problem}", files.key.display());
+
     let pem = read(&files.chain).map_err(about_chain)?;
     let chain: Vec<_> = CertificateDer::pem_slice_iter(&pem)
         .collect::<Result<_, _>>()
@@ -49,6 +52,7 @@ fn identity(files: &ClientCertificate) -> Result<CertifiedKey, String> {
     let certified = chain.first().and_then(|leaf| public_key(leaf).ok());
     let certified =
         certified.ok_or_else(|| about_chain("is not a valid PEM certificate".into()))?;
+
     let key = private_key(&files.key).map_err(about_key)?;
     if key.public_key().is_some_and(|public| *public != *certified) {
         return Err(about_key(
@@ -61,12 +65,14 @@ fn identity(files: &ClientCertificate) -> Result<CertifiedKey, String> {
 fn private_key(path: &Path) -> Result<Arc<dyn SigningKey>, String> {
     let bytes = read(path)?;
     // As in libpq, the key file may be readable by its group only if root owns it.
-    if path
-        .metadata()
-        .is_ok_and(|file| file.mode() & (if file.uid() == 0 { 0o037 } else { 0o077 }) != 0)
-    {
+    let is_exposed = path.metadata().is_ok_and(|file| {
+        let forbidden_bits = if file.uid() == 0 { 0o037 } else { 0o077 };
+        file.mode() & forbidden_bits != 0
+    });
+    if is_exposed {
         return Err("is accessible to other users; use mode 0600, or 0640 if root owns it".into());
     }
+
     let key = PrivateKeyDer::from_pem_slice(&bytes)
         .ok()
         .or_else(|| PrivateKeyDer::try_from(bytes).ok());
@@ -75,11 +81,10 @@ fn private_key(path: &Path) -> Result<Arc<dyn SigningKey>, String> {
     })
 }
 
+/// Reads a file, without its byte order mark.
 fn read(path: &Path) -> Result<Vec<u8>, String> {
     let bytes = File::open(path).and_then(|file| limits::SETTINGS_FILE.read(file));
     let bytes = bytes.map_err(|error| format!("cannot be read: {error}"))?;
-    Ok(bytes
-        .strip_prefix("\u{feff}".as_bytes())
-        .unwrap_or(&bytes)
-        .to_vec())
+    let content = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+    Ok(content.to_vec())
 }

@@ -45,8 +45,14 @@ impl Verifier {
             SslMode::VerifyFull if ca_file.is_some() => (true, NameCheck::AltNameOrCommonName),
             SslMode::VerifyFull | SslMode::Require => (true, NameCheck::AltName),
         };
+
+        let strict = if checks_chain {
+            Some(tls::verifier(ca_file)?)
+        } else {
+            None
+        };
         Ok(Self {
-            strict: checks_chain.then(|| tls::verifier(ca_file)).transpose()?,
+            strict,
             names,
             algorithms,
         })
@@ -75,6 +81,7 @@ impl ServerCertVerifier for Verifier {
         let Some(strict) = &self.strict else {
             return Ok(ServerCertVerified::assertion());
         };
+
         match strict.verify_server_cert(certificate, intermediates, name, ocsp, now) {
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
@@ -130,14 +137,11 @@ pub(super) fn public_key(
 /// The common name of a certificate that has no alternative names.
 fn sole_common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     let fields = Certificate::from_der(certificate).ok()?.tbs_certificate;
-    if fields
-        .extensions
-        .iter()
-        .flatten()
-        .any(|extension| extension.extn_id == rfc5280::ID_CE_SUBJECT_ALT_NAME)
-    {
+    let mut extensions = fields.extensions.iter().flatten();
+    if extensions.any(|extension| extension.extn_id == rfc5280::ID_CE_SUBJECT_ALT_NAME) {
         return None;
     }
+
     let name = fields
         .subject
         .0
@@ -147,7 +151,7 @@ fn sole_common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     String::from_utf8(name.value.value().to_vec()).ok()
 }
 
-/// A leading `*` matches exactly one label.
+/// Whether a certificate's name matches the host. A leading `*` matches exactly one label.
 fn matches_host(pattern: &str, host: &str) -> bool {
     match (pattern.strip_prefix("*."), host.split_once('.')) {
         (Some(domain), Some((_, parent))) => domain.eq_ignore_ascii_case(parent),
