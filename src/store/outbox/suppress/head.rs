@@ -42,6 +42,7 @@ impl HeadReader {
         let mut pragma = outbox.prepare_cached("PRAGMA schema_version")?;
         let mut rows = pragma.query([])?;
         let schema = rows.next()?.map(|row| row.get(0)).transpose()?;
+
         if schema == self.checked_schema || log::is_installed(outbox)? {
             self.checked_schema = schema;
             if let Some(position) = log::head(outbox)? {
@@ -51,6 +52,7 @@ impl HeadReader {
                 });
             }
         }
+
         // Without a log, any commit may have changed the list.
         let commits: i64 = outbox.query_row("PRAGMA data_version", [], |row| row.get(0))?;
         Ok(Head {

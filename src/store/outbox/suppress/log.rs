@@ -1,8 +1,15 @@
 //! `suppress_log`: every change of `suppress`, written by triggers in the same transaction.
 //!
-//! The inbox's opt-out index has a cursor: the number and random token of the last entry that it
-//! applied. If the log has that entry, all later ones are newer than the index. If not, one of the
-//! two files was restored, and the log's removals are not trusted.
+//! The dispatcher applies the log to the opt-out index in `inbox.db`
+//! (`src/engine/dispatcher/opt_outs.rs`). The index has a cursor: the number and random token of
+//! the last entry that it applied. If the log has that entry, all later ones are newer than the
+//! index.
+//!
+//! # Invariants
+//!
+//! - **Only a logged removal lifts an opt-out.** If the log does not continue from the cursor, as
+//!   after a restore of either file, its removals are not trusted. `suppress` and the index then
+//!   both become their union.
 
 use std::time::Duration;
 
@@ -15,6 +22,7 @@ use crate::store::db::Lossy;
 use crate::store::db::migrate::{OUTBOX, SUPPRESS_LOG};
 use crate::store::inbox::opt_outs::{Change, Entry, OptOutRow};
 
+/// The changes that one [`read`] found.
 pub(crate) struct Batch {
     pub changes: Vec<Change>,
     /// The position of the last entry read. `None` if the log has a gap, so that `suppress` and the
@@ -43,6 +51,7 @@ pub(crate) fn install(outbox: &mut Connection) -> rusqlite::Result<()> {
     tx.commit()
 }
 
+/// The position of the last entry.
 pub(crate) fn head(outbox: &Connection) -> rusqlite::Result<Option<LogPosition>> {
     outbox
         .prepare_cached("SELECT seq, token FROM suppress_log ORDER BY seq DESC LIMIT 1")?
@@ -50,6 +59,7 @@ pub(crate) fn head(outbox: &Connection) -> rusqlite::Result<Option<LogPosition>>
         .optional()
 }
 
+/// Reads up to [`BATCH`] changes after `cursor`.
 pub(crate) fn read(
     outbox: &Connection,
     cursor: LogPosition,
@@ -57,18 +67,22 @@ pub(crate) fn read(
 ) -> rusqlite::Result<Batch> {
     let mut select =
         outbox.prepare_cached("SELECT * FROM suppress_log WHERE seq >= ?1 ORDER BY seq")?;
+
     let mut rows = select.query([cursor.seq])?;
+    // The first entry must be the one at `cursor`, and the numbers after it must have no gap.
     let first = rows.next()?.map(position).transpose()?;
     let mut batch = Batch {
         changes: Vec::new(),
         cursor: first.filter(|first| *first == cursor),
         has_more: false,
     };
+
     while let Some(previous) = batch.cursor
         && !batch.has_more
         && let Some(row) = rows.next()?
     {
         batch.cursor = Some(position(row)?).filter(|next| next.seq == previous.seq + 1);
+
         let action = row.lossy::<Option<String>>("action")?;
         let row = OptOutRow::read(row)?;
         match action.as_deref() {
@@ -83,8 +97,10 @@ pub(crate) fn read(
             }),
             _ => batch.cursor = None,
         }
+
         batch.has_more = batch.changes.len() >= BATCH as usize;
     }
+
     Ok(batch)
 }
 
@@ -108,6 +124,7 @@ pub(crate) fn trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result
                                                   (SELECT min(seq) FROM suppress_log) + ?3)",
         [cursor.seq, cursor.token, limit.into()],
     )?;
+
     outbox.execute(
         "UPDATE suppress_log SET action = NULL, recipient = NULL, note = NULL WHERE seq = ?1 AND token = ?2",
         [cursor.seq, cursor.token],
@@ -115,6 +132,7 @@ pub(crate) fn trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result
     Ok(())
 }
 
+/// Whether an entry up to `cursor` still has a recipient, which [`trim`] would remove.
 pub(crate) fn needs_trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result<bool> {
     outbox
         .prepare_cached(

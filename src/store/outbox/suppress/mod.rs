@@ -33,20 +33,13 @@ pub struct Listed {
 }
 
 impl Listed {
-    fn new(
-        OptOutRow {
-            id,
-            identity,
-            note,
-            at_ms,
-        }: OptOutRow,
-    ) -> Self {
+    fn new(row: OptOutRow) -> Self {
         Self {
-            id,
-            recipient: identity.recipient.lossy().into(),
-            covers: identity.scope(),
-            note,
-            at_ms,
+            id: row.id,
+            recipient: row.identity.recipient.lossy().into(),
+            covers: row.identity.scope(),
+            note: row.note,
+            at_ms: row.at_ms,
         }
     }
 }
@@ -59,12 +52,10 @@ pub fn list(
     limit: u32,
 ) -> rusqlite::Result<Vec<Listed>> {
     if let Some(text) = recipient {
-        return Ok(newest(
-            &Matches::of_recipients(outbox, None, Region::KOREA, &[text])?,
-            before,
-            limit,
-        ));
+        let matches = Matches::of_recipients(outbox, None, Region::KOREA, &[text])?;
+        return Ok(newest(&matches, before, limit));
     }
+
     let mut select =
         outbox.prepare_cached("SELECT * FROM suppress WHERE id < ?1 ORDER BY id DESC LIMIT ?2")?;
     select
@@ -82,6 +73,7 @@ pub(crate) fn newest(matches: &Matches, before: i64, limit: u32) -> Vec<Listed> 
         .cloned()
         .map(Listed::new)
         .collect();
+
     rows.sort_by_key(|row| std::cmp::Reverse(row.id));
     rows.truncate(limit as usize);
     rows
@@ -90,7 +82,12 @@ pub(crate) fn newest(matches: &Matches, before: i64, limit: u32) -> Vec<Listed> 
 /// Merges one list into another. Returns the number of added rows.
 pub fn copy(from: &Connection, to: &mut Connection) -> rusqlite::Result<usize> {
     rows::remember_regions(to, &rows::regions(from)?)?;
-    rows::pages(from).map(|page| rows::merge(to, &page?)).sum()
+
+    let mut added = 0;
+    for page in rows::pages(from) {
+        added += rows::merge(to, &page?)?;
+    }
+    Ok(added)
 }
 
 /// The number of rows.

@@ -30,11 +30,13 @@ pub(crate) fn delete(
     identity: &Identity,
     until_ms: i64,
 ) -> rusqlite::Result<bool> {
+    // A time below this limit is in seconds.
     const SECONDS_BELOW: i64 = 100_000_000_000;
     let (until_seconds, until_ms) = match until_ms {
         ..SECONDS_BELOW => (until_ms, until_ms.saturating_mul(1000)),
         _ => ((until_ms - 999) / 1000, until_ms),
     };
+
     let mut delete = outbox.prepare_cached(
         "DELETE FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)
             AND (at_ms <= iif(at_ms < ?5, ?6, ?7) OR ?8)",
@@ -66,6 +68,7 @@ pub(crate) fn pages(outbox: &Connection) -> impl Iterator<Item = rusqlite::Resul
             .query_map([first, BATCH.into()], OptOutRow::read)?
             .collect()
     };
+
     let mut next = Some(i64::MIN);
     std::iter::from_fn(move || {
         let page = read(next.take()?);
@@ -82,18 +85,22 @@ pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result
     let mut is_current = outbox.prepare_cached(
         "SELECT 1 FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4) AND at_ms >= ?5",
     )?;
+
     let mut tx = None;
     let mut added = 0;
     for row in rows {
         if is_current.exists(row.identity.params(&[&row.at_ms]))? {
             continue;
         }
+
+        // Take the write lock only once there is something to write.
         if tx.is_none() {
             tx = Some(Transaction::new_unchecked(
                 outbox,
                 TransactionBehavior::Immediate,
             )?);
         }
+
         match insert(outbox, row) {
             Ok(true) => added += 1,
             Ok(false) => set_time(outbox, &row.identity, row.at_ms)?,
@@ -103,12 +110,17 @@ pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result
             Err(error) => return Err(error),
         }
     }
-    tx.map_or(Ok(()), Transaction::commit).map(|()| added)
+
+    if let Some(tx) = tx {
+        tx.commit()?;
+    }
+    Ok(added)
 }
 
 /// Merges the index of an inbox into `suppress`. Returns the number of added rows.
 pub(crate) fn merge_index(outbox: &Connection, inbox: &Connection) -> rusqlite::Result<usize> {
     remember_regions(outbox, &index::regions(inbox)?)?;
+
     let mut after = 0;
     let mut added = 0;
     loop {
@@ -130,12 +142,13 @@ pub(crate) fn regions(outbox: &Connection) -> rusqlite::Result<Vec<Region>> {
         .collect()
 }
 
+/// Adds regions to those that [`regions`] returns.
 pub(crate) fn remember_regions(outbox: &Connection, all: &[Region]) -> rusqlite::Result<()> {
     let known = regions(outbox)?;
-    for region in all
-        .iter()
-        .filter(|region| **region != Region::KOREA && !known.contains(region))
-    {
+    for region in all {
+        if *region == Region::KOREA || known.contains(region) {
+            continue;
+        }
         outbox.execute(
             "INSERT OR IGNORE INTO outbox_meta VALUES ('region ' || ?1, ?1)",
             [region.as_str()],

@@ -47,14 +47,10 @@ impl Matches {
         region: Region,
         recipients: &[impl AsRef<str>],
     ) -> rusqlite::Result<Self> {
-        Self::of_keys(
-            outbox,
-            inbox,
-            region,
-            recipients
-                .iter()
-                .flat_map(|text| recipient::keys(text.as_ref(), region)),
-        )
+        let keys = recipients
+            .iter()
+            .flat_map(|text| recipient::keys(text.as_ref(), region));
+        Self::of_keys(outbox, inbox, region, keys)
     }
 
     pub(crate) fn of_keys(
@@ -72,6 +68,7 @@ impl Matches {
             region,
             regions: regions(outbox, inbox, region)?,
         };
+
         let is_complete = match inbox {
             _ if matches.by_key.is_empty() => true,
             Some(inbox) if index::has_index(inbox)? => matches.read_index(outbox, inbox)?,
@@ -79,9 +76,12 @@ impl Matches {
         };
         if !is_complete {
             for page in rows::pages(outbox) {
-                page?.into_iter().for_each(|row| matches.add(row));
+                for row in page? {
+                    matches.add(row);
+                }
             }
         }
+
         Ok(matches)
     }
 
@@ -93,13 +93,13 @@ impl Matches {
         let outbox = outbox.unchecked_transaction()?;
         let mut cursor = index::cursor(&inbox)?;
         let has_log = log::is_installed(&outbox)?;
+
         for (key, entries) in &mut self.by_key {
-            entries.extend(
-                index::with_key(&inbox, key)?
-                    .into_iter()
-                    .map(|entry| (entry.row.identity.clone(), entry)),
-            );
+            for entry in index::with_key(&inbox, key)? {
+                entries.insert(entry.row.identity.clone(), entry);
+            }
         }
+
         while has_log && let Some(position) = cursor {
             let batch = log::read(&outbox, position, &self.regions)?;
             for change in batch.changes {
@@ -108,6 +108,7 @@ impl Matches {
                     Change::Remove { row, .. } => self.remove(row),
                 }
             }
+
             cursor = batch.cursor;
             if !batch.has_more {
                 return Ok(cursor.is_some());
@@ -138,9 +139,9 @@ impl Matches {
     fn remove(&mut self, row: OptOutRow) {
         let Entry { row, keys, .. } = Entry::new(row, &self.regions);
         for key in keys {
-            self.by_key
-                .entry(key)
-                .and_modify(|entries| drop(entries.remove(&row.identity)));
+            if let Some(entries) = self.by_key.get_mut(&key) {
+                entries.remove(&row.identity);
+            }
         }
     }
 
@@ -155,6 +156,7 @@ impl Matches {
             .collect()
     }
 
+    /// Every matching row, once.
     pub(crate) fn rows(&self) -> impl Iterator<Item = &OptOutRow> {
         self.by_key
             .values()
@@ -177,6 +179,7 @@ impl Matches {
                 || (self.region == Region::KOREA
                     && number::canonical(&written) == number::canonical(text))
         };
+
         let candidates: BTreeMap<_, _> = keys
             .iter()
             .filter_map(|key| self.by_key.get(key))
@@ -201,16 +204,14 @@ impl Matches {
         scope: &OptOut,
         until_ms: i64,
     ) -> rusqlite::Result<Vec<Identity>> {
-        let mut deleted = Vec::new();
         let mut found = self.exact(text, scope);
         if let Some(key) = recipient::keys(text, self.region).first() {
-            found.extend(
-                self.salts
-                    .aliases(key)
-                    .iter()
-                    .flat_map(|alias| self.exact(alias, scope)),
-            );
+            for alias in &self.salts.aliases(key) {
+                found.extend(self.exact(alias, scope));
+            }
         }
+
+        let mut deleted = Vec::new();
         for row in found {
             if rows::delete(outbox, &row.identity, until_ms)? {
                 deleted.push(row.identity.clone());
