@@ -1,4 +1,4 @@
-//! How the table's columns have changed since it was first read.
+//! Tracks how the table's columns have changed since it was first read.
 //!
 //! A renamed column looks like a lost one beside a new one, and so does an unrelated migration.
 //! Only a row can tell the two apart: it is held if a new column has a value that fits a lost one.
@@ -15,7 +15,7 @@ use super::{LogRow, Page, TABLE};
 use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
 
-/// They decide whether, when and where a message is sent.
+/// The columns that decide whether, when and where a message is sent.
 const DECISIVE: [&str; 5] = [
     "action",
     "not_before_ms",
@@ -40,6 +40,7 @@ pub(super) struct ColumnHistory {
 }
 
 impl ColumnHistory {
+    /// Records the columns of a page that was read after the row `last_id`.
     pub(super) fn note(&mut self, page: &Page, last_id: i64) {
         let columns = &page.columns;
         let filled = &page.filled_columns;
@@ -47,14 +48,15 @@ impl ColumnHistory {
         if is_first {
             self.first.clone_from(columns);
         }
+
         self.needed = self.lost(columns).map(str::to_owned).collect();
         self.has_held_rows &= !self.needed.is_empty();
         self.current.clone_from(columns);
 
         self.added_after.retain(|name, _| columns.contains(name));
         for name in columns.iter().filter(|name| is_ours(name)) {
-            // Release 0.4.0 kept no history. In its rows, only an edit gives a plain column a
-            // value.
+            // Release 0.4.0 kept no history. In the rows that it read, a column without a default
+            // gets a value only through an edit.
             let after = if is_first && !filled.contains(name) {
                 i64::MIN
             } else {
@@ -64,13 +66,14 @@ impl ColumnHistory {
         }
     }
 
-    /// Takes the table as it is. Returns whether it had lost a column.
+    /// Accepts the table's current columns. Returns whether it had lost one.
     pub(super) fn accept(&mut self, columns: &[String]) -> bool {
         let has_lost = self.lost(columns).next().is_some();
         if !self.first.is_empty() {
             self.first = columns.to_vec();
             self.current = columns.to_vec();
         }
+
         self.needed.clear();
         self.has_held_rows = false;
         has_lost
@@ -78,13 +81,13 @@ impl ColumnHistory {
 
     /// The decisive columns that the table has had, and that `columns` lacks.
     fn lost(&self, columns: &[String]) -> impl Iterator<Item = &'static str> {
-        let has = |names: &[String], name: &str| names.iter().any(|one| one == name);
+        let has = |names: &[String], name: &str| names.iter().any(|other| other == name);
         DECISIVE.into_iter().filter(move |name| {
             !has(columns, name) && (self.needed.contains(*name) || has(&self.current, name))
         })
     }
 
-    /// The application's new columns, if one of them may stand for a lost one.
+    /// The application's new columns, which may be renamed ones. Empty unless a column was lost.
     pub(super) fn successors(&self, columns: &[String]) -> Vec<String> {
         if self.lost(columns).next().is_none() {
             return Vec::new();
@@ -102,7 +105,7 @@ impl ColumnHistory {
             .is_none_or(|last_id| id <= *last_id)
     }
 
-    /// Whether this row may be a request whose `action` has another name now.
+    /// Whether this row may be a request whose column `action` was renamed.
     pub(super) fn may_be_a_request(&self, row: &LogRow) -> bool {
         self.needed.contains("action") && row.successors.iter().any(|(_, value)| is_action(value))
     }
@@ -111,10 +114,8 @@ impl ColumnHistory {
     /// where it goes.
     pub(super) fn hold(&self, row: &LogRow, destinations: &[&str]) -> Option<String> {
         for (successor, value) in &row.successors {
-            if let Some(lost) = self
-                .lost(&self.current)
-                .find(|lost| fits(lost, value, destinations))
-            {
+            let mut lost_columns = self.lost(&self.current);
+            if let Some(lost) = lost_columns.find(|lost| fits(lost, value, destinations)) {
                 return Some(ReasonCode::RowChanged.with(format_args!(
                     "the column {lost} of {TABLE} may have been renamed to {successor:?}, whose value is ignored. A release sends the message without it"
                 )));
@@ -123,7 +124,7 @@ impl ColumnHistory {
         None
     }
 
-    /// What the table has lost and gained.
+    /// A warning that names the lost and the new columns, if the table has both.
     pub(super) fn warning(&self) -> Option<String> {
         let successors = self.successors(&self.current);
         if successors.is_empty() {

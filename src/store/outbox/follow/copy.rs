@@ -1,15 +1,19 @@
 //! Copies the new rows of a log into its mirror.
 //!
-//! An id alone is no cursor, because a restore, a migration or a new table uses ids again. So the
-//! mirror records every row that it has read. If the rows just before the cursor are not the
-//! recorded ones, the log is read again from its start, and recorded rows are skipped.
+//! An id alone cannot serve as the cursor, because a restore, a migration or a new table reuses
+//! ids. So the mirror records the identity of every row that it has read, in `log_row`. Each page
+//! comes with *anchors*, the rows just before the cursor. If they are not the recorded ones, the
+//! log's history has a *break*: a review reads the log again from its start, and skips recorded
+//! rows.
+//!
+//! A row that is not recorded becomes a request, a message or a key conflict, or is dropped as a
+//! repeat. During a review, a message with a new key can also be held or skipped (`cursor.rs`).
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
 use super::cursor::{Cursor, Review, Treatment, application_time_ms};
 use super::row::{Identity, Purpose, UNREADABLE, hash};
-use super::values::Values;
 use super::{Log, LogRow, Mirror, Page, ignored};
 use crate::base::{clock, kill};
 use crate::config::Settings;
@@ -20,15 +24,16 @@ use crate::store::inbox::{self, queries::usage::deleted_until_ms};
 use crate::store::outbox::requests;
 use crate::store::outbox::sqlite::MESSAGE;
 
-/// A rollback-mode writer waits while a page is read, which takes about a millisecond.
+/// Rows per page. A rollback-mode writer waits while a page is read, which takes about a
+/// millisecond.
 const PAGE_ROWS: u32 = 256;
 
-/// What one page did.
+/// The result of copying one or more pages.
 #[derive(Default)]
 pub(crate) struct Copied {
-    /// Every row that was committed before the call is in the mirror.
+    /// Whether every row that was committed before the call is in the mirror.
     pub(crate) is_complete: bool,
-    /// The operator's choice for existing rows has been applied to all of them.
+    /// Whether the operator's choice for existing rows has been applied to all of them.
     pub(crate) has_passed_existing: bool,
     pub(crate) queued: u32,
     pub(crate) held: u32,
@@ -38,12 +43,11 @@ pub(crate) struct Copied {
 }
 
 impl Copied {
+    /// Adds the counts of the next page, and takes its other fields.
     pub(crate) fn add(&mut self, next: Self) {
-        let queued = self.queued + next.queued;
-        let held = self.held + next.held;
         *self = Self {
-            queued,
-            held,
+            queued: self.queued + next.queued,
+            held: self.held + next.held,
             skipped: self.skipped + next.skipped,
             too_old: self.too_old + next.too_old,
             ..next
@@ -59,7 +63,7 @@ pub(crate) struct CopyRules<'a> {
 }
 
 impl<'a> CopyRules<'a> {
-    /// For a row whose key is known.
+    /// Rules without effect, for copying a row whose key is known.
     pub(super) const NONE: Self = Self {
         too_old_before_ms: i64::MIN,
         destinations: Vec::new(),
@@ -67,8 +71,8 @@ impl<'a> CopyRules<'a> {
 
     pub(crate) fn read(inbox: &Connection, settings: &'a Settings) -> Result<Self> {
         let retention = &settings.retention;
-        // The first does not follow a wrong clock, and the second protects a new agent's recent
-        // rows.
+        // The inbox's limit is independent of a wrong clock, and the clock's limit protects a new
+        // agent's recent rows.
         let by_age_ms = inbox::forgotten_before_ms(inbox, retention.bodies)?
             .min(clock::wall_ms() - clock::ms(retention.keys));
         let deleted_ms = deleted_until_ms(inbox, retention.bodies)?.unwrap_or(i64::MIN);
@@ -78,7 +82,7 @@ impl<'a> CopyRules<'a> {
             destinations: settings
                 .destinations
                 .iter()
-                .map(|one| one.name.as_str())
+                .map(|destination| destination.name.as_str())
                 .collect(),
         })
     }
@@ -96,15 +100,19 @@ impl Mirror {
         let page = log.page_with(before.last_id, PAGE_ROWS, &|columns| {
             before.columns.successors(columns)
         })?;
+
         let tx = self.begin().map_err(failed)?;
         if Cursor::read(&tx).map_err(failed)? != before {
+            // Another connection changed the cursor while the page was read.
             return Ok(Copied::default());
         }
+
         let mut copier = Copier::new(self, before.clone(), rules);
         copier.page(page).map_err(failed)?;
         if copier.has_written {
             log.sync()?;
         }
+
         if copier.cursor != before {
             copier.cursor.store(&tx).map_err(failed)?;
             let _ = kill::point("mirror-before-commit");
@@ -114,7 +122,7 @@ impl Mirror {
     }
 }
 
-/// Works within a transaction of the mirror.
+/// Copies rows within one transaction of the mirror.
 pub(super) struct Copier<'a> {
     mirror: &'a Connection,
     source: &'a str,
@@ -128,11 +136,9 @@ pub(super) struct Copier<'a> {
 
 impl<'a> Copier<'a> {
     pub(super) fn new(mirror: &'a Mirror, cursor: Cursor, rules: &'a CopyRules<'a>) -> Self {
-        let source = &mirror.source.name;
-        let mirror = mirror.connection();
         Self {
-            mirror,
-            source,
+            mirror: mirror.connection(),
+            source: &mirror.source.name,
             cursor,
             rules,
             now_ms: clock::wall_ms(),
@@ -144,17 +150,21 @@ impl<'a> Copier<'a> {
     fn page(&mut self, page: Page) -> Result<()> {
         self.cursor.columns.note(&page, self.cursor.last_id);
         self.copied.abandoned_outbox = page.abandoned_outbox;
+
         if !knows_all(self.mirror, &page.anchors)? {
             self.cursor.note_break();
             self.cursor.last_id = i64::MIN;
             return Ok(());
         }
+
         // Without an anchor, only the next row shows whether this is still the same table.
-        if let (true, Some(first)) = (page.anchors.is_empty(), page.rows.first())
+        if page.anchors.is_empty()
+            && let Some(first) = page.rows.first()
             && (first.id - 1 > self.cursor.last_id || self.was_read_under_any_id(first)?)
         {
             self.cursor.note_break();
         }
+
         for row in &page.rows {
             self.cursor.pass_gap_to(row.id - 1, self.now_ms);
             if self
@@ -163,39 +173,35 @@ impl<'a> Copier<'a> {
             {
                 self.cursor.pass_existing();
             }
+
             self.row(row)?;
             self.cursor.last_id = row.id;
-            self.cursor.last_created_ms = row
-                .plausible_created_ms()
-                .unwrap_or(self.cursor.last_created_ms);
+            if let Some(created_ms) = row.plausible_created_ms() {
+                self.cursor.last_created_ms = created_ms;
+            }
         }
+
         if page.is_last {
             // This moves the cursor back after a restore, because the next rows get ids that were
             // read before.
             self.cursor.pass_gap_to(page.last_assigned_id, self.now_ms);
             self.cursor.review = None;
         }
+
         self.copied.is_complete = page.is_last;
         self.copied.has_passed_existing = self.existing_until().is_none();
         Ok(())
     }
 
     fn was_read_under_any_id(&self, row: &LogRow) -> Result<bool> {
-        any_identity(
-            self.mirror,
-            row,
-            |Identity {
-                 key,
-                 created_at_ms,
-                 digest,
-             }| {
-                self.mirror
-                .prepare_cached("SELECT 1 FROM log_row WHERE (dedup_key, created_at_ms, digest) = (?1, ?2, ?3) AND created_at_ms <> 0")?
-                .exists(params![key, created_at_ms, digest])
-            },
-        )
+        let sql = "SELECT 1 FROM log_row WHERE (dedup_key, created_at_ms, digest) = (?1, ?2, ?3) AND created_at_ms <> 0";
+        any_identity(self.mirror, row, |identity| {
+            let values = params![identity.key, identity.created_at_ms, identity.digest];
+            self.mirror.prepare_cached(sql)?.exists(values)
+        })
     }
 
+    /// The last id that the operator's choice for existing rows covers, while that choice applies.
     fn existing_until(&self) -> Option<i64> {
         self.cursor
             .review
@@ -204,6 +210,7 @@ impl<'a> Copier<'a> {
             .map(|(_, last_id)| last_id)
     }
 
+    /// Copies one row and records it, unless it was read before.
     pub(super) fn row(&mut self, row: &LogRow) -> Result<()> {
         let identity = row.identity();
         let is_known = match self.cursor.review {
@@ -213,22 +220,26 @@ impl<'a> Copier<'a> {
         if is_known {
             return Ok(());
         }
+
         // The mirror has a key that is not UTF-8 as the application wrote it.
         let key = if row.lacks_key() {
             &Value::Text(identity.key.clone())
         } else {
             &row.dedup_key
         };
-        let known: Option<String> = self
+        let known_fingerprint: Option<String> = self
             .mirror
             .prepare_cached("SELECT kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
             .query_row([key], |known| {
-                let [kind, recipient, payload] =
-                    [0, 1, 2].map(|column| known.lossy::<String>(column));
-                Ok(fingerprint::of_parts(&kind?, &recipient?, &payload?))
+                let kind: String = known.lossy(0)?;
+                let recipient: String = known.lossy(1)?;
+                let payload: String = known.lossy(2)?;
+                Ok(fingerprint::of_parts(&kind, &recipient, &payload))
             })
             .optional()?;
-        match (row.purpose(), &known) {
+
+        // Hold any message that this row may have been meant to cancel or reschedule.
+        match (row.purpose(), &known_fingerprint) {
             (Purpose::InvalidRequest, _) => ignored::dispute(self.mirror, &row.dedup_key)?,
             (Purpose::Message, Some(_)) if self.cursor.columns.may_be_a_request(row) => {
                 self.cursor.columns.has_held_rows = true;
@@ -241,7 +252,7 @@ impl<'a> Copier<'a> {
         }
 
         let mut skipped = None;
-        match (row.purpose(), known) {
+        match (row.purpose(), known_fingerprint) {
             // Any other request is copied, because the inbox may have its key from the source's
             // former outbox.
             (Purpose::Request, None) if matches!(self.treatment(row)?, Treatment::TooOld) => {}
@@ -255,6 +266,7 @@ impl<'a> Copier<'a> {
             (_, Some(_)) => self.insert_message(row, key, None)?,
             (_, None) => skipped = self.new_key(row, key, &identity)?,
         }
+
         self.mirror
             .prepare_cached(
                 "INSERT INTO log_row (dedup_key, created_at_ms, log_id, digest, is_message, skipped, reading, read_at_ms)
@@ -282,8 +294,9 @@ impl<'a> Copier<'a> {
         }
     }
 
-    /// Whether the row was read before, under this id or, before a break, under another one. Each
-    /// record stands for one row of a reading.
+    /// Whether the row was read before, under this id or, before a break, under another one. During
+    /// a review, it moves the record to this id and reading, so that each record matches only one
+    /// row per reading.
     fn recognise(&self, row: &LogRow, identity: &Identity) -> Result<bool> {
         let Identity {
             key,
@@ -294,6 +307,7 @@ impl<'a> Copier<'a> {
         if self.cursor.review.is_none() || !is_known && *created_at_ms == 0 {
             return Ok(is_known);
         }
+
         let moved = self
             .mirror
             .prepare_cached(
@@ -304,7 +318,8 @@ impl<'a> Copier<'a> {
         Ok(is_known || moved > 0)
     }
 
-    /// Returns the message's fingerprint if it is skipped.
+    /// Copies a message whose key the mirror lacks. Returns its fingerprint if it is skipped
+    /// instead.
     fn new_key(
         &mut self,
         row: &LogRow,
@@ -322,6 +337,7 @@ impl<'a> Copier<'a> {
                     .with("a skipped row had its dedup_key, with other content"),
             ),
         };
+
         let hold = match treatment {
             Treatment::Send => self.hold_for_lost_column(row),
             Treatment::Hold(reason) => Some(reason),
@@ -335,25 +351,25 @@ impl<'a> Copier<'a> {
                 return Ok(Some(row.fingerprint()));
             }
         };
-        *if hold.is_some() {
-            &mut self.copied.held
+        if hold.is_some() {
+            self.copied.held += 1;
         } else {
-            &mut self.copied.queued
-        } += 1;
+            self.copied.queued += 1;
+        }
+
         // The rest of the log is a history that was never read, so each missing id in it counts.
-        if let Some(gaps_after) = self
-            .cursor
-            .review
-            .as_mut()
-            .and_then(|review| review.gaps_after.as_mut())
+        if let Some(review) = &mut self.cursor.review
+            && let Some(gaps_after) = &mut review.gaps_after
         {
             *gaps_after = row.id.min(*gaps_after);
         }
+
         let reason = Holds::parse(hold.as_deref())
             .with(&Holds::parse(row.damage().as_deref()))
             .to_string();
-        self.insert_message(row, key, Some((&self.message_id(row, identity), reason)))
-            .map(|()| None)
+        let message_id = self.message_id(row, identity);
+        self.insert_message(row, key, Some((&message_id, reason)))?;
+        Ok(None)
     }
 
     fn hold_for_lost_column(&mut self, row: &LogRow) -> Option<String> {
@@ -363,27 +379,23 @@ impl<'a> Copier<'a> {
     }
 
     fn treatment(&self, row: &LogRow) -> Result<Treatment> {
-        let Cursor {
-            review,
-            missing_period,
-            ..
-        } = &self.cursor;
+        let treatment = match &self.cursor.review {
+            Some(review) => review.treatment(row, self.rules.too_old_before_ms),
+            None => Treatment::Send,
+        };
+
+        let missing_period = &self.cursor.missing_period;
         let is_missing = row
             .plausible_created_ms()
             .is_some_and(|ms| missing_period.contains(&ms));
-        Ok(
-            match review.as_ref().map_or(Treatment::Send, |review| {
-                review.treatment(row, self.rules.too_old_before_ms)
-            }) {
-                // A period that has not ended was recorded by a clock that was ahead.
-                Treatment::Send
-                    if is_missing && missing_period.end <= application_time_ms(self.mirror)? =>
-                {
-                    Treatment::Hold(Review::restored())
-                }
-                treatment => treatment,
-            },
-        )
+        // A period that has not ended was recorded by a clock that was ahead.
+        if matches!(treatment, Treatment::Send)
+            && is_missing
+            && missing_period.end <= application_time_ms(self.mirror)?
+        {
+            return Ok(Treatment::Hold(Review::restored()));
+        }
+        Ok(treatment)
     }
 
     /// The fingerprint of a skipped message with this key.
@@ -411,8 +423,8 @@ impl<'a> Copier<'a> {
             && self.mirror.prepare_cached(sql)?.exists(values)?)
     }
 
-    /// Derived from the row, so that a lookup finds the message after the agent has lost its
-    /// record.
+    /// The id that the application chose, or else one derived from the row, so that a lookup finds
+    /// the message after the agent has lost its record.
     fn message_id(&self, row: &LogRow, identity: &Identity) -> Value {
         let created_ms = row.plausible_created_ms().unwrap_or(self.now_ms);
         let suffix = hash(&[self.source.as_bytes(), &identity.digest.to_le_bytes()]);
@@ -438,31 +450,23 @@ impl<'a> Copier<'a> {
                 value.clone()
             }
         };
-        let [kind, recipient, payload] =
-            [&row.kind, &row.recipient, &row.payload].map(|value| or(value, &unreadable));
-        let Values {
-            class,
-            destination,
-            ordering_key,
-            priority,
-            not_before_ms,
-            expires_at_ms,
-            traceparent,
-            ..
-        } = &**row;
-        let created_at_ms = &or(&row.created_at_ms, &now);
+        let kind = or(&row.kind, &unreadable);
+        let recipient = or(&row.recipient, &unreadable);
+        let payload = or(&row.payload, &unreadable);
+        let created_at_ms = or(&row.created_at_ms, &now);
+
         let mut values = Vec::from(params![
             key,
             kind,
             recipient,
             payload,
-            class,
-            destination,
-            ordering_key,
-            priority,
-            not_before_ms,
-            expires_at_ms,
-            traceparent,
+            row.class,
+            row.destination,
+            row.ordering_key,
+            row.priority,
+            row.not_before_ms,
+            row.expires_at_ms,
+            row.traceparent,
             created_at_ms
         ]);
         let sql = match &original {
@@ -478,6 +482,7 @@ impl<'a> Copier<'a> {
                 )
             }
         };
+
         self.has_written = true;
         self.mirror
             .prepare_cached(&sql)?
@@ -485,8 +490,8 @@ impl<'a> Copier<'a> {
             .map(drop)
     }
 
-    /// Does the work of the trigger `outbox_request_id`. With an id from the row, the inbox
-    /// recognises a request that is copied again.
+    /// Inserts a request, and does the work of the trigger `outbox_request_id`. Its id is derived
+    /// from the row, so the inbox recognises a request that is copied again.
     fn insert_request(&mut self, row: &LogRow, identity: &Identity) -> Result<()> {
         let request_id = requests::id_of_log_row(row.id, identity.created_at_ms, identity.digest);
         // A reason without a result marks the request as one that a lost history may have applied.
@@ -507,13 +512,18 @@ impl<'a> Copier<'a> {
     }
 }
 
+/// Whether the mirror has a record of each of these rows.
 pub(super) fn knows_all(mirror: &Connection, rows: &[LogRow]) -> Result<bool> {
-    rows.iter().try_fold(true, |all, row| {
-        Ok(all && any_identity(mirror, row, |identity| is_recorded(mirror, row, identity))?)
-    })
+    for row in rows {
+        if !any_identity(mirror, row, |identity| is_recorded(mirror, row, identity))? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
-/// Tries the row's identity, and then those under which it may have been recorded.
+/// Whether `test` accepts the row's identity, or a former one under which it may have been
+/// recorded.
 fn any_identity(
     mirror: &Connection,
     row: &LogRow,
@@ -529,9 +539,13 @@ fn any_identity(
     if !related.exists(params![row.named_key(), row.id])? {
         return Ok(false);
     }
-    row.former_identities(|_| true)
-        .iter()
-        .try_fold(false, |is_found, identity| Ok(is_found || test(identity)?))
+
+    for identity in &row.former_identities(|_| true) {
+        if test(identity)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn is_recorded(mirror: &Connection, row: &LogRow, identity: &Identity) -> Result<bool> {

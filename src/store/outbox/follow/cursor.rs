@@ -1,5 +1,5 @@
-//! How far a log has been read, and how its next rows are to be treated. It is stored in the
-//! mirror, in the commit that copies the rows.
+//! The cursor: how far a log has been read, and how its next rows are to be treated. It is stored
+//! in the mirror, in the commit that copies the rows.
 
 use std::ops::Range;
 
@@ -17,13 +17,14 @@ use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
 /// An unknown row that is this much older than the last one read belongs to another history, or to
 /// somebody else's file.
 const OUT_OF_ORDER_MS: i64 = 3_600_000;
+/// How long the warning about missed rows is shown.
 const MISSED_SHOWN_MS: i64 = 7 * 86_400_000;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Cursor {
     pub(super) last_id: i64,
     pub(super) last_created_ms: i64,
-    /// Counts the breaks in the log's history.
+    /// The number of the current reading. It increases at each break in the log's history.
     pub(super) reading: i64,
     pub(super) review: Option<Review>,
     /// The creation times of rows that may have been sent without our record, even if they appear
@@ -34,8 +35,8 @@ pub(super) struct Cursor {
     pub(super) columns: ColumnHistory,
 }
 
-/// In force while an unknown row need not be a new one. It ends when the log has been read to its
-/// end.
+/// The rules of a read in which an unknown row need not be a new one. It ends when the log has been
+/// read to its end.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Review {
     /// The operator's choice for the rows up to this id.
@@ -61,19 +62,20 @@ pub(crate) enum Existing {
     Send,
 }
 
+/// What to do with a message whose key the mirror does not have.
 pub(super) enum Treatment {
     Send,
     Hold(String),
     Skip,
-    /// Its key may have been forgotten after it was sent.
+    /// Skip it, because it may have been sent, and its key forgotten since.
     TooOld,
 }
 
-/// Rows that were not copied, although nobody had asked for that.
+/// Rows that were not copied, although no operator had chosen to skip them.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) struct Missed {
     deleted: u32,
-    /// The first and the last id of those.
+    /// The first and the last id of the deleted rows.
     deleted_ids: Option<(i64, i64)>,
     too_old: u32,
     at_ms: i64,
@@ -119,19 +121,16 @@ impl Cursor {
         })
     }
 
-    /// A hold outlasts the operator's choice for existing rows.
+    /// Ends the operator's choice for existing rows. The review continues only if it has a hold.
     pub(super) fn pass_existing(&mut self) {
-        self.review = self
-            .review
-            .take()
-            .filter(|review| review.hold.is_some())
-            .map(|review| Review {
-                existing: None,
-                ..review
-            });
+        match &mut self.review {
+            Some(review) if review.hold.is_some() => review.existing = None,
+            _ => self.review = None,
+        }
     }
 
-    /// The rows that follow may be known under other ids.
+    /// Begins a review and a new reading, because the rows that follow may be known under other
+    /// ids.
     pub(super) fn note_break(&mut self) {
         self.review();
         self.reading += 1;
@@ -139,26 +138,25 @@ impl Cursor {
 
     /// Moves to `id`. The ids in between belong to rows that were deleted.
     pub(super) fn pass_gap_to(&mut self, id: i64, now_ms: i64) {
-        let gaps_after = self
-            .review
-            .as_ref()
-            .map_or(Some(self.last_id), |review| review.gaps_after);
-        if let Some(after) = gaps_after
-            .map(|after| after.max(self.last_id))
-            .filter(|after| *after < id)
+        let gaps_after = match &self.review {
+            Some(review) => review.gaps_after,
+            None => Some(self.last_id),
+        };
+
+        if let Some(after) = gaps_after.map(|after| after.max(self.last_id))
+            && after < id
         {
             let missed = self.missed.renew(now_ms);
-            missed.deleted = missed
-                .deleted
-                .saturating_add(id.abs_diff(after).try_into().unwrap_or(u32::MAX));
-            missed.deleted_ids =
-                Some((missed.deleted_ids.map_or(after + 1, |(first, _)| first), id));
+            let count = id.abs_diff(after).try_into().unwrap_or(u32::MAX);
+            let first_id = missed.deleted_ids.map_or(after + 1, |(first, _)| first);
+            missed.deleted = missed.deleted.saturating_add(count);
+            missed.deleted_ids = Some((first_id, id));
         }
         self.last_id = id;
     }
 }
 
-/// The time by the clock that the application's rows get theirs from, whether or not it is right.
+/// The current time by SQLite's clock, which also dates the application's rows. It may be wrong.
 pub(super) fn application_time_ms(mirror: &Connection) -> rusqlite::Result<i64> {
     mirror
         .prepare_cached("SELECT unixepoch() * 1000")?
@@ -173,8 +171,8 @@ impl Review {
         }
     }
 
-    /// For a mirror that was lost. The inbox knows what was sent, but not which rows were skipped
-    /// or in doubt before `known_since_ms`.
+    /// The review after a mirror was lost. The inbox knows what was sent, but not which rows were
+    /// skipped or in doubt before `known_since_ms`.
     pub(crate) fn of_lost_mirror(known_since_ms: i64) -> Self {
         Self {
             doubt_before_ms: known_since_ms,
@@ -188,14 +186,15 @@ impl Review {
         MAY_BE_SENT.to_owned()
     }
 
-    /// For a message whose key the mirror does not have.
+    /// Decides about a message whose key the mirror does not have.
     pub(super) fn treatment(&self, row: &LogRow, too_old_before_ms: i64) -> Treatment {
         let doubt = |why: &str| Treatment::Hold(ReasonCode::MayBeSent.with(why));
         let created_ms = row.plausible_created_ms();
         let is_too_old = created_ms.is_some_and(|ms| ms < too_old_before_ms);
-        // Without a time, only the operator's word makes a row a new one.
+        // A row without a time counts as new only if the operator has made a choice for it.
         let is_out_of_order =
             created_ms.map_or(self.existing.is_none(), |ms| ms < self.doubt_before_ms);
+
         match (self.existing.map(|(choice, _)| choice), &self.hold) {
             (Some(Existing::Skip), _) => Treatment::Skip,
             _ if is_too_old
@@ -225,6 +224,7 @@ impl Missed {
         now_ms - self.at_ms < MISSED_SHOWN_MS
     }
 
+    /// Prepares for counting another missed row. Counts that are no longer shown start again.
     fn renew(&mut self, now_ms: i64) -> &mut Self {
         if !self.is_recent(now_ms) {
             *self = Self::default();
@@ -241,25 +241,29 @@ impl Missed {
                 &format!("rows of {TABLE} were"),
             )
         };
-        let deleted = self.deleted_ids.map(|(first, last)| {
+
+        let mut parts = Vec::new();
+        if let Some((first, last)) = self.deleted_ids {
             let ids = if first == last {
                 format!("id {first}")
             } else {
                 format!("ids from {first} to {last}")
             };
-            format!(
+            parts.push(format!(
                 "{} deleted before the mirror had a copy ({ids})",
                 rows(self.deleted)
-            )
-        });
-        let too_old = (self.too_old > 0).then(|| {
-            format!(
+            ));
+        }
+        if self.too_old > 0 {
+            parts.push(format!(
                 "{} older than the retained keys, and not sent",
                 rows(self.too_old)
-            )
-        });
-        let parts = Vec::from_iter(deleted.into_iter().chain(too_old));
-        (self.is_recent(now_ms) && !parts.is_empty())
-            .then(|| ReasonCode::RowsMissed.with(parts.join(", and ")))
+            ));
+        }
+
+        if !self.is_recent(now_ms) || parts.is_empty() {
+            return None;
+        }
+        Some(ReasonCode::RowsMissed.with(parts.join(", and ")))
     }
 }

@@ -10,9 +10,10 @@ use super::row::{Identity, Purpose};
 use super::{Log, LogRow, Mirror};
 use crate::store::db::DbError;
 
+/// A message whose row was changed or disputed.
 pub(crate) struct Edit {
     recorded: Identity,
-    /// `None` if the row itself is unchanged.
+    /// The changed row. `None` if the message is only disputed.
     row: Option<LogRow>,
 }
 
@@ -23,81 +24,90 @@ impl Edit {
 }
 
 impl Mirror {
-    /// Reads the rows of the messages with these keys again.
+    /// Reads the rows of the messages with these keys again, and returns the edits.
     pub(crate) fn edits(&self, log: &mut dyn Log, keys: &[&str]) -> Result<Vec<Edit>, DbError> {
         let records = self.records(keys).map_err(|error| self.failed(error))?;
         let cursor = Cursor::read(self.connection()).map_err(|error| self.failed(error))?;
         let mut rows = log.rows(&Vec::from_iter(records.iter().map(|(id, ..)| *id)))?;
-        let edit = |(id, recorded, is_disputed): (i64, Identity, bool)| {
+
+        let mut edits = Vec::new();
+        for (id, recorded, is_disputed) in records {
             let at = rows
                 .iter()
                 .position(|row| row.id == id && is_edit(&recorded, row, &cursor));
-            (at.is_some() || is_disputed).then(|| Edit {
-                recorded,
-                row: at.map(|at| rows.swap_remove(at)),
-            })
-        };
-        Ok(records.into_iter().filter_map(edit).collect())
+            let row = at.map(|at| rows.swap_remove(at));
+            if row.is_some() || is_disputed {
+                edits.push(Edit { recorded, row });
+            }
+        }
+        Ok(edits)
     }
 
-    /// Call this once the messages are on hold, so that a release sends them. New content becomes a
-    /// key conflict.
+    /// Records the edited rows as read, so that a release sends their messages. New content becomes
+    /// a key conflict. Call it once the messages are on hold.
     pub(crate) fn accept(&self, edits: &[Edit]) -> Result<(), DbError> {
         let accept = || {
             let tx = self.begin()?;
             let rules = CopyRules::NONE;
             let mut copier = Copier::new(self, Cursor::read(&tx)?, &rules);
-            for Edit {
-                recorded:
-                    Identity {
-                        key,
-                        created_at_ms,
-                        digest,
-                    },
-                row,
-            } in edits
-            {
+
+            for Edit { recorded, row } in edits {
+                let Identity {
+                    key,
+                    created_at_ms,
+                    digest,
+                } = recorded;
                 tx.execute(
                     "UPDATE log_row SET is_disputed = 0 WHERE dedup_key = ?1",
                     [key],
                 )?;
+
                 let Some(row) = row else { continue };
                 if row.purpose() == Purpose::Message && row.key() == *key {
                     copier.row(row)?;
                 }
+
                 // A row that was only cleared has no record of its own, and is still recognised by
                 // this one.
                 let record = "(dedup_key, created_at_ms, log_id, digest) = (?1, ?2, ?3, ?4)";
-                match row.is_cleared() {
-                    true => tx.execute(
+                if row.is_cleared() {
+                    tx.execute(
                         &format!("UPDATE OR REPLACE log_row SET digest = ?5 WHERE {record}"),
                         params![key, created_at_ms, row.id, digest, row.identity().digest],
-                    )?,
-                    false => tx.execute(
+                    )?;
+                } else {
+                    tx.execute(
                         &format!("DELETE FROM log_row WHERE {record}"),
                         params![key, created_at_ms, row.id, digest],
-                    )?,
-                };
+                    )?;
+                }
             }
             tx.commit()
         };
         accept().map_err(|error| self.failed(error))
     }
 
+    /// The records of the messages with these keys: each one's id in the log, its identity, and
+    /// whether it is disputed.
     fn records(&self, keys: &[&str]) -> Result<Vec<(i64, Identity, bool)>> {
         self.connection()
             .prepare_cached(
                 "SELECT log_id, dedup_key, created_at_ms, digest, is_disputed FROM log_row WHERE dedup_key IN (SELECT value FROM json_each(?1)) AND is_message",
             )?
             .query_map([serde_json::Value::from(keys).to_string()], |row| {
-                let identity = Identity { key: row.get("dedup_key")?, created_at_ms: row.get("created_at_ms")?, digest: row.get("digest")? };
+                let identity = Identity {
+                    key: row.get("dedup_key")?,
+                    created_at_ms: row.get("created_at_ms")?,
+                    digest: row.get("digest")?,
+                };
                 Ok((row.get("log_id")?, identity, row.get("is_disputed")?))
             })?
             .collect()
     }
 }
 
-/// After a restore, the id may belong to an unrelated row.
+/// Whether `row` is an edited version of the recorded one. The same id does not prove that, because
+/// after a restore it may belong to an unrelated row.
 fn is_edit(recorded: &Identity, row: &LogRow, cursor: &Cursor) -> bool {
     let now = row.identity();
     if now == *recorded {
@@ -108,8 +118,11 @@ fn is_edit(recorded: &Identity, row: &LogRow, cursor: &Cursor) -> bool {
         row.former_identities(|column| cursor.columns.may_have_read_without(column, row.id));
     let has_same_key = now.key == recorded.key && row.purpose() == Purpose::Message;
     identities.push(now);
-    let has_same_time = identities
+    let has_same_time = identities.iter().any(|identity| {
+        identity.created_at_ms == recorded.created_at_ms && identity.created_at_ms != 0
+    });
+    let is_changed = identities
         .iter()
-        .any(|one| one.created_at_ms == recorded.created_at_ms && one.created_at_ms != 0);
-    identities.iter().all(|one| one.digest != recorded.digest) && (has_same_key || has_same_time)
+        .all(|identity| identity.digest != recorded.digest);
+    is_changed && (has_same_key || has_same_time)
 }

@@ -1,4 +1,4 @@
-//! Where the mirrors are.
+//! The paths and file modes of mirrors.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,7 @@ use crate::store::outbox::Source;
 const FOLDER: &str = "mirrors";
 const SUFFIX: &str = ".mirror.db";
 
-/// Only the agent writes a mirror. Applications in its group may read it.
+/// A mirror's file mode. Only the agent writes it, and applications in its group may read it.
 pub(crate) const MODE: u32 = 0o640;
 pub(crate) const FOLDER_MODE: u32 = 0o750;
 
@@ -16,12 +16,12 @@ pub(crate) fn folder(state_dir: &Path) -> PathBuf {
     state_dir.join(FOLDER)
 }
 
-/// In the state directory and in a backup.
+/// The name of a mirror's file, in the state directory and in a backup.
 pub(crate) fn file_name(source: &str) -> String {
     format!("{source}{SUFFIX}")
 }
 
-/// As `source.path` has it.
+/// A mirror's path as `source.path` stores it: relative to the state directory.
 pub(crate) fn stored_path(source: &str) -> String {
     format!("{FOLDER}/{}", file_name(source))
 }
@@ -47,15 +47,16 @@ pub(crate) fn sources_in(folder: &Path) -> std::io::Result<Vec<String>> {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
     };
+
     let mut names = Vec::new();
     for entry in entries {
-        names.extend(
-            entry?
-                .file_name()
-                .to_str()
-                .and_then(|name| name.strip_suffix(SUFFIX))
-                .map(str::to_owned),
-        );
+        let file_name = entry?.file_name();
+        if let Some(name) = file_name
+            .to_str()
+            .and_then(|name| name.strip_suffix(SUFFIX))
+        {
+            names.push(name.to_owned());
+        }
     }
     names.sort();
     Ok(names)

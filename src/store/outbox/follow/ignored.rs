@@ -1,5 +1,6 @@
-//! Rows that do not do all that they ask for. The mirror notes each in the commit that copies it,
-//! and the relay passes the notes on.
+//! Rows that are ignored in part: invalid requests, and repeats or reschedules with other values.
+//! The mirror notes each in the commit that copies it, and the relay passes the notes on to the
+//! inbox.
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};
@@ -12,7 +13,7 @@ use crate::model::unused::UnusedInput;
 use crate::store::db::{DbError, Lossy};
 use crate::store::outbox::sqlite::unused::{self, Note, Notes};
 
-/// What the inbox has yet to learn.
+/// The notes that the inbox does not have yet.
 pub(crate) struct Ignored {
     pub(crate) unused: Notes,
     /// The keys that an invalid request has named.
@@ -31,7 +32,7 @@ impl Mirror {
     pub(crate) fn ignored(&self) -> Result<Option<Ignored>, DbError> {
         let read = || {
             let mirror = self.connection();
-            // One statement, because every round asks.
+            // Every round calls this, so the usual case costs one statement.
             let any = "SELECT 1 FROM outbox_meta WHERE key > 'disputed:' AND key < 'disputed;' OR key > 'unused:' AND key < 'unused;'";
             if !mirror.prepare_cached(any)?.exists([])? {
                 return Ok(None);
@@ -51,7 +52,7 @@ impl Mirror {
         read().map_err(|error| self.failed(error))
     }
 
-    /// Call this once the inbox has it.
+    /// Deletes the notes. Call it once the inbox has them.
     pub(crate) fn forget(&self, ignored: Ignored) -> Result<(), DbError> {
         let delete = || {
             let tx = self.begin()?;
@@ -66,8 +67,8 @@ impl Mirror {
     }
 }
 
-/// An invalid request may be a cancellation, so its message is held, whether or not it is ingested
-/// yet.
+/// Holds the message with this key, whether or not it is ingested yet, because an invalid request
+/// may be a cancellation.
 pub(super) fn dispute(mirror: &Connection, key: &Value) -> Result<()> {
     let waiting: Option<Option<String>> = mirror
         .prepare_cached(
@@ -93,25 +94,28 @@ pub(super) fn dispute(mirror: &Connection, key: &Value) -> Result<()> {
         .map(drop)
 }
 
-/// A request for an unknown key may mean the message whose key differs only in its type, or in
-/// padding.
+/// Disputes any message whose key differs from this unknown one only in its type or padding,
+/// because a request may have meant that message.
 pub(super) fn dispute_other_spelling(mirror: &Connection, key: &Value) -> Result<()> {
     let key = text(key);
-    for other in [
+    let spellings = [
         Value::Text(key.trim().into()),
         Value::Blob(key.as_bytes().into()),
-    ] {
-        if mirror
+    ];
+
+    for other in spellings {
+        let exists = mirror
             .prepare_cached("SELECT 1 FROM outbox WHERE dedup_key = ?1")?
-            .exists([&other])?
-        {
+            .exists([&other])?;
+        if exists {
             dispute(mirror, &other)?;
         }
     }
     Ok(())
 }
 
-/// For a request, and for a row that has the key and the content of an earlier one.
+/// Notes a value that has no effect, in a request or in a row that repeats the key and content of
+/// an earlier one.
 pub(super) fn note_difference(mirror: &Connection, source: &str, row: &LogRow) -> Result<()> {
     let is_repeat = row.purpose() == Purpose::Message;
     let (column, cause) = if is_repeat {
@@ -136,16 +140,18 @@ pub(super) fn note_difference(mirror: &Connection, source: &str, row: &LogRow) -
         &column,
         cause,
     );
+    let repeated_kind = is_repeat.then(|| text(&row.kind).into());
     unused::add(
         mirror,
         &Note {
             input,
-            repeated_kind: is_repeat.then(|| text(&row.kind).into()),
+            repeated_kind,
         },
     )
 }
 
-/// Two times that had both passed when their rows were created mean the same: at once.
+/// The first option in which a repeat differs from its message. Two send times count as equal if
+/// both had passed when their rows were created, because both mean "at once".
 fn differing_option(mirror: &Connection, row: &LogRow) -> Result<Option<String>> {
     mirror
         .prepare_cached(
@@ -167,11 +173,13 @@ fn differing_option(mirror: &Connection, row: &LogRow) -> Result<Option<String>>
         .map(Option::flatten)
 }
 
-/// An ORM may fill the other columns of a request with empty values, or with those of its message.
+/// The first column that a reschedule tries to change in vain. Empty values and the message's own
+/// do not count, because an ORM may write them.
 fn ignored_by_reschedule(mirror: &Connection, row: &LogRow) -> Result<Option<String>> {
     if row.action != Value::Text("reschedule".into()) {
         return Ok(None);
     }
+
     let differing = |message: &rusqlite::Row<'_>| {
         for (column, value) in [("recipient", &row.recipient), ("payload", &row.payload)] {
             let given = text(value);
@@ -181,12 +189,14 @@ fn ignored_by_reschedule(mirror: &Connection, row: &LogRow) -> Result<Option<Str
                 return Ok(Some(column.to_owned()));
             }
         }
+
         let deadline_ms = integer(&row.expires_at_ms);
-        Ok(
-            (deadline_ms.is_some() && deadline_ms != message.get("expires_at_ms").ok())
-                .then(|| "expires_at_ms".to_owned()),
-        )
+        if deadline_ms.is_some() && deadline_ms != message.get("expires_at_ms").ok() {
+            return Ok(Some("expires_at_ms".to_owned()));
+        }
+        Ok(None)
     };
+
     mirror
         .prepare_cached(
             "SELECT recipient, payload, expires_at_ms FROM outbox WHERE dedup_key = ?1 AND recipient <> ''",

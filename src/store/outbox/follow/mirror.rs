@@ -2,7 +2,7 @@
 
 use std::fs::{DirBuilder, File, Permissions};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use rusqlite::config::DbConfig;
@@ -16,10 +16,10 @@ use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{self, OutboxFile};
 
-/// A relay, `adopt` and `source add` can each create a mirror.
+/// Serializes the creation of mirrors, which a relay, `adopt` and `source add` can each attempt.
 static CREATING: Mutex<()> = Mutex::new(());
 
-/// A connection for copying. The relay claims rows through another one.
+/// A connection to a mirror, for copying. The relay claims rows through another one.
 pub(crate) struct Mirror {
     pub(super) source: Source,
     file: OutboxFile,
@@ -41,6 +41,7 @@ impl Mirror {
         if !matches!(db::check_file(path), Err(DbError::Missing(_))) {
             return Ok(());
         }
+
         let cannot =
             |error: std::io::Error| DbError::unusable(path, format!("cannot be created: {error}"));
         let folder = path.parent().unwrap_or(Path::new("."));
@@ -53,31 +54,34 @@ impl Mirror {
             std::fs::set_permissions(folder, Permissions::from_mode(files::FOLDER_MODE))
                 .map_err(cannot)?;
         }
+
         // The side files of a lost mirror would corrupt the new one.
-        [&new, path]
-            .into_iter()
-            .try_for_each(|file| remove(file))
-            .map_err(cannot)?;
+        remove(&new).map_err(cannot)?;
+        remove(path).map_err(cannot)?;
+
         let schema = [db::schema("outbox"), include_str!("mirror.sql")].concat();
         let connection = db::create_with_pages(&new, &schema, db::OUTBOX_PAGE_BYTES)?;
         sqlite::bind(&connection, &source.name, agent)
             .and_then(|()| Cursor::new(review).store(&connection))
             .map_err(|error| DbError::new(&new, error))?;
-        fill(&mut Self::open(&Source {
+
+        let unfinished = Source {
             path: new.clone(),
             ..source.clone()
-        })?)?;
+        };
+        fill(&mut Self::open(&unfinished)?)?;
         db::begin_new_log(&connection).map_err(|error| DbError::new(&new, error))?;
         drop(connection);
-        std::fs::set_permissions(&new, Permissions::from_mode(files::MODE))
-            .and_then(|()| std::fs::rename(&new, path))
-            .and_then(|()| {
-                folder
-                    .ancestors()
-                    .take(2)
-                    .try_for_each(|folder| File::open(folder)?.sync_all())
-            })
-            .map_err(cannot)
+
+        std::fs::set_permissions(&new, Permissions::from_mode(files::MODE)).map_err(cannot)?;
+        std::fs::rename(&new, path).map_err(cannot)?;
+        // The folder itself may be new, so its parent is synced too.
+        for folder in folder.ancestors().take(2) {
+            File::open(folder)
+                .and_then(|folder| folder.sync_all())
+                .map_err(cannot)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn delete(source: &Source) -> Result<(), DbError> {
@@ -87,12 +91,13 @@ impl Mirror {
 
     pub(crate) fn open(source: &Source) -> Result<Self, DbError> {
         let file = OutboxFile::open(&source.path, Use::Own)?;
-        // The triggers would refuse an invalid row, which must be parked. The claim that follows a
-        // copy syncs it.
+        // Triggers are off, because they would refuse an invalid row, which must be parked. Commits
+        // need no sync, because the claim that follows a copy syncs it.
         file.connection()
             .set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, false)
             .and_then(|_| file.execute_batch("PRAGMA synchronous = NORMAL"))
             .map_err(|error| DbError::new(&source.path, error))?;
+
         Ok(Self {
             source: source.clone(),
             file,
@@ -101,7 +106,7 @@ impl Mirror {
         })
     }
 
-    /// False once any of its files was replaced or deleted.
+    /// Whether none of its files was replaced or deleted.
     pub(crate) fn is_in_place(&self) -> bool {
         self.place.check().is_ok() && !self.file.has_lost_side_files()
     }
@@ -115,10 +120,13 @@ impl Mirror {
         let now_ms = application_time_ms(self.connection()).map_err(|error| self.failed(error))?;
         self.change_cursor(|cursor| {
             cursor.review().hold = Some(reason.to_owned());
-            let earlier =
-                Some(cursor.missing_period.start).filter(|_| cursor.missing_period.end != 0);
-            cursor.missing_period =
-                earlier.unwrap_or(i64::MAX).min(cursor.last_created_ms + 1)..now_ms;
+
+            let mut start_ms = cursor.last_created_ms + 1;
+            if cursor.missing_period.end != 0 {
+                // Extend the period of an earlier hold.
+                start_ms = start_ms.min(cursor.missing_period.start);
+            }
+            cursor.missing_period = start_ms..now_ms;
         })
     }
 
@@ -139,6 +147,7 @@ impl Mirror {
         Ok(has_lost)
     }
 
+    /// Changes the cursor in a synced commit.
     fn change_cursor(&self, change: impl FnOnce(&mut Cursor)) -> Result<(), DbError> {
         let write = || {
             self.file.execute_batch("PRAGMA synchronous = FULL")?;
@@ -159,19 +168,18 @@ impl Mirror {
         let cursor = Cursor::read(&mirror).map_err(failed)?;
         let page = log.page(cursor.last_id, 1)?;
         let is_continued = super::copy::knows_all(&mirror, &page.anchors).map_err(failed)?;
-        let count = page.rows.first().map_or(0, |first| {
+
+        let first = page.rows.first();
+        let mut count = first.map_or(0, |first| {
             page.last_assigned_id.abs_diff(first.id).saturating_add(1)
         });
-        let count = count
-            .max((!is_continued).into())
-            .try_into()
-            .unwrap_or(u32::MAX);
-        Ok((
-            count,
-            page.rows
-                .first()
-                .and_then(|first| first.plausible_created_ms()),
-        ))
+        if !is_continued {
+            // The log must be read again, even if no row follows the cursor.
+            count = count.max(1);
+        }
+
+        let created_ms = first.and_then(LogRow::plausible_created_ms);
+        Ok((count.try_into().unwrap_or(u32::MAX), created_ms))
     }
 
     /// Those of these rows of the log that the mirror at `path` has not read.
@@ -184,9 +192,11 @@ impl Mirror {
         let mirror = db::open(path, Use::Reading)?;
         let last_id = Cursor::read(&mirror).map_err(failed)?.last_id;
         let knows = |rows: &[LogRow]| super::copy::knows_all(&mirror, rows).map_err(failed);
+
         // A restored file reuses ids, so the cursor proves nothing until the relay has read it
         // again.
         let is_continued = knows(&log.page(last_id, 1)?.anchors)?;
+
         let mut unread = Vec::new();
         for row in rows {
             if row.id > last_id || !is_continued && !knows(std::slice::from_ref(&row))? {
@@ -205,7 +215,8 @@ impl Mirror {
                 .prepare_cached("SELECT dedup_key FROM log_row WHERE dedup_key > ?1 ORDER BY dedup_key LIMIT 1 OFFSET 5000")?
                 .query_row([&self.retention_cursor], |row| row.get(0))
                 .optional()?;
-            // Bytes sort after all text.
+
+            // Without an `end`, the empty blob is the limit, because blobs sort after all text.
             mirror
                 .prepare_cached(
                     "DELETE FROM log_row WHERE dedup_key > ?1 AND dedup_key <= coalesce(?2, x'') AND read_at_ms < ?3
@@ -214,6 +225,7 @@ impl Mirror {
                 .execute((&self.retention_cursor, &end, before_ms, Cursor::read(mirror)?.last_id, ANCHORS))?;
             Ok(end)
         };
+
         self.retention_cursor = delete()
             .map_err(|error| self.failed(error))?
             .unwrap_or_default();
@@ -253,10 +265,13 @@ impl Mirror {
     }
 }
 
+/// Deletes a database and its side files.
 fn remove(path: &Path) -> std::io::Result<()> {
-    let files: [PathBuf; 3] = ["", "-wal", "-shm"].map(|end| db::beside(path, end));
-    files
-        .iter()
-        .filter(|file| file.exists())
-        .try_for_each(std::fs::remove_file)
+    for suffix in ["", "-wal", "-shm"] {
+        let file = db::beside(path, suffix);
+        if file.exists() {
+            std::fs::remove_file(file)?;
+        }
+    }
+    Ok(())
 }

@@ -1,9 +1,19 @@
-//! Followed sources. The application appends to its own table, the *log*, which the agent only
-//! reads. New rows are copied into a *mirror*, an ordinary SQLite outbox in the state directory,
-//! and the rest of the agent works with that.
+//! Followed sources. The application appends to its own table `onceward_log`, the *log*. New rows
+//! are copied into a *mirror*, an ordinary SQLite outbox in the state directory, and the rest of
+//! the agent works with the mirror. `src/engine/relay/follow.rs` runs the copy before each look.
 //!
 //! A [`Log`] reads one kind of database, and knows nothing of the mirror. `copy.rs` decides what is
-//! new, from the mirror's record of every row that it has seen.
+//! new, from the mirror's record of every row that it has seen. A *review* is a read in which an
+//! unknown row need not be new, as after a restore (`cursor.rs`).
+//!
+//! # Invariants
+//!
+//! - **Only the application writes a followed file.** The agent reads it through
+//!   `src/store/db/read_only.rs`. Only the agent writes a mirror.
+//! - **A followed row is synced before it is copied,** so no power cut takes back a sent row.
+//! - **The whole log is copied before a claim,** so no cancellation is overtaken. The relay waits
+//!   for `Copied::is_complete`.
+//! - **The cursor, the record of each row and its message commit together.**
 
 mod columns;
 mod copy;
@@ -45,20 +55,21 @@ pub(crate) trait Log {
         limit: u32,
         successors: &ColumnChoice<'_>,
     ) -> Result<Page, DbError>;
-    /// Those of these rows that still exist.
+    /// Reads the rows with these ids that still exist.
     fn rows(&mut self, ids: &[i64]) -> Result<Vec<LogRow>, DbError>;
     /// Returns once no power cut can take back a row that was read.
     fn sync(&mut self) -> Result<(), DbError>;
 }
 
+/// One read of the log, with the state of its table.
 pub(crate) struct Page {
     /// The last [`ANCHORS`] rows with ids up to `after`.
     pub(crate) anchors: Vec<LogRow>,
     pub(crate) rows: Vec<LogRow>,
     columns: Vec<String>,
-    /// Those that are generated, or have a default.
+    /// The columns that are generated, or have a default.
     filled_columns: Vec<String>,
-    /// No row follows.
+    /// Whether no row follows.
     pub(crate) is_last: bool,
     /// The highest id that the table has assigned, even if that row is deleted.
     pub(crate) last_assigned_id: i64,

@@ -1,4 +1,4 @@
-//! What will go wrong with a table that can be followed. These are guesses, so they only warn.
+//! Finds likely mistakes in a table that can be followed. These are guesses, so they only warn.
 
 use rusqlite::Result;
 use rusqlite::types::Value;
@@ -12,7 +12,7 @@ use crate::store::db::Lossy;
 use crate::store::inbox::actions::requests::VALID_TIMES;
 
 const SAMPLE_ROWS: u32 = 20;
-/// Less than the offset of any time zone but UTC.
+/// The tolerance for creation times. It is less than the offset of any time zone but UTC.
 const CLOCK_SLACK_MS: i64 = 20 * 60_000;
 
 /// Other names for our columns, in the form of [`stem`].
@@ -46,13 +46,13 @@ pub(super) fn of(table: &Table<'_>) -> Result<Vec<String>> {
     Ok(warnings)
 }
 
+/// Warns of ignored columns whose names resemble one of ours that the table lacks.
 fn near_names(table: &Table<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
-    for theirs in table
-        .columns
-        .iter()
-        .filter(|name| !COLUMNS.contains(&name.as_str()))
-    {
+    for theirs in &table.columns {
+        if COLUMNS.contains(&theirs.as_str()) {
+            continue;
+        }
         if let Some(ours) = COLUMNS
             .iter()
             .find(|ours| !table.has(ours) && resembles(theirs, ours))
@@ -69,11 +69,12 @@ fn resembles(theirs: &str, ours: &str) -> bool {
     let is_synonym = SYNONYMS
         .iter()
         .any(|(name, others)| *name == ours && others.contains(&their_stem.as_str()));
-    is_synonym
-        || strsim::osa_distance(&their_stem, &our_stem) <= if our_stem.len() > 9 { 2 } else { 1 }
+    let distance_max = if our_stem.len() > 9 { 2 } else { 1 };
+    is_synonym || strsim::osa_distance(&their_stem, &our_stem) <= distance_max
 }
 
-/// `expiresAt` and `expires_at_ms` are both `expires`.
+/// A column's name without punctuation and common suffixes: `expiresat` and `expires_at_ms` are
+/// both `expires`.
 fn stem(name: &str) -> String {
     let letters = name.replace(|character: char| !character.is_alphanumeric(), "");
     letters
@@ -83,8 +84,8 @@ fn stem(name: &str) -> String {
         .to_owned()
 }
 
-/// An index that includes the id or the creation time, or that is limited by `action`, lets a key
-/// have several rows.
+/// Warns of unique indexes on `dedup_key`. An index that includes the id or the creation time, or
+/// that is limited by `action`, is harmless, because it lets a key have several rows.
 fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
     let mut select = table.file.prepare(
         "SELECT list.name FROM pragma_index_list(?1) AS list
@@ -92,6 +93,7 @@ fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
             AND NOT EXISTS (SELECT 1 FROM pragma_index_info(list.name) WHERE lower(name) IN ('id', 'created_at_ms'))
             AND NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = list.name AND sql LIKE '%WHERE%action%')",
     )?;
+
     let warning = |name: String| {
         format!(
             "has the unique index {name:?} on dedup_key. It can swallow the rows that cancel or reschedule a message, and an ignored \
@@ -103,20 +105,23 @@ fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
         .collect()
 }
 
-/// Judges by the latest rows, or else by the column's default.
+/// Warns of a faulty `created_at_ms` in the latest rows, or in the column's default if there are no
+/// rows.
 fn creation_times(table: &Table<'_>) -> Result<Option<String>> {
     let now_ms = application_time_ms(table.file)?;
     let rows = table.select("TRUE ORDER BY id DESC LIMIT ?1", [SAMPLE_ROWS])?;
-    let fault = match rows.is_empty() {
-        true => fault_of_default(table, now_ms)?
-            .map(|fault| format!("has a default for created_at_ms that {fault}")),
-        false => rows.iter().find_map(|row| {
+
+    let fault = if rows.is_empty() {
+        fault_of_default(table, now_ms)?
+            .map(|fault| format!("has a default for created_at_ms that {fault}"))
+    } else {
+        rows.iter().find_map(|row| {
+            let fault = fault_of(&row.written.created_at_ms, now_ms)?;
             Some(format!(
                 "has a created_at_ms in row {} that {}",
-                row.id,
-                fault_of(&row.written.created_at_ms, now_ms)?
+                row.id, fault
             ))
-        }),
+        })
     };
     Ok(fault
         .map(|fault| format!("{fault}. Store the time of each insert, in milliseconds since 1970")))
@@ -135,9 +140,12 @@ fn fault_of_default(table: &Table<'_>, now_ms: i64) -> Result<Option<&'static st
         return Ok(None);
     };
 
+    if let Some(fault) = fault_of(&value, now_ms) {
+        return Ok(Some(fault));
+    }
+
     let is_past = milliseconds(&value).is_some_and(|ms| ms < now_ms - CLOCK_SLACK_MS);
-    Ok(fault_of(&value, now_ms)
-        .or(is_past.then_some("is not the current time, so max_age expires messages early")))
+    Ok(is_past.then_some("is not the current time, so max_age expires messages early"))
 }
 
 fn fault_of(value: &Value, now_ms: i64) -> Option<&'static str> {

@@ -18,6 +18,7 @@ use crate::store::outbox::sqlite::key;
 /// parks a row that has it.
 pub(super) const UNREADABLE: Value = Value::Blob(Vec::new());
 
+/// A row as written and as normalised. It dereferences to the normalised values.
 pub(crate) struct LogRow {
     pub(crate) id: i64,
     pub(super) written: Values,
@@ -39,16 +40,17 @@ impl Deref for LogRow {
 pub(super) enum Purpose {
     Message,
     Request,
-    /// It becomes a PARKED message of its own, so that an operator sees it.
+    /// A request without a key or a valid action. It becomes a PARKED message of its own, so that
+    /// an operator sees it.
     InvalidRequest,
 }
 
 /// What identifies a row, also after the application has renumbered it.
 #[derive(PartialEq, Eq)]
 pub(super) struct Identity {
-    /// As the inbox stores it.
+    /// The key as the inbox stores it.
     pub(super) key: String,
-    /// 0 if the row has no time.
+    /// The creation time, or 0 if the row has none.
     pub(super) created_at_ms: i64,
     pub(super) digest: i64,
 }
@@ -75,9 +77,10 @@ impl Values {
 
     fn identity_with(&self, digest: i64) -> Identity {
         let created_at_ms = integer(&self.created_at_ms).unwrap_or(0);
-        let key = match self.lacks_key() {
-            true => format!("invalid-row:{created_at_ms:x}:{digest:x}"),
-            false => self.named_key(),
+        let key = if self.lacks_key() {
+            format!("invalid-row:{created_at_ms:x}:{digest:x}")
+        } else {
+            self.named_key()
         };
         Identity {
             key,
@@ -86,34 +89,20 @@ impl Values {
         }
     }
 
-    /// Stored, so it must never change.
+    /// The hash of the row's content and options. It is stored, so it must never change.
     fn digest(&self) -> i64 {
-        let Self {
-            dedup_key,
-            kind,
-            recipient,
-            payload,
-            action,
-            not_before_ms,
-            expires_at_ms,
-            class,
-            destination,
-            ordering_key,
-            priority,
-            ..
-        } = self;
         let values = [
-            dedup_key,
-            kind,
-            recipient,
-            payload,
-            action,
-            not_before_ms,
-            expires_at_ms,
-            class,
-            destination,
-            ordering_key,
-            priority,
+            &self.dedup_key,
+            &self.kind,
+            &self.recipient,
+            &self.payload,
+            &self.action,
+            &self.not_before_ms,
+            &self.expires_at_ms,
+            &self.class,
+            &self.destination,
+            &self.ordering_key,
+            &self.priority,
         ];
         hash(&values.map(bytes))
     }
@@ -149,9 +138,9 @@ impl LogRow {
             let is_request = column == "action" && self.purpose() == Purpose::Request;
             if *value != Value::Null && !is_request && is_added(column) {
                 let mut without = versions.clone();
-                without
-                    .iter_mut()
-                    .for_each(|version| *version.options()[at].1 = Value::Null);
+                for version in &mut without {
+                    *version.options()[at].1 = Value::Null;
+                }
                 versions.extend(without);
             }
         }
@@ -177,13 +166,13 @@ impl LogRow {
         )
     }
 
-    /// `None` unless it is a time that a working clock can have shown.
+    /// The creation time, if a working clock can have shown it.
     pub(super) fn plausible_created_ms(&self) -> Option<i64> {
         integer(&self.created_at_ms).filter(|ms| VALID_TIMES.contains(ms))
     }
 
-    /// A message without its recipient or its text, as when the application has cleared them after
-    /// the send.
+    /// Whether this is a message without its recipient or its text, as when the application has
+    /// cleared them after the send.
     pub(super) fn is_cleared(&self) -> bool {
         self.purpose() == Purpose::Message
             && [&self.recipient, &self.payload]
@@ -198,49 +187,54 @@ impl LogRow {
 
     /// The reason to park it, for the faults that the mirror's row no longer shows.
     pub(super) fn damage(&self) -> Option<String> {
+        let problem = self.first_fault()?;
+        Some(ReasonCode::Damaged.with(format_args!(
+            "{problem} (row {} of {})",
+            self.id,
+            super::TABLE
+        )))
+    }
+
+    fn first_fault(&self) -> Option<String> {
+        if self.purpose() == Purpose::InvalidRequest {
+            return Some("action needs a dedup_key, and must be cancel, or reschedule with not_before_ms in milliseconds".to_owned());
+        }
+
         let required = [
             ("kind", &self.kind),
             ("recipient", &self.recipient),
             ("payload", &self.payload),
         ];
-        let fault = |(name, value): (&str, &Value)| match value {
-            Value::Null => Some(format!("{name} is NULL")),
-            value if *value == UNREADABLE => Some(format!("{name} is too long, or is not text")),
-            _ => None,
-        };
+        for (name, value) in required {
+            if *value == Value::Null {
+                return Some(format!("{name} is NULL"));
+            }
+            if *value == UNREADABLE {
+                return Some(format!("{name} is too long, or is not text"));
+            }
+        }
+
         let times = [
             ("not_before_ms", &self.not_before_ms),
             ("expires_at_ms", &self.expires_at_ms),
             ("created_at_ms", &self.created_at_ms),
         ];
-        let unclear_time = |(name, value): (&str, &Value)| {
+        for (name, value) in times {
             // The mirror's column turns whole numbers of any type into integers.
             let is_whole = *value == Value::Null
                 || text(value)
                     .trim()
                     .parse()
                     .is_ok_and(|number: f64| number.fract() == 0.0);
-            (!is_whole).then(|| {
-                format!(
+            if !is_whole {
+                return Some(format!(
                     "{name} is neither milliseconds since 1970 nor a time with its offset from UTC"
-                )
-            })
-        };
-        let problem = match self.purpose() {
-            Purpose::InvalidRequest => {
-                Some("action needs a dedup_key, and must be cancel, or reschedule with not_before_ms in milliseconds".to_owned())
+                ));
             }
-            _ => required.into_iter().find_map(fault)
-                .or_else(|| times.into_iter().find_map(unclear_time))
-                .or_else(|| self.lacks_key().then(|| "dedup_key is empty or too long".into())),
-        };
-        problem.map(|problem| {
-            ReasonCode::Damaged.with(format_args!(
-                "{problem} (row {} of {})",
-                self.id,
-                super::TABLE
-            ))
-        })
+        }
+
+        self.lacks_key()
+            .then(|| "dedup_key is empty or too long".into())
     }
 }
 
@@ -275,13 +269,13 @@ pub(super) fn hash(parts: &[impl AsRef<[u8]>]) -> i64 {
         context.update(&(part.len() as u64).to_le_bytes());
         context.update(part);
     }
-    i64::from_le_bytes(
-        *context
-            .finish()
-            .as_ref()
-            .first_chunk()
-            .expect("a digest has 32 bytes"),
-    )
+
+    let digest = context.finish();
+    let first_bytes = digest
+        .as_ref()
+        .first_chunk()
+        .expect("a digest has 32 bytes");
+    i64::from_le_bytes(*first_bytes)
 }
 
 #[cfg(test)]

@@ -12,13 +12,13 @@ use crate::store::db::{self, DbError, Lossy, read_only};
 
 pub(crate) const TABLE: &str = "onceward_log";
 
-/// Longer values are invalid in any case, and are not read into memory.
+/// The longest values that are read into memory. Longer ones are invalid in any case.
 const PAYLOAD_BYTES_MAX: u32 = 64 << 10;
 const OTHER_BYTES_MAX: u32 = 4 << 10;
 
 pub(crate) struct SqliteLog {
     path: PathBuf,
-    /// The last page was full.
+    /// Whether rows followed the last page.
     is_behind: bool,
 }
 
@@ -26,11 +26,12 @@ pub(crate) struct SqliteLog {
 pub(crate) struct Description {
     pub(crate) rows: u32,
     pub(crate) last_assigned_id: i64,
-    /// Without it, ids are used again, and a row that was deleted unread leaves no trace.
+    /// Whether `id` has AUTOINCREMENT. Without it, ids are reused, and a row that was deleted
+    /// unread leaves no trace.
     pub(crate) has_autoincrement: bool,
     pub(crate) columns: Vec<String>,
     pub(crate) unknown_columns: Vec<String>,
-    /// What will go wrong. Each continues a sentence that begins with the file's name.
+    /// Likely mistakes. Each continues a sentence that begins with the file's name.
     pub(crate) warnings: Vec<String>,
     /// The source name of an outbox that an agent has written in the same file.
     pub(crate) former_source: Option<String>,
@@ -38,13 +39,13 @@ pub(crate) struct Description {
 }
 
 impl Description {
-    /// Counting all rows would keep writers waiting.
+    /// The limit of `rows`. Counting all rows would keep writers waiting.
     pub(crate) const ROWS_MAX: u32 = 1_000;
 }
 
 impl SqliteLog {
-    /// Resolves links now. SQLite's side files are beside the real file, and a deployment may move
-    /// a link at any time.
+    /// Resolves any links in `path` once. SQLite's side files are beside the real file, and a
+    /// deployment may move a link at any time.
     pub(crate) fn new(path: &Path) -> Self {
         Self {
             path: path.canonicalize().unwrap_or_else(|_| path.to_owned()),
@@ -65,15 +66,13 @@ impl SqliteLog {
                 let sql = outbox.rename("SELECT value FROM outbox_meta WHERE key = 'name'");
                 file.query_row(&sql, [], |row| row.lossy(0)).ok()
             };
+            let count = format!(
+                "SELECT count(*) FROM (SELECT 1 FROM {TABLE} LIMIT {})",
+                Description::ROWS_MAX
+            );
+
             Ok(Description {
-                rows: file.query_row(
-                    &format!(
-                        "SELECT count(*) FROM (SELECT 1 FROM {TABLE} LIMIT {})",
-                        Description::ROWS_MAX
-                    ),
-                    [],
-                    |row| row.get(0),
-                )?,
+                rows: file.query_row(&count, [], |row| row.get(0))?,
                 last_assigned_id: table.last_assigned_id()?,
                 has_autoincrement: table.has_autoincrement,
                 columns: table.columns.clone(),
@@ -102,6 +101,7 @@ impl Log for SqliteLog {
         if !self.is_behind {
             read_only::wait_for_brief_writer(&self.path);
         }
+
         let page = read_only::snapshot(&self.path, |file| {
             let table = Table::find(file)?;
             let sql = format!(
@@ -112,6 +112,7 @@ impl Log for SqliteLog {
                 .select(&sql, (after, limit))?
                 .into_iter()
                 .partition(|row| row.id <= after);
+
             let is_last = rows.len() <= limit as usize;
             rows.truncate(limit as usize);
             for column in successors(&table.columns) {
@@ -128,6 +129,7 @@ impl Log for SqliteLog {
                 abandoned_outbox: abandoned_outbox(file)?,
             })
         })?;
+
         self.is_behind = !page.is_last;
         Ok(page)
     }
@@ -148,6 +150,7 @@ impl Log for SqliteLog {
 pub(super) struct Table<'a> {
     pub(super) file: &'a Connection,
     pub(super) columns: Vec<String>,
+    /// The columns that are generated, or have a default.
     filled: Vec<String>,
     /// Generated columns that call a function of the application.
     pub(super) uncomputable: Vec<String>,
@@ -157,33 +160,34 @@ pub(super) struct Table<'a> {
 impl<'a> Table<'a> {
     fn find(file: &'a Connection) -> Result<Self> {
         let mut columns = Vec::new();
-        let mut keys = Vec::new();
+        let mut primary_key = Vec::new();
         let mut uncomputable = Vec::new();
         let mut filled = Vec::new();
         file.pragma(None, "table_xinfo", TABLE, |row| {
             let name = row.lossy::<String>("name")?.to_ascii_lowercase();
             if row.get("pk")? {
-                keys.push(format!(
-                    "{name} {}",
-                    row.lossy::<String>("type")?.to_ascii_lowercase()
-                ));
+                let data_type = row.lossy::<String>("type")?.to_ascii_lowercase();
+                primary_key.push(format!("{name} {}", data_type));
             }
+
             let is_generated = row.get("hidden")? && COLUMNS.contains(&name.as_str());
             let default: Option<String> = row.lossy("dflt_value")?;
             if is_generated || default.is_some_and(|sql| !sql.eq_ignore_ascii_case("NULL")) {
                 filled.push(name.clone());
             }
-            if is_generated
+
+            let is_uncomputable = is_generated
                 && file
                     .prepare(&format!("SELECT [{name}] FROM {TABLE}"))
-                    .is_err()
-            {
+                    .is_err();
+            if is_uncomputable {
                 uncomputable.push(name);
             } else {
                 columns.push(name);
             }
             Ok(())
         })?;
+
         let invalid = |what: &str| {
             Err(db::other(format!(
                 "{what}. `onceward schema --follow` prints the table for its migration"
@@ -192,15 +196,16 @@ impl<'a> Table<'a> {
         if columns.is_empty() {
             return invalid(&format!("has no table {TABLE}"));
         }
-        if keys != ["id integer"] {
+        if primary_key != ["id integer"] {
             return invalid(&format!("{TABLE}.id must be an INTEGER PRIMARY KEY"));
         }
         if let Some(name) = COLUMNS[..REQUIRED]
             .iter()
-            .find(|name| !columns.iter().any(|one| one == *name))
+            .find(|name| !columns.iter().any(|column| column == *name))
         {
             return invalid(&format!("{TABLE} has no column {name}"));
         }
+
         let (.., has_autoincrement) = file.column_metadata(None, TABLE, "id")?;
         Ok(Self {
             file,
@@ -212,27 +217,26 @@ impl<'a> Table<'a> {
     }
 
     pub(super) fn has(&self, column: &str) -> bool {
-        self.columns.iter().any(|one| one == column)
+        self.columns.iter().any(|name| name == column)
     }
 
     fn last_assigned_id(&self) -> Result<i64> {
-        let highest: Option<i64> =
-            self.file
-                .query_row(&format!("SELECT max(id) FROM {TABLE}"), [], |row| {
-                    row.get(0)
-                })?;
+        let sql = format!("SELECT max(id) FROM {TABLE}");
+        let highest: Option<i64> = self.file.query_row(&sql, [], |row| row.get(0))?;
+
         let sql = "SELECT seq FROM sqlite_sequence WHERE name = ?1 COLLATE NOCASE";
-        let sequence = match self.has_autoincrement {
-            true => self
-                .file
+        let sequence = if self.has_autoincrement {
+            self.file
                 .query_row(sql, [TABLE], |row| row.lossy(0))
-                .optional()?,
-            false => None,
+                .optional()?
+        } else {
+            None
         };
         Ok(highest.max(sequence).unwrap_or(0))
     }
 
-    /// Leaves out a value that is too long, or that only the application can compute.
+    /// Adds each row's value of `column` to its successors, unless the value is too long, or only
+    /// the application can compute it.
     fn add_successor(&self, column: &str, rows: &mut [LogRow]) -> Result<()> {
         let quoted = format!("`{}`", column.replace('`', "``"));
         let sql = format!(
@@ -255,6 +259,8 @@ impl<'a> Table<'a> {
         Ok(())
     }
 
+    /// Reads the rows that meet an SQL `condition`. A missing column reads as NULL, and a value
+    /// that is too long as an empty blob.
     pub(super) fn select(&self, condition: &str, values: impl Params) -> Result<Vec<LogRow>> {
         let columns = COLUMNS.map(|name| {
             let bytes_max = if name == "payload" {
@@ -262,19 +268,22 @@ impl<'a> Table<'a> {
             } else {
                 OTHER_BYTES_MAX
             };
-            match self.has(name) {
-                true => format!("iif(octet_length([{name}]) > {bytes_max}, x'', [{name}])"),
-                false => "NULL".into(),
+            if self.has(name) {
+                format!("iif(octet_length([{name}]) > {bytes_max}, x'', [{name}])")
+            } else {
+                "NULL".into()
             }
         });
         let jsonb = format!(
             "iif(typeof(payload) = 'blob' AND length(payload) <= {PAYLOAD_BYTES_MAX} AND json_valid(payload, 8), json(payload), NULL)"
         );
+        let sql = format!(
+            "SELECT id, {}, {jsonb} FROM {TABLE} WHERE {condition}",
+            columns.join(", ")
+        );
+
         self.file
-            .prepare(&format!(
-                "SELECT id, {}, {jsonb} FROM {TABLE} WHERE {condition}",
-                columns.join(", ")
-            ))?
+            .prepare(&sql)?
             .query_map(values, |row| {
                 let values = std::array::from_fn(|at| owned(row.get_ref_unwrap(at + 1)));
                 Ok(LogRow::new(
@@ -287,25 +296,27 @@ impl<'a> Table<'a> {
     }
 }
 
-/// Text that is not UTF-8 becomes bytes.
+/// Copies a value. Text that is not UTF-8 becomes a blob.
 fn owned(value: ValueRef<'_>) -> Value {
     match value {
         ValueRef::Null => Value::Null,
         ValueRef::Integer(number) => Value::Integer(number),
         ValueRef::Real(number) => Value::Real(number),
-        ValueRef::Text(bytes) => str::from_utf8(bytes).map_or_else(
-            |_| Value::Blob(bytes.into()),
-            |text| Value::Text(text.into()),
-        ),
+        ValueRef::Text(bytes) => match str::from_utf8(bytes) {
+            Ok(text) => Value::Text(text.into()),
+            Err(_) => Value::Blob(bytes.into()),
+        },
         ValueRef::Blob(bytes) => Value::Blob(bytes.into()),
     }
 }
 
-/// An application that has changed to the log may still insert into its former outbox.
+/// The name of the file's outbox table, if it has unread rows. An application that has changed to
+/// the log may still insert into its former outbox.
 fn abandoned_outbox(file: &Connection) -> Result<Option<String>> {
     let Some(table) = TableName::find(file)? else {
         return Ok(None);
     };
+
     let has_rows = |sql| {
         file.prepare(&table.rename(sql))
             .and_then(|mut select| select.exists([]))

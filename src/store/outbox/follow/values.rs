@@ -1,5 +1,5 @@
-//! The values of a row as the application wrote them, and the one step that reads whatever has a
-//! single meaning. The rest stays as it is, and parks its message.
+//! The values of a row as the application wrote them, and their normalisation. A value is converted
+//! only if it has a single meaning. Any other stays as it is, and parks its message.
 
 use std::ops::Range;
 
@@ -30,6 +30,7 @@ pub(super) const COLUMNS: [&str; 14] = [
 ];
 pub(super) const REQUIRED: usize = 5;
 
+/// The numbers that can be a recent time in seconds since 1970.
 const SECONDS: Range<f64> = 1e9..1e10;
 /// The year 1, which Go and .NET write for a time that is not set.
 const ZERO_TIME_MS: i64 = -62_135_596_800_000;
@@ -53,7 +54,7 @@ pub(crate) struct Values {
 }
 
 impl Values {
-    /// `values` are those of [`COLUMNS`]. Our defaults become NULL. Stored digests cover the
+    /// Names the values of [`COLUMNS`], and turns our defaults into NULL. Stored digests cover the
     /// result, so it must never change.
     pub(super) fn as_written(values: [Value; 14]) -> Self {
         let [
@@ -95,8 +96,8 @@ impl Values {
         }
     }
 
-    /// `jsonb` is the payload's text, if it is stored as JSONB. The key and the action are never
-    /// changed.
+    /// Converts each value to the form that an outbox expects. `jsonb` is the payload's text, if it
+    /// is stored as JSONB. The key and the action are never changed.
     pub(super) fn normalised(self, jsonb: Option<String>) -> Self {
         let counts_seconds = is_seconds(&self.created_at_ms);
         Self {
@@ -125,10 +126,12 @@ impl Values {
     }
 }
 
+/// NULL if `value` equals `default`, and otherwise `value`.
 fn unless(value: Value, default: Value) -> Value {
     if value == default { Value::Null } else { value }
 }
 
+/// Converts a blob of printable ASCII to text.
 fn text(value: Value) -> Value {
     match value {
         Value::Blob(bytes)
@@ -140,11 +143,12 @@ fn text(value: Value) -> Value {
     }
 }
 
-/// Go and Python write encoded JSON as bytes.
+/// Converts a blob of JSON or JSONB to text. Go and Python write encoded JSON as bytes.
 fn payload(value: Value, jsonb: Option<String>) -> Value {
     let Value::Blob(bytes) = &value else {
         return value;
     };
+
     let is_json = |text: &&str| serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
     let json = str::from_utf8(bytes)
         .ok()
@@ -177,7 +181,8 @@ fn is_seconds(value: &Value) -> bool {
     number(value).is_some_and(|number| SECONDS.contains(&number))
 }
 
-/// Milliseconds with a fraction or as text, or a date with its offset from UTC.
+/// Reads a time from milliseconds, also with a fraction or as text, or from a date with its offset
+/// from UTC.
 pub(super) fn milliseconds(value: &Value) -> Option<i64> {
     match (value, number(value)) {
         (Value::Integer(ms), _) => Some(*ms),
@@ -189,22 +194,21 @@ pub(super) fn milliseconds(value: &Value) -> Option<i64> {
     }
 }
 
-/// ISO 8601 and its common spellings. Go adds the zone's name, and its monotonic clock.
+/// Parses ISO 8601 and its common spellings, including Go's, which adds the zone's name and a
+/// monotonic clock.
 fn with_offset(text: &str) -> Option<i64> {
     let parts = captures!(
         r"(?i)^(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|GMT|([+-]\d\d(?::?\d\d)?)(?: [\w+-]+(?: m=\S+)?|\[[\w/+-]+\])?)$",
         text.trim()
     )?;
+
     let offset = parts.get(2).map_or("Z", |offset| offset.as_str());
-    Some(
-        format!("{}{offset}", &parts[1])
-            .parse::<Timestamp>()
-            .ok()?
-            .as_millisecond(),
-    )
+    let time: Timestamp = format!("{}{offset}", &parts[1]).parse().ok()?;
+    Some(time.as_millisecond())
 }
 
-/// A row was not created in 1970, nor in the year 30000, so its digits tell the unit.
+/// Converts a creation time to milliseconds. Its size tells its unit, because no row was created in
+/// 1970 or in the year 30000.
 pub(super) fn creation_time(value: Value) -> Value {
     let scaled = match integer(&value) {
         _ if is_seconds(&value) => number(&value).map(|seconds| (seconds * 1e3) as i64),
@@ -227,8 +231,8 @@ pub(super) fn is_time(value: &Value) -> bool {
     }
 }
 
-/// Ten digits could also be a duration in milliseconds, unless the row's creation time is in
-/// seconds too.
+/// Converts a send time or a deadline to milliseconds. Ten digits count as seconds only if the
+/// row's creation time is in seconds too, because they could also be a duration in milliseconds.
 fn optional_time(value: Value, counts_seconds: bool) -> Value {
     if counts_seconds && is_seconds(&value) {
         return creation_time(value);
