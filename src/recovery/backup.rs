@@ -27,6 +27,7 @@ pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Re
     record_time(state_dir)
 }
 
+/// Records that a backup has just succeeded.
 pub(super) fn record_time(state_dir: &Path) -> Result<(), Refusal> {
     user::as_owner_of(state_dir, || {
         last_backup::record(state_dir);
@@ -38,6 +39,7 @@ pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Res
     copy_all(state_dir, zone, folder, Original::copy_rows)
 }
 
+/// Copies every database with `copy_database`, marks the copies as a backup, and syncs them.
 pub(super) fn copy_all(
     state_dir: &Path,
     zone: &TimeZone,
@@ -64,10 +66,12 @@ pub(super) fn copy_all(
         std::fs::set_permissions(&copy, Permissions::from_mode(0o600))
             .map_err(|error| cannot(&copy, &error))?;
     }
+
     let outbox = folder.join("outbox.db");
     let inbox = folder.join("inbox.db");
     missing::note_copy(&db::open(&inbox, Use::Application)?, Some(began_ms))
         .map_err(|error| DbError::new(&inbox, error))?;
+
     let time = clock::local(began_ms, zone);
     let why = format!(
         "inbox.db was restored from a backup of {}",
@@ -76,15 +80,14 @@ pub(super) fn copy_all(
     mark_as_backup(&outbox, &inbox, &why)?;
     FinalMark::remove(&db::open(&inbox, Use::Application)?)
         .map_err(|error| DbError::new(&inbox, error))?;
-    mirrors
-        .iter()
-        .map(|mirror| folder.join(&mirror.name))
-        .chain([outbox, inbox, folder.to_owned()])
-        .try_for_each(|path| {
-            File::open(&path)
-                .and_then(|file| file.sync_all())
-                .map_err(|error| cannot(&path, &error))
-        })
+
+    let mirror_copies = mirrors.iter().map(|mirror| folder.join(&mirror.name));
+    for path in mirror_copies.chain([outbox, inbox, folder.to_owned()]) {
+        File::open(&path)
+            .and_then(|file| file.sync_all())
+            .map_err(|error| cannot(&path, &error))?;
+    }
+    Ok(())
 }
 
 pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {
@@ -100,13 +103,16 @@ pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// A database of the state directory.
 pub(super) struct Database {
     pub(super) path: PathBuf,
+    /// Its file name in a backup.
     pub(super) name: String,
     pub(super) mode: u32,
     pub(super) store: Store,
 }
 
+/// The agent's two databases: `outbox.db`, then `inbox.db`.
 pub(super) fn databases(state_dir: &Path) -> [Database; 2] {
     [
         Database {
@@ -145,6 +151,7 @@ pub(super) fn mirrors(state_dir: &Path, folder: &Path) -> Result<Vec<Database>, 
 pub(super) fn mark_as_backup(outbox: &Path, inbox: &Path, why: &str) -> Result<(), DbError> {
     sqlite::retirement::lift(&db::open(outbox, Use::Application)?)
         .map_err(|error| DbError::new(outbox, error))?;
+
     let mark = |connection: &mut Connection| {
         let tx = connection.transaction()?;
         inbox::mark_as_copy(&tx, why)?;

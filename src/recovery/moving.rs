@@ -1,5 +1,12 @@
-//! `backup --final`: the old server's half of a planned move.
-//! [`crate::store::inbox::recovery::moving`] has the two marks.
+//! `backup --final`: the old server's half of a planned move. `adopt/moved.rs` is the new server's.
+//!
+//! The command retires the state, so that it never sends again, copies it, and marks the copy as
+//! final. `src/store/inbox/recovery/moving.rs` has the two marks.
+//!
+//! # Invariants
+//!
+//! - **A backup becomes final only after its state is retired.** Only then may `adopt --moved` keep
+//!   the agent's id.
 
 use std::path::Path;
 
@@ -35,11 +42,13 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
         )),
         error => error.into(),
     })?;
+
     let inbox_path = inbox::path(state_dir);
     let outbox_path = sqlite::own_path(state_dir);
     let mut outbox = OUTBOX.open(&outbox_path, Use::Own)?;
     let mut inbox = Inbox::open(&inbox_path)?;
     OUTBOX.migrate(&mut outbox, &outbox_path)?;
+
     // The retirement must not follow a commit whose sync has failed.
     inbox.reconnect()?;
     user::as_caller(|| backup::make_empty_folder(folder))?;
@@ -54,8 +63,12 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
         let text = "these databases are restored or copied, so they may lack sends. Run `onceward adopt` first";
         return Err(Refusal::new(Kind::Conflict, text));
     }
+
     let mark = FinalMark {
-        retirement: earlier.clone().map_or_else(|| turn.retire(), Ok)?,
+        retirement: match &earlier {
+            Some(retirement) => retirement.clone(),
+            None => turn.retire()?,
+        },
         last_change: inbox::last_change(&turn)?,
         sources: own_sources(&turn, state_dir, &agent)?,
         machine: inbox::machine(),
@@ -71,15 +84,17 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
         // No final backup exists, so this server may continue.
         retirement::lift(&outbox).map_err(|error| DbError::new(&outbox_path, error))?;
         let turn = inbox.begin(clock::wall_ms(), "")?;
-        Retirement::remove(&turn).and_then(|()| turn.commit())?;
+        Retirement::remove(&turn)?;
+        turn.commit()?;
     }
     copied?;
     let _ = kill::point("move-before-final-mark");
+
     let copy = folder.join("inbox.db");
     user::as_caller(|| {
-        Ok(mark
-            .store(&db::open(&copy, Use::Application)?)
-            .map_err(|error| DbError::new(&copy, error))?)
+        let connection = db::open(&copy, Use::Application)?;
+        mark.store(&connection)
+            .map_err(|error| DbError::new(&copy, error).into())
     })
 }
 
@@ -105,20 +120,22 @@ fn own_sources(
         .collect())
 }
 
-/// A final backup is being restored on the server that it retired, so it must not start another
-/// one. Returns what to tell the operator.
+/// Removes the mark of a final backup that is being restored on the server that it retired, so that
+/// it cannot start another server. Returns what to tell the operator.
 pub(super) fn call_off(folder: &Path) -> String {
     let path = folder.join("inbox.db");
     let remove_mark =
         || -> Result<(), Refusal> { Ok(FinalMark::remove(&db::open(&path, Use::Application)?)?) };
-    match user::as_caller(remove_mark).is_ok() {
-        true => format!(
+
+    if user::as_caller(remove_mark).is_ok() {
+        format!(
             "The move is called off, and {} is an ordinary backup now. Delete every copy of it.",
             folder.display()
-        ),
-        false => format!(
+        )
+    } else {
+        format!(
             "The move is called off. {} is read-only and still marked as final: delete it and every copy.",
             folder.display()
-        ),
+        )
     }
 }

@@ -34,7 +34,7 @@ impl Original {
     /// their bytes in common. It copies damage too.
     pub(super) fn copy_pages(&self, to: &Path) -> Result<(), Refusal> {
         self.copy_with(to, || {
-            // In one step, because a commit would restart the next.
+            // Copy in one step, because a commit between two steps would restart the copy.
             match Backup::new(&self.reader, &mut Connection::open(to)?)?.step(-1)? {
                 StepResult::Done => Ok(()),
                 _ => Err(rusqlite::Error::SqliteFailure(
@@ -55,13 +55,11 @@ impl Original {
         copied.map_err(|error| match error.sqlite_error_code() {
             Some(ErrorCode::DiskFull) => {
                 let folder = to.parent().unwrap_or(to).display();
-                Refusal::new(
-                    Kind::Io,
-                    format!(
-                        "the disk of {folder} has no room for a copy of {}",
-                        self.path.display()
-                    ),
-                )
+                let text = format!(
+                    "the disk of {folder} has no room for a copy of {}",
+                    self.path.display()
+                );
+                Refusal::new(Kind::Io, text)
             }
             Some(ErrorCode::CannotOpen) if !to.parent().is_some_and(db::is_writable) => {
                 DbError::new(to, error).into()

@@ -28,7 +28,7 @@ const FILES: [&str; 3] = [MANIFEST, "inbox.db", "outbox.db"];
 pub(crate) struct Rotated {
     pub(crate) created: PathBuf,
     pub(crate) deleted: Vec<PathBuf>,
-    /// Dated backups that were changed, or made by another agent.
+    /// The number of dated backups that were changed, or made by another agent.
     pub(crate) unmanaged: usize,
 }
 
@@ -51,17 +51,17 @@ pub(crate) fn rotate(
     let agent = user::as_owner_of(state_dir, || agent_id(state_dir))?;
     make_folder(parent, 0o700)?;
     let _lock = user::as_owner_of(state_dir, || lock(state_dir))?;
+
     // Backups are made and deleted under this name, so that a dated directory is always complete.
-    let scratch = parent.join(format!(
-        ".incomplete-{}",
-        hex::encode(&digest(&SHA256, agent.as_bytes()).as_ref()[..8])
-    ));
+    let agent_hash = hex::encode(&digest(&SHA256, agent.as_bytes()).as_ref()[..8]);
+    let scratch = parent.join(format!(".incomplete-{}", agent_hash));
     discard(&scratch)?;
+
     let found = with_manifest(parent).map_err(|error| cannot(parent, &error))?;
     let mut older: Vec<Manifest> = found
         .iter()
         .filter_map(|folder| intact(folder))
-        .filter(|one| one.agent == agent)
+        .filter(|manifest| manifest.agent == agent)
         .collect();
     older.sort_by_key(|manifest| Reverse(manifest.number));
 
@@ -72,22 +72,19 @@ pub(crate) fn rotate(
     let created = parent.join(&name);
     let made = backup::copy_both(state_dir, zone, &scratch).and_then(|()| {
         let _ = kill::point("backup-before-publish");
-        sizes(&scratch)
-            .and_then(|sizes| {
-                publish(
-                    &scratch,
-                    parent,
-                    &Manifest {
-                        agent,
-                        name,
-                        number,
-                        sizes,
-                    },
-                )
-            })
-            .map_err(|error| cannot(&created, &error))
+        let failed = |error: io::Error| cannot(&created, &error);
+        let manifest = Manifest {
+            agent,
+            name,
+            number,
+            sizes: sizes(&scratch).map_err(failed)?,
+        };
+        publish(&scratch, parent, &manifest).map_err(failed)
     });
-    made.inspect_err(|_| drop(discard(&scratch)))?;
+    if let Err(refusal) = made {
+        let _ = discard(&scratch);
+        return Err(refusal);
+    }
     backup::record_time(state_dir)?;
 
     let deleted: Vec<PathBuf> = older
@@ -99,6 +96,7 @@ pub(crate) fn rotate(
         fs::rename(folder, &scratch).map_err(|error| cannot(folder, &error))?;
         discard(&scratch)?;
     }
+
     Ok(Rotated {
         created,
         deleted,
@@ -107,9 +105,8 @@ pub(crate) fn rotate(
 }
 
 fn agent_id(state_dir: &Path) -> Result<String, Refusal> {
-    Ok(inbox::agent_id(&Inbox::open_reader(&inbox::path(
-        state_dir,
-    ))?)?)
+    let reader = Inbox::open_reader(&inbox::path(state_dir))?;
+    Ok(inbox::agent_id(&reader)?)
 }
 
 /// Locks the state directory rather than the target, which may be on a network file system. The
@@ -125,7 +122,8 @@ fn lock(state_dir: &Path) -> Result<File, Refusal> {
     }
 }
 
-/// The local time, without colons, which the file systems of USB drives refuse.
+/// An unused name from the local time. It has no colons, which the file systems of USB drives
+/// refuse.
 fn free_name(parent: &Path, zone: &TimeZone) -> String {
     let time = clock::local(clock::wall_ms(), zone)
         .strftime("%Y-%m-%d_%H%M%S")
@@ -136,12 +134,14 @@ fn free_name(parent: &Path, zone: &TimeZone) -> String {
         .expect("the names never run out")
 }
 
+/// Writes the manifest, syncs the backup, and gives it its dated name.
 fn publish(scratch: &Path, parent: &Path, manifest: &Manifest) -> io::Result<()> {
     fs::write(scratch.join(MANIFEST), serde_json::to_vec_pretty(manifest)?)?;
     for name in FILES {
         File::open(scratch.join(name))?.sync_all()?;
     }
     File::open(scratch)?.sync_all()?;
+
     fs::rename(scratch, parent.join(&manifest.name))?;
     File::open(parent)?.sync_all()
 }
@@ -160,21 +160,20 @@ pub(super) fn with_manifest(parent: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// The manifest, if it still describes the directory.
 fn intact(folder: &Path) -> Option<Manifest> {
-    let manifest: Manifest =
-        serde_json::from_reader(io::BufReader::new(File::open(folder.join(MANIFEST)).ok()?))
-            .ok()?;
-    (folder.file_name()? == manifest.name.as_str() && sizes(folder).ok()? == manifest.sizes)
-        .then_some(manifest)
+    let file = File::open(folder.join(MANIFEST)).ok()?;
+    let manifest: Manifest = serde_json::from_reader(io::BufReader::new(file)).ok()?;
+
+    let is_intact =
+        folder.file_name()? == manifest.name.as_str() && sizes(folder).ok()? == manifest.sizes;
+    is_intact.then_some(manifest)
 }
 
 fn sizes(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
     let mut sizes = BTreeMap::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        sizes.insert(
-            entry.file_name().to_string_lossy().into_owned(),
-            entry.metadata()?.len(),
-        );
+        let name = entry.file_name().to_string_lossy().into_owned();
+        sizes.insert(name, entry.metadata()?.len());
     }
     sizes.remove(MANIFEST);
     Ok(sizes)
@@ -184,12 +183,14 @@ fn sizes(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
 fn discard(scratch: &Path) -> Result<(), Refusal> {
     if scratch.symlink_metadata().is_ok_and(|found| found.is_dir()) {
         let mirrors = files::sources_in(scratch).map_err(|error| cannot(scratch, &error))?;
-        let mut names = mirrors
-            .iter()
-            .map(|source| files::file_name(source))
-            .chain(FILES.map(str::to_owned));
-        names.try_for_each(|name| remove(&scratch.join(name)))?;
+        for source in &mirrors {
+            remove(&scratch.join(files::file_name(source)))?;
+        }
+        for name in FILES {
+            remove(&scratch.join(name))?;
+        }
     }
+
     match fs::remove_dir(scratch) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(cannot(scratch, &error)),
         _ => Ok(()),

@@ -29,11 +29,10 @@ impl Request for AccountForPeriod {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Option<String>, Refusal> {
         let _no_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            return Err(Refusal::new(
-                Kind::Conflict,
-                format!("{why}. Run `onceward adopt` first"),
-            ));
+            let text = format!("{why}. Run `onceward adopt` first");
+            return Err(Refusal::new(Kind::Conflict, text));
         }
+
         let period = MissingPeriod::read(&*operator.read()?)?
             .map(|period| period.in_words(&operator.settings.agent.timezone));
         if period.is_some() {
@@ -42,23 +41,26 @@ impl Request for AccountForPeriod {
         if period.is_none() || self.dry_run {
             return Ok(period);
         }
-        // Their preview has promised a hold, which they get when they are ingested.
+
+        // The preview of a list's waiting rows has promised a hold, which they get only at ingest.
         if OwnOutbox::open(operator)?.run(|outbox| batches::has_waiting_rows(outbox))? {
             return Err(Refusal::try_again(
                 "the rows of a list are still being ingested. Try again in a moment",
             ));
         }
+
         witness::accept_all(operator)?;
         let by = By::new(who, Did::AccountFor, period.clone());
         operator.write(move |turn| {
-            turn.set_missing_period(None)
-                .and_then(|()| turn.audit(&by, &inbox::agent_id(turn)?, None, None))
+            turn.set_missing_period(None)?;
+            turn.audit(&by, &inbox::agent_id(turn)?, None, None)
         })?;
         Ok(period)
     }
 }
 
-/// The next run of any other job would select the lost period's events, and send them again.
+/// Fails if a job has not succeeded since the restore. Its next run would select the lost period's
+/// events, and send them again.
 fn check_jobs_have_run(operator: &Operator) -> Result<(), Refusal> {
     let names = jobs::not_run_since_restore(&*operator.read()?)?;
     let Some(name) = names.first() else {

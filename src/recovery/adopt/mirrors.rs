@@ -1,5 +1,5 @@
-//! Adopts a mirror. A log has no status, so any row that the mirror lacks may have been sent in the
-//! history that was lost.
+//! Adopts a mirror. A followed table has no results, so any row that the mirror lacks may have been
+//! sent in the history that was lost, and the table's requests are applied again.
 
 use std::path::Path;
 
@@ -15,12 +15,8 @@ use crate::store::outbox::sqlite::adopt::{self, Position};
 /// Gives a followed source an empty mirror if the restore has brought none.
 pub(super) fn create_if_lost(source: &Source) -> Result<(), Refusal> {
     if files::is_mirror(&source.path) {
-        Mirror::create(
-            source,
-            "a lost agent",
-            Review::of_lost_mirror(0),
-            |_| Ok(()),
-        )?;
+        let review = Review::of_lost_mirror(0);
+        Mirror::create(source, "a lost agent", review, |_| Ok(()))?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Adopted, take_all};
+use super::{Adopted, Hold, source_names, take_all};
 use crate::lists::witness;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::recovery::moving::FinalMark;
@@ -25,24 +25,20 @@ impl Request for AdoptMoved {
         if inbox::needs_adopt(&*operator.read()?)?.is_none() {
             return super::Adopt {}.answer(operator, who);
         }
+
         super::check_restore_is_complete(operator)?;
         let mark = FinalMark::read(&*operator.read()?)?;
         let mark = mark
             .ok_or_else(|| refuse("this data is not from an unused `onceward backup --final`"))?;
         check_unused(operator, &mark)?;
-        let by = By::new(who, Did::Move, None);
 
-        let files = Vec::from_iter(
-            operator
-                .sources(&*operator.read()?)?
-                .into_iter()
-                .map(|source| source.name),
-        );
+        let by = By::new(who, Did::Move, None);
+        let files = source_names(operator)?;
         operator.write(move |turn| turn.mark_unadopted(&files))?;
         let mut adopted = take_all(operator, &by)?;
         // A file that is missing may have cancelled any of its messages.
         for (name, _) in &adopted.left {
-            super::hold(operator, Some(name), false)?;
+            super::hold(operator, Some(name), Hold::Plain)?;
         }
 
         witness::import(operator, &mark)?;
@@ -51,6 +47,7 @@ impl Request for AdoptMoved {
             turn.complete_move()?;
             turn.audit(&by, &agent, None, None)
         })?;
+
         adopted.held = inbox::on_hold(&*operator.read()?)?;
         adopted.text = adopted.in_words(operator, "The move is complete. Queued messages")?;
         Ok(adopted)
@@ -58,12 +55,10 @@ impl Request for AdoptMoved {
 }
 
 fn refuse(why: &str) -> Refusal {
-    Refusal::new(
-        Kind::Conflict,
-        format!(
-            "{why}. Run `onceward adopt` without --moved, which puts the waiting messages on hold"
-        ),
-    )
+    let text = format!(
+        "{why}. Run `onceward adopt` without --moved, which puts the waiting messages on hold"
+    );
+    Refusal::new(Kind::Conflict, text)
 }
 
 /// Fails if there is evidence against the operator's statement.
@@ -73,15 +68,17 @@ fn check_unused(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
     if inbox::agent_id(&reader)? != retired.agent {
         return Err(refuse("a plain `adopt` has been started already"));
     }
+
     let witness = Witness::open_to_read(&operator.settings.agent.state_dir)?;
     if witness.saw_later_turn(&retired.agent, retired.turn) {
         return Err(refuse("this server has run since that backup was made"));
     }
-    for source in operator
-        .sources(&reader)?
-        .into_iter()
-        .filter(|source| mark.sources.contains(&source.name))
-    {
+
+    for source in operator.sources(&reader)? {
+        if !mark.sources.contains(&source.name) {
+            continue;
+        }
+
         let source = Source {
             name: source.name,
             path: source.path.into(),

@@ -27,7 +27,7 @@ pub(super) struct Environment {
     pub(super) repository: String,
     /// All other variables.
     pub(super) variables: BTreeMap<String, String>,
-    /// `None` if the variables are the process's own.
+    /// The path of `restic.env`. `None` if the variables are the process's own.
     file: Option<PathBuf>,
 }
 
@@ -36,11 +36,14 @@ impl Environment {
         let texts = std::env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
         let mut variables = BTreeMap::from_iter(texts.filter(|(_, value)| !value.is_empty()));
-        let file = (!variables.contains_key(REPOSITORY)
-            && !variables.contains_key(REPOSITORY_FILE))
-        .then(|| settings_file.with_file_name(FILE));
-        if let Some(file) = &file {
-            variables.extend(read(file)?);
+
+        let names_repository =
+            variables.contains_key(REPOSITORY) || variables.contains_key(REPOSITORY_FILE);
+        let mut file = None;
+        if !names_repository {
+            let path = settings_file.with_file_name(FILE);
+            variables.extend(read(&path)?);
+            file = Some(path);
         }
         let missing = |name: &str| {
             let place = file
@@ -48,7 +51,8 @@ impl Environment {
                 .map_or("the environment".into(), |file| file.display().to_string());
             Refusal::new(Kind::Settings, format!("{place} has no {name}"))
         };
-        // restic runs in another directory.
+
+        // Paths must be absolute, because restic runs in another directory.
         let folder = file
             .as_deref()
             .and_then(Path::parent)
@@ -66,24 +70,27 @@ impl Environment {
                 *path = absolute(path)?;
             }
         }
+
         if let Some(file) = variables.get(REPOSITORY_FILE) {
             require_own(file.as_ref())?;
         }
-        let repository = match (
-            variables.remove(REPOSITORY),
-            variables.get(REPOSITORY_FILE).cloned(),
-        ) {
-            (Some(repository), _) => repository,
-            (None, Some(file)) => lines::read_file(file.as_ref())
-                .map_err(|error| Refusal::unreadable(file.as_ref(), &error))?
-                .trim()
-                .to_owned(),
-            (None, None) => return Err(missing(REPOSITORY)),
+        let repository = if let Some(repository) = variables.remove(REPOSITORY) {
+            repository
+        } else if let Some(file) = variables.get(REPOSITORY_FILE) {
+            let text = lines::read_file(file.as_ref())
+                .map_err(|error| Refusal::unreadable(file.as_ref(), &error))?;
+            text.trim().to_owned()
+        } else {
+            return Err(missing(REPOSITORY));
         };
         if !PASSWORDS.iter().any(|name| variables.contains_key(*name)) {
             return Err(missing(PASSWORDS[0]));
         }
-        let repository = folder_of(&repository).map_or_else(|| Ok(repository.clone()), absolute)?;
+
+        let repository = match folder_of(&repository) {
+            Some(path) => absolute(path)?,
+            None => repository,
+        };
         Ok(Self {
             repository,
             variables,
@@ -111,28 +118,22 @@ impl Environment {
 
     /// What the owner must keep elsewhere, in words.
     pub(super) fn needed_for_restore(&self) -> String {
-        let mut all = vec![
-            self.file
-                .as_ref()
-                .map_or("restic's variables".into(), |file| {
-                    file.display().to_string()
-                }),
-        ];
-        all.extend(
-            [REPOSITORY_FILE, "RESTIC_PASSWORD_FILE"]
-                .iter()
-                .filter_map(|name| self.variables.get(*name).cloned()),
-        );
-        all.extend(
-            self.variables
-                .contains_key("RESTIC_PASSWORD_COMMAND")
-                .then(|| "the password itself".into()),
-        );
-        all.extend(
-            self.repository
-                .starts_with("sftp:")
-                .then(|| "the SSH key and known_hosts".into()),
-        );
+        let mut all = vec![match &self.file {
+            Some(file) => file.display().to_string(),
+            None => "restic's variables".into(),
+        }];
+
+        for name in [REPOSITORY_FILE, "RESTIC_PASSWORD_FILE"] {
+            if let Some(path) = self.variables.get(name) {
+                all.push(path.clone());
+            }
+        }
+        if self.variables.contains_key("RESTIC_PASSWORD_COMMAND") {
+            all.push("the password itself".into());
+        }
+        if self.repository.starts_with("sftp:") {
+            all.push("the SSH key and known_hosts".into());
+        }
         all.join(" and ")
     }
 
@@ -153,11 +154,13 @@ impl Environment {
             .repository
             .split_once("//")
             .and_then(|(_, rest)| rest.rsplit_once('@')?.0.split_once(':'));
-        // A very short one would garble the text, and show itself by that.
+
+        // Replacing a very short secret would garble the text, and so reveal the secret.
         let secrets = secrets
             .chain(login.map(|(_, password)| password))
             .filter(|secret| secret.len() > 3);
         let text = secrets.fold(text.to_owned(), |text, secret| text.replace(secret, "***"));
+
         // restic takes these characters for the end of the host, and quotes what precedes them as
         // an invalid port.
         match login.and_then(|(_, password)| password.split_once(['#', '/', '?'])) {
@@ -174,7 +177,8 @@ fn folder_of(repository: &str) -> Option<&str> {
         .or(is_path.then_some(repository))
 }
 
-/// Whoever can write such a file can make restic run a program as the caller.
+/// Fails unless the file belongs to the caller or to root. Whoever can write it can make restic run
+/// a program as the caller.
 fn require_own(file: &Path) -> Result<(), Refusal> {
     let caller = user::caller().as_raw();
     let name = |uid: u32| user::name(uid).unwrap_or_else(|| uid.to_string());
@@ -204,6 +208,7 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
         }
         _ => Refusal::unreadable(file, &error),
     };
+
     require_own(file)?;
     if std::fs::metadata(file).map_err(unreadable)?.mode() & 0o077 != 0 {
         return Err(invalid(&format!(
@@ -211,6 +216,7 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
             file.display()
         )));
     }
+
     parse(&lines::read_file(file).map_err(unreadable)?).map_err(|line| {
         invalid(&format!(
             ":{line}: must be NAME=value. Put a value that has blanks, quotes, $, ~ or \\ in single quotes, and a blank before a comment's #"
@@ -218,21 +224,21 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     })
 }
 
-/// Accepts only what a shell reads in the same way, so that restic can be run by hand with the same
-/// password. The error is a line's number.
+/// Parses the assignments that have a value. It accepts only what a shell reads in the same way, so
+/// that restic can be run by hand with the same password. The error is a line's number.
 fn parse(text: &str) -> Result<Vec<(String, String)>, usize> {
-    let lines = text
-        .lines()
-        .map(str::trim_ascii)
-        .zip(1_usize..)
-        .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
-    let all: Result<Vec<_>, _> = lines
-        .map(|(line, number)| assignment(line).ok_or(number))
-        .collect();
-    Ok(all?
-        .into_iter()
-        .filter(|(_, value)| !value.is_empty())
-        .collect())
+    let mut variables = Vec::new();
+    for (line, number) in text.lines().map(str::trim_ascii).zip(1_usize..) {
+        if line.is_empty() || line.starts_with('#') {
+            continue;
+        }
+
+        let (name, value) = assignment(line).ok_or(number)?;
+        if !value.is_empty() {
+            variables.push((name, value));
+        }
+    }
+    Ok(variables)
 }
 
 fn assignment(line: &str) -> Option<(String, String)> {

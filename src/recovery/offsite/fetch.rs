@@ -19,7 +19,7 @@ use crate::store::inbox;
 use crate::store::lock::Lock;
 use crate::store::outbox::sqlite;
 
-/// Earlier snapshots that an error names.
+/// The maximum number of earlier snapshots that an error names.
 const EARLIER_SHOWN: usize = 5;
 
 pub(crate) struct Repository {
@@ -47,8 +47,8 @@ impl Repository {
             .collect()
     }
 
-    /// `name` is a branch, or the id of a snapshot. `confirm` gets a warning, and fails unless the
-    /// operator accepts it. Returns the settings that are in place afterwards.
+    /// Restores the branch `name`, or the snapshot with that id. `confirm` gets a warning, and
+    /// fails unless the operator accepts it. Returns the settings that are in place afterwards.
     pub(crate) fn restore(
         &self,
         name: &str,
@@ -62,11 +62,12 @@ impl Repository {
             Err(SettingsError::Missing(_)) => None,
             Err(error) => return Err(error.into()),
         };
+
         let mut is_sample = false;
         if let Some(state_dir) = &present {
             let usage = usage(state_dir)?;
-            // Only the samples of `init` give way. Settings without databases were written by a
-            // person, or have survived the data disk.
+            // Only the sample files of `init` are replaced. Settings without databases were written
+            // by a person, or have survived the loss of the data disk.
             is_sample = usage == Usage::Initialised;
             if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
                 confirm(format!(
@@ -75,6 +76,7 @@ impl Repository {
                 ))?;
             }
         }
+
         super::Workspace::remove_abandoned();
         let (workspace, setup) = super::read_back(&self.restic, snapshot, Locking::None)
             .map_err(|refusal| self.with_earlier(snapshot, refusal))?;
@@ -85,16 +87,16 @@ impl Repository {
             time(snapshot)
         ));
 
-        setup
-            .put_back(settings_file, is_sample)?
-            .into_iter()
-            .for_each(say);
+        for line in setup.put_back(settings_file, is_sample)? {
+            say(line);
+        }
         if !setup.left_out.is_empty() {
             say(format!(
                 "The snapshot does not contain {}. Provide that before you start the agent.",
                 setup.left_out.join(", ")
             ));
         }
+
         let (settings, _) = Settings::load_despite_mistakes(settings_file)?;
         let state_dir = &settings.agent.state_dir;
         if present.as_ref() != Some(state_dir)
@@ -107,8 +109,10 @@ impl Repository {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
+
         init::make_folders_for_restore(&settings)?;
         let restored = restore::run(state_dir, &workspace.databases())?;
+
         let mut record = super::read_record(state_dir)?;
         let newest = &self.snapshots.of(&snapshot.branch)[0];
         if record.branch.as_ref() != Some(&newest.branch) {
@@ -116,13 +120,9 @@ impl Repository {
             if record.namesakes.contains(&newest.branch) && restored.has_read_all() {
                 record.merged = record.continues(state_dir).map(str::to_owned);
             }
-            record.namesakes = Vec::from_iter(
-                snapshot
-                    .label
-                    .lacks
-                    .clone()
-                    .filter(|name| !self.snapshots.of(name).is_empty()),
-            );
+            let lacks = snapshot.label.lacks.clone();
+            record.namesakes =
+                Vec::from_iter(lacks.filter(|name| !self.snapshots.of(name).is_empty()));
         }
         record.continue_from(
             &newest.id,
@@ -131,6 +131,7 @@ impl Repository {
             state_dir,
         );
         super::write_record(&record, state_dir)?;
+
         say(restored.in_words(&settings.agent.timezone));
         if let Some(name) = record.namesakes.first() {
             say(format!(
@@ -142,16 +143,17 @@ impl Repository {
 
     /// Whether this server has stored the branch, or was restored from it.
     fn is_own(&self, branch: &str, state_dir: &Path) -> Result<bool, Refusal> {
+        if super::read_record(state_dir)?.branch.as_deref() == Some(branch) {
+            return Ok(true);
+        }
+
         let has_stored = |agent| {
-            self.snapshots
-                .of(branch)
+            let snapshots = self.snapshots.of(branch);
+            snapshots
                 .iter()
-                .any(|one| one.label.agent == agent)
+                .any(|snapshot| snapshot.label.agent == agent)
         };
-        Ok(
-            super::read_record(state_dir)?.branch.as_deref() == Some(branch)
-                || user::as_owner_of(state_dir, || state::agent(state_dir)).is_ok_and(has_stored),
-        )
+        Ok(user::as_owner_of(state_dir, || state::agent(state_dir)).is_ok_and(has_stored))
     }
 
     fn choose(&self, name: &str) -> Result<&Snapshot, Refusal> {
@@ -162,6 +164,7 @@ impl Repository {
                 "the repository has no branch or snapshot {name:?}. Its branches are: {branches}"
             )));
         };
+
         if !self.snapshots.unreadable.is_empty() && snapshot.branch == name {
             let text = format!(
                 "some snapshots in the repository are unreadable, and may be newer. To restore the one from {}, run `onceward restore --offsite {}`",
@@ -173,23 +176,22 @@ impl Repository {
         Ok(snapshot)
     }
 
-    /// Falling back by itself would take a broken link for damage, and lose what the newest
-    /// snapshot has.
+    /// Adds a list of earlier snapshots to an error. Falling back automatically would mistake a
+    /// broken connection for damage, and lose what the newest snapshot has.
     fn with_earlier(&self, failed: &Snapshot, refusal: Refusal) -> Refusal {
         let earlier = self
             .snapshots
             .of(&failed.branch)
             .iter()
-            .skip_while(|one| one.id != failed.id)
-            .skip(1);
-        let earlier = Vec::from_iter(
-            earlier
-                .take(EARLIER_SHOWN)
-                .map(|one| format!("  {}  {}", one.short_id(), time(one))),
-        );
+            .skip_while(|snapshot| snapshot.id != failed.id)
+            .skip(1)
+            .take(EARLIER_SHOWN)
+            .map(|snapshot| format!("  {}  {}", snapshot.short_id(), time(snapshot)))
+            .collect::<Vec<_>>();
         if earlier.is_empty() {
             return refusal;
         }
+
         let advice = "If that happens again, add the id of an earlier snapshot to the command";
         Refusal {
             text: format!("{}.\n{advice}:\n{}", refusal.text, earlier.join("\n")),
@@ -201,12 +203,13 @@ impl Repository {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Usage {
     NoDatabases,
+    /// The databases have had no message or opt-out yet.
     Initialised,
     /// The server has been in use, so its own settings are at least as new as a snapshot's.
     HasHistory,
 }
 
-/// Fails while the server's agent runs.
+/// How far the state directory has been used. Fails while the server's agent runs.
 fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
     user::as_owner_of(state_dir, || {
         let has_inbox = inbox::path(state_dir).exists();
@@ -214,7 +217,11 @@ fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
             return Ok(Usage::NoDatabases);
         }
 
-        let _lock = has_inbox.then(|| Lock::take(state_dir)).transpose()?;
+        let _lock = if has_inbox {
+            Some(Lock::take(state_dir)?)
+        } else {
+            None
+        };
         Ok(if state::is_fresh(state_dir).unwrap_or(false) {
             Usage::Initialised
         } else {
@@ -223,7 +230,7 @@ fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
     })
 }
 
-/// The settings, which have the time zone, are not restored yet.
+/// A snapshot's time in UTC, because the settings, which have the time zone, are not restored yet.
 fn time(snapshot: &Snapshot) -> String {
     clock::local(snapshot.at_ms, &TimeZone::UTC)
         .strftime("%Y-%m-%d %H:%M UTC")

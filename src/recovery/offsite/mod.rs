@@ -1,9 +1,23 @@
 //! Off-site copies: snapshots of a whole branch in a restic repository. No other program touches
 //! the live files.
 //!
-//! The repository says which snapshots exist and what they contain. [`crate::service::offsite`]
-//! records only what this server has done.
+//! Each run of `backup --offsite` (`store.rs`) uploads a snapshot if the state has changed. When
+//! they are due, it also reads the newest snapshot back, which is called a *proof*, and expires old
+//! ones. `restore --offsite` (`fetch.rs`) reads a snapshot back in the same way, and restores it.
+//!
+//! The repository says which snapshots exist and what they contain. `offsite.json`
+//! (`src/service/offsite/`) records only what this server has done. Only these two commands write
+//! that file, and the agent reads it for its problems.
+//!
+//! # Invariants
+//!
+//! - **An off-site copy counts only once it was read back.** The proven snapshot never expires.
+//! - **A server expires a branch's snapshots only if no other server has continued that branch.**
+//!   Otherwise it begins a branch of its own (`Snapshots::branch_for`).
+//! - **A change that `progress::summary` does not see is not uploaded** (`state.rs`), so extend the
+//!   inbox's and the outbox's summary for new kinds of data.
 
+mod drop_ins;
 mod environment;
 pub(crate) mod fetch;
 mod restic;
@@ -37,7 +51,7 @@ fn write_record(record: &Record, state_dir: &Path) -> Result<(), Refusal> {
     })
 }
 
-/// Downloads a snapshot and checks it. A proof and a restore do the same.
+/// Downloads a snapshot and checks it, for a proof or a restore.
 fn read_back(
     restic: &Restic,
     snapshot: &Snapshot,
@@ -49,13 +63,12 @@ fn read_back(
         let turn = state::verify(&workspace.databases())?;
         let expected = snapshot.label.turn;
         if turn != expected {
-            return Err(Refusal::new(
-                Kind::BadData,
-                format!("its inbox.db ends at commit {turn} instead of {expected}"),
-            ));
+            let text = format!("its inbox.db ends at commit {turn} instead of {expected}");
+            return Err(Refusal::new(Kind::BadData, text));
         }
         Setup::read(&workspace.contents())
     };
+
     let setup = read().map_err(|refusal| Refusal {
         text: format!(
             "snapshot {} cannot be read back: {}",

@@ -15,9 +15,11 @@ use super::snapshots::{Label, Snapshot, Snapshots, TAG};
 use super::workspace::Workspace;
 use crate::operations::{Kind, Refusal};
 
-/// Earlier releases neither split tags at commas nor prune all unused data.
+/// The oldest supported release. Earlier ones neither split tags at commas nor prune all unused
+/// data.
 const VERSION_MIN: (u32, u32) = (0, 12);
-/// Recent releases retry a wrong key or address for a quarter of an hour.
+/// The timeout of the first contact. Recent releases retry a wrong key or address for a quarter of
+/// an hour.
 const CONTACT_TIMEOUT: Duration = Duration::from_secs(45);
 
 pub(super) struct Restic(pub(super) Environment);
@@ -30,7 +32,8 @@ pub(super) enum Locking {
     None,
 }
 
-/// restic's cache saves a download for each snapshot in a list, but also keeps a damaged one.
+/// Whether to use restic's cache. It saves a download for each snapshot in a list, but also keeps a
+/// damaged one.
 #[derive(Clone, Copy)]
 pub(super) enum Cache {
     Use,
@@ -38,11 +41,12 @@ pub(super) enum Cache {
 }
 
 impl Restic {
-    /// The first call of a run. [`Kind::NotFound`] means that there may be no repository.
+    /// Checks restic's version and the connection, and lists the snapshots. [`Kind::NotFound`]
+    /// means that there may be no repository.
     pub(super) fn open(&self, cache: Cache) -> Result<Snapshots, Refusal> {
         let (text, _) = self.run(&["version"], None)?;
-        if let Some((major, minor)) =
-            output::version(&text).filter(|version| *version < VERSION_MIN)
+        if let Some((major, minor)) = output::version(&text)
+            && (major, minor) < VERSION_MIN
         {
             return Err(Refusal::unavailable(format!(
                 "restic {major}.{minor} is too old. Install 0.14 or later"
@@ -55,7 +59,8 @@ impl Restic {
         self.snapshots(cache)
     }
 
-    /// Reads the repository's smallest file, so that the time limit can be short.
+    /// Checks that the repository responds. It reads the smallest file, so that the timeout can be
+    /// short.
     fn make_contact(&self) -> Result<(), Refusal> {
         let mut command = self.command(&["cat", "config", "--no-lock", "--no-cache"]);
         let mut child = command
@@ -63,6 +68,7 @@ impl Restic {
             .stderr(Stdio::piped())
             .spawn()
             .map_err(cannot_start)?;
+
         let pipe = BufReader::new(child.stderr.take().expect("it is piped"));
         let (sender, lines) = crossbeam_channel::unbounded();
         std::thread::spawn(move || {
@@ -93,27 +99,28 @@ impl Restic {
         ))
     }
 
-    /// Writes nothing to the repository.
+    /// Lists the snapshots, and writes nothing to the repository.
     pub(super) fn snapshots(&self, cache: Cache) -> Result<Snapshots, Refusal> {
         let mut arguments = vec!["snapshots", "--json", "--no-lock", "--tag", TAG];
-        arguments.extend(matches!(cache, Cache::Bypass).then_some("--no-cache"));
+        if matches!(cache, Cache::Bypass) {
+            arguments.push("--no-cache");
+        }
+
         let (json, warnings) = self.run(&arguments, None)?;
         Snapshots::parse(&json, output::unreadable(&warnings))
     }
 
-    /// restic refuses if the repository exists.
+    /// Creates the repository. restic refuses if it exists.
     pub(super) fn create(&self) -> Result<(), Refusal> {
         self.run(&["init"], None)?;
         self.require_one_creator()
     }
 
-    /// Servers that create one repository at the same time each leave a key, and only one of those
-    /// opens it.
+    /// Fails if the new repository has several keys. Servers that create one repository at the same
+    /// time each leave a key, and only one of those opens it.
     pub(super) fn require_one_creator(&self) -> Result<(), Refusal> {
-        let (keys, _) = self.run(
-            &["list", "keys", "--quiet", "--no-lock", "--no-cache"],
-            None,
-        )?;
+        let arguments = ["list", "keys", "--quiet", "--no-lock", "--no-cache"];
+        let (keys, _) = self.run(&arguments, None)?;
         if keys.lines().count() > 1 {
             return Err(Refusal::unavailable(format!(
                 "the new repository has several keys. {}",
@@ -165,7 +172,8 @@ impl Restic {
         self.run_unlocking(&arguments, Some(workspace))
     }
 
-    /// Reads from the repository itself, never from restic's cache.
+    /// Downloads a snapshot into the workspace: from the repository itself, never from restic's
+    /// cache.
     pub(super) fn fetch(
         &self,
         snapshot: &Snapshot,
@@ -173,16 +181,16 @@ impl Restic {
         locking: Locking,
     ) -> Result<(), Refusal> {
         let mut arguments = vec!["restore", "--no-cache", "--target", ".", &snapshot.id];
-        arguments.extend(matches!(locking, Locking::None).then_some("--no-lock"));
+        if matches!(locking, Locking::None) {
+            arguments.push("--no-lock");
+        }
         self.run_unlocking(&arguments, Some(workspace))
     }
 
     pub(super) fn forget(&self, snapshots: &[&Snapshot]) -> Result<(), Refusal> {
-        let ids = snapshots.iter().map(|snapshot| snapshot.id.as_str());
-        self.run_unlocking(
-            &Vec::from_iter(["forget", "--quiet"].into_iter().chain(ids)),
-            None,
-        )?;
+        let mut arguments = vec!["forget", "--quiet"];
+        arguments.extend(snapshots.iter().map(|snapshot| snapshot.id.as_str()));
+        self.run_unlocking(&arguments, None)?;
 
         // Some releases exit with 0 although they could not delete.
         let listed = self.snapshots(Cache::Bypass)?;
@@ -198,13 +206,13 @@ impl Restic {
         }
     }
 
-    /// Leaves no unused data, because it may be an erased customer's.
+    /// Deletes all unused data, because any of it may be an erased customer's.
     pub(super) fn prune(&self) -> Result<(), Refusal> {
         self.run_unlocking(&["prune", "--quiet", "--max-unused", "0"], None)
     }
 
-    /// `unlock` removes only the locks of dead processes, and those that nobody has refreshed for
-    /// half an hour.
+    /// Runs a command, and retries it after `unlock` if the repository is locked. `unlock` removes
+    /// only the locks of dead processes, and those that nobody has refreshed for half an hour.
     fn run_unlocking(
         &self,
         arguments: &[&str],
@@ -219,7 +227,8 @@ impl Restic {
         }
     }
 
-    /// Returns the output and the warnings. [`Kind::TryAgain`] means that the repository is locked.
+    /// Runs a command, and returns its output and its warnings. [`Kind::TryAgain`] means that the
+    /// repository is locked.
     fn run(
         &self,
         arguments: &[&str],

@@ -1,4 +1,4 @@
-//! What restic's warnings and errors mean.
+//! Interprets restic's warnings and errors.
 
 use std::io;
 
@@ -6,7 +6,7 @@ use crate::operations::{Kind, Refusal};
 
 const ERROR_CHARS_MAX: usize = 400;
 
-/// `restic init` creates the bucket.
+/// Part of restic's error for a missing bucket, which `restic init` creates.
 pub(super) const NO_BUCKET: &str = "bucket does not exist";
 pub(super) const RACE: &str = "Several servers may have created it at once. Name a new repository in restic.env, one for each branch";
 
@@ -27,7 +27,7 @@ pub(super) fn cannot_start(error: io::Error) -> Refusal {
     }
 }
 
-/// With `--json`, recent releases print errors as objects.
+/// Converts errors to plain text. With `--json`, recent releases print them as objects.
 pub(super) fn without_json(errors: &str) -> String {
     let plain = |line: &str| {
         let object: serde_json::Value = serde_json::from_str(line).unwrap_or_default();
@@ -36,7 +36,8 @@ pub(super) fn without_json(errors: &str) -> String {
     errors.lines().map(plain).collect()
 }
 
-/// `errors` must have no secrets. `otherwise` is the reason if they are empty.
+/// Classifies restic's `errors`, which must have no secrets. `otherwise` is the reason if they are
+/// empty.
 pub(super) fn refusal(what: &str, errors: &str, otherwise: &str) -> Refusal {
     if errors.contains("repository is already locked") {
         return Refusal::try_again(
@@ -53,14 +54,12 @@ pub(super) fn refusal(what: &str, errors: &str, otherwise: &str) -> Refusal {
     }
 
     let may_be_missing = errors.contains("Is there a repository at") || errors.contains(NO_BUCKET);
-    Refusal::new(
-        if may_be_missing {
-            Kind::NotFound
-        } else {
-            Kind::Unavailable
-        },
-        text,
-    )
+    let kind = if may_be_missing {
+        Kind::NotFound
+    } else {
+        Kind::Unavailable
+    };
+    Refusal::new(kind, text)
 }
 
 /// The id of each snapshot that a listing has skipped. One that another branch has expired
@@ -101,18 +100,12 @@ fn summary(errors: &str) -> Option<String> {
         .into_iter()
         .skip(1)
         .find(|line| line.starts_with("Fatal:"));
-    let parts = Vec::from_iter(
-        [first]
-            .into_iter()
-            .chain(fatal)
-            .map(|line| line.trim_start_matches("Fatal: ")),
-    );
-    Some(
-        parts
-            .join(". ")
-            .chars()
-            .filter(|letter| !letter.is_control())
-            .take(ERROR_CHARS_MAX)
-            .collect(),
-    )
+
+    let parts = [first].into_iter().chain(fatal);
+    let parts: Vec<&str> = parts
+        .map(|line| line.trim_start_matches("Fatal: "))
+        .collect();
+    let text = parts.join(". ");
+    let printable = text.chars().filter(|letter| !letter.is_control());
+    Some(printable.take(ERROR_CHARS_MAX).collect())
 }

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::drop_ins::{DropIns, entries};
 use super::environment;
 use crate::base::{clock, user};
 use crate::config::{DEFAULT_PATH, JOBS_FOLDER, Reference, Settings};
@@ -19,14 +20,13 @@ use crate::store::db;
 const MANIFEST: &str = "setup.json";
 const FOLDER: &str = "setup";
 const FORMAT: u32 = 1;
-const UNITS: &str = "/etc/systemd/system";
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
-/// Stored in each snapshot as [`MANIFEST`].
+/// The setup files of a snapshot. Its JSON is stored there as [`MANIFEST`].
 #[derive(Serialize, Deserialize)]
 pub(super) struct Setup {
     format: u32,
-    /// The settings come first.
+    /// The files, beginning with the settings.
     files: Vec<SetupFile>,
     /// What a restored branch lacks.
     pub(super) left_out: Vec<String>,
@@ -36,15 +36,16 @@ pub(super) struct Setup {
 struct SetupFile {
     /// Its name in [`FOLDER`].
     name: String,
-    /// Relative to the folder of the settings, if it is in there.
+    /// Its path, relative to the folder of the settings if it is in there.
     path: PathBuf,
     mode: u32,
-    /// These stand for the ids, which differ between servers.
+    /// This and the next two fields replace the owner's and the group's ids, which differ between
+    /// servers.
     belongs_to_root: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     belongs_to_job_user: bool,
     has_service_group: bool,
-    /// For a folder that has to be created.
+    /// The mode of its folder, if that has to be created.
     folder_mode: u32,
     #[serde(default)]
     folder_has_service_group: bool,
@@ -53,10 +54,12 @@ struct SetupFile {
 }
 
 impl Setup {
+    /// Reads the files, and notes what cannot be stored.
     pub(super) fn collect(settings: &Settings) -> Result<Self, Refusal> {
         let folder = settings.file.parent().unwrap_or(Path::new("/"));
         let drop_ins = DropIns::read(&settings.file);
         let is_default = settings.file == Path::new(DEFAULT_PATH);
+
         let mut paths =
             BTreeSet::from_iter(drop_ins.files.iter().cloned().chain(drop_ins.named_files()));
         let is_current_file =
@@ -64,15 +67,14 @@ impl Setup {
         if is_default {
             paths.extend(entries(folder).filter(is_current_file));
         }
-        // A query that somebody has to write again may give the old events new keys.
+
+        // Jobs are stored too, because a query that somebody has to write again may give the old
+        // events new keys.
         let is_job = |path: &PathBuf| {
             is_default || path.extension().is_some_and(|extension| extension == "sql")
         };
-        paths.extend(
-            entries(&folder.join(JOBS_FOLDER))
-                .filter(is_current_file)
-                .filter(is_job),
-        );
+        let jobs = entries(&folder.join(JOBS_FOLDER));
+        paths.extend(jobs.filter(is_current_file).filter(is_job));
 
         let mut left_out = Vec::new();
         for reference in settings.references() {
@@ -93,16 +95,17 @@ impl Setup {
             }
         }
         paths.retain(|path| *path != settings.file && *path != folder.join(environment::FILE));
-        let mut files = vec![
-            SetupFile::read(&settings.file, folder, 0)
-                .map_err(|error| Refusal::unreadable(&settings.file, &error))?,
-        ];
+
+        let settings_file = SetupFile::read(&settings.file, folder, 0)
+            .map_err(|error| Refusal::unreadable(&settings.file, &error))?;
+        let mut files = vec![settings_file];
         for path in paths {
             match SetupFile::read(&path, folder, files.len()) {
                 Ok(file) => files.push(file),
                 Err(error) => left_out.push(format!("{} ({error})", path.display())),
             }
         }
+
         Ok(Self {
             format: FORMAT,
             files,
@@ -125,6 +128,7 @@ impl Setup {
     pub(super) fn write(&self, contents: &Path) -> Result<(), Refusal> {
         let folder = contents.join(FOLDER);
         make_folder(&folder, 0o700)?;
+
         let write = |path: PathBuf, bytes: &[u8]| {
             let file = File::options()
                 .write(true)
@@ -134,9 +138,9 @@ impl Setup {
             file.and_then(|mut file| file.write_all(bytes))
                 .map_err(|error| cannot(&path, &error))
         };
-        self.files
-            .iter()
-            .try_for_each(|file| write(folder.join(&file.name), &file.bytes))?;
+        for file in &self.files {
+            write(folder.join(&file.name), &file.bytes)?;
+        }
         write(contents.join(MANIFEST), &self.manifest())
     }
 
@@ -149,6 +153,7 @@ impl Setup {
         if setup.format > FORMAT || setup.files.is_empty() {
             return Err(damaged(&"a later release of Onceward has stored them"));
         }
+
         for file in &mut setup.files {
             file.bytes = fs::read(contents.join(FOLDER).join(&file.name))
                 .map_err(|error| damaged(&error))?;
@@ -165,7 +170,9 @@ impl Setup {
         replaces: bool,
     ) -> Result<Vec<String>, Refusal> {
         let folder = settings_file.parent().unwrap_or(Path::new("/"));
-        let service = user::service().filter(|_| user::is_root());
+        let service = user::service();
+        let service = if user::is_root() { service } else { None };
+
         let mut lines = Vec::new();
         // The settings come last, so that a restore that is interrupted can be repeated.
         for (at, file) in self.files.iter().enumerate().rev() {
@@ -194,10 +201,12 @@ impl Setup {
                 }
                 Err(error) => return Err(Refusal::unreadable(&path, &error)),
             }
+
             file.make_folders(path.parent().unwrap_or(folder), service)?;
             file.write(&path, service)
                 .map_err(|error| cannot(&path, &error))?;
         }
+
         lines.reverse();
         Ok(lines)
     }
@@ -211,11 +220,13 @@ impl SetupFile {
                 "not an ordinary file of at most 4 MiB with a UTF-8 name",
             ));
         }
+
         let folder = fs::metadata(path.parent().unwrap_or(path))?;
         let is_service_group =
             |id: u32| id != 0 && user::service().is_some_and(|(_, gid)| gid == id);
         let mut bytes = Vec::new();
         File::open(path)?.read_to_end(&mut bytes)?;
+
         Ok(Self {
             name: format!(
                 "{number}-{}",
@@ -235,29 +246,32 @@ impl SetupFile {
         })
     }
 
-    /// Folders that exist stay as they are.
+    /// Creates the file's folder and those above it. Folders that exist stay as they are.
     fn make_folders(&self, parent: &Path, service: Option<(u32, u32)>) -> Result<(), Refusal> {
         if parent.is_dir() {
             return Ok(());
         }
-        Vec::from_iter(parent.ancestors().skip(1))
-            .into_iter()
-            .rev()
-            .try_for_each(|above| make_folder(above, 0o755))?;
-        make_folder(
-            parent,
-            if self.belongs_to_root {
-                self.folder_mode
-            } else {
-                0o755
-            },
-        )?;
-        let group = service
-            .filter(|_| self.folder_has_service_group)
-            .map(|(_, gid)| gid);
+
+        let ancestors = Vec::from_iter(parent.ancestors().skip(1));
+        for above in ancestors.into_iter().rev() {
+            make_folder(above, 0o755)?;
+        }
+        let mode = if self.belongs_to_root {
+            self.folder_mode
+        } else {
+            0o755
+        };
+        make_folder(parent, mode)?;
+
+        let group = match service {
+            Some((_, gid)) if self.folder_has_service_group => Some(gid),
+            _ => None,
+        };
         lchown(parent, None, group).map_err(|error| cannot(parent, &error))
     }
 
+    /// Writes the file atomically. `service` has the service's user and group ids, if this process
+    /// may change owners.
     fn write(&self, path: &Path, service: Option<(u32, u32)>) -> io::Result<()> {
         let new = db::beside(path, ".restoring");
         let _ = fs::remove_file(&new);
@@ -266,117 +280,24 @@ impl SetupFile {
             .create_new(true)
             .mode(0o600)
             .open(&new)?;
-        if let Some((uid, gid)) = service {
-            let uid = self
-                .belongs_to_job_user
-                .then(user::job_user)
-                .flatten()
-                .unwrap_or(uid);
-            fchown(
-                &file,
-                (!self.belongs_to_root).then_some(uid),
-                self.has_service_group.then_some(gid),
-            )?;
+
+        if let Some((service_uid, gid)) = service {
+            let uid = if self.belongs_to_job_user {
+                user::job_user().unwrap_or(service_uid)
+            } else {
+                service_uid
+            };
+            let owner = (!self.belongs_to_root).then_some(uid);
+            let group = self.has_service_group.then_some(gid);
+            fchown(&file, owner, group)?;
         }
+
         file.write_all(&self.bytes)?;
         file.set_permissions(Permissions::from_mode(self.mode & 0o777))?;
         file.sync_all()?;
+
         fs::rename(new, path)?;
         File::open(path.parent().unwrap_or(Path::new("/")))?.sync_all()
-    }
-}
-
-fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    fs::read_dir(folder)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path())
-}
-
-/// What `systemctl edit` has written for our units.
-#[derive(Default)]
-struct DropIns {
-    files: Vec<PathBuf>,
-    text: String,
-}
-
-impl DropIns {
-    /// None unless the units use these settings.
-    fn read(settings_file: &Path) -> Self {
-        let name = |path: &Path| {
-            path.file_name()
-                .unwrap_or_default()
-                .to_string_lossy()
-                .into_owned()
-        };
-        let folders = entries(Path::new(UNITS))
-            .filter(|path| name(path).starts_with("onceward") && name(path).ends_with(".d"));
-        let files = Vec::from_iter(
-            folders
-                .flat_map(|folder| entries(&folder))
-                .filter(|path| name(path).ends_with(".conf")),
-        );
-        let text = Vec::from_iter(files.iter().flat_map(fs::read_to_string)).join("\n");
-        let is_used = settings_file == Path::new(DEFAULT_PATH)
-            || text.contains(&*settings_file.to_string_lossy());
-        if is_used {
-            Self { files, text }
-        } else {
-            Self::default()
-        }
-    }
-
-    fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
-        self.text
-            .lines()
-            .filter_map(move |line| line.split_once('=').filter(|(name, _)| name.trim() == key))
-            .map(|(_, value)| value.trim())
-    }
-
-    /// The name and the file of each credential. An encrypted one is left out, because only its
-    /// server can decrypt it.
-    fn credentials(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.values("LoadCredential")
-            .filter_map(|value| value.split_once(':'))
-            .filter(|(_, path)| path.starts_with('/'))
-    }
-
-    fn environment_files(&self) -> impl Iterator<Item = &str> {
-        self.values("EnvironmentFile")
-            .map(|path| path.trim_start_matches('-'))
-            .filter(|path| path.starts_with('/'))
-    }
-
-    fn named_files(&self) -> impl Iterator<Item = PathBuf> {
-        self.credentials()
-            .map(|(_, path)| path)
-            .chain(self.environment_files())
-            .map(PathBuf::from)
-    }
-
-    fn has_credential(&self, name: &str) -> bool {
-        let set = self
-            .values("SetCredential")
-            .filter_map(|value| value.split_once(':'));
-        self.credentials()
-            .chain(set)
-            .any(|(known, _)| known == name)
-    }
-
-    fn has_variable(&self, name: &str) -> bool {
-        let texts = self
-            .values("Environment")
-            .map(str::to_owned)
-            .chain(self.environment_files().flat_map(fs::read_to_string));
-        let assigns = |word: &str| {
-            word.trim_start_matches(['"', '\''])
-                .split_once('=')
-                .is_some_and(|(known, _)| known == name)
-        };
-        texts
-            .into_iter()
-            .any(|text| text.split_whitespace().any(assigns))
     }
 }
 
@@ -419,28 +340,6 @@ mod tests {
                 (0o750, own.uid(), gid),
                 (0o640, own.uid(), gid)
             ]
-        );
-    }
-
-    #[test]
-    fn drop_ins_say_which_secrets_are_in_files() {
-        let text = "[Service]\nLoadCredential=a:/etc/a\n#LoadCredential=b:/etc/b\nLoadCredentialEncrypted=c:/etc/c\n\
-                    Environment=D=1 \"E=2\"\nEnvironmentFile=-/missing";
-        let drop_ins = DropIns {
-            files: Vec::new(),
-            text: text.into(),
-        };
-        assert_eq!(
-            Vec::from_iter(drop_ins.named_files()),
-            ["/etc/a", "/missing"].map(PathBuf::from)
-        );
-        assert_eq!(
-            ["a", "b", "c"].map(|name| drop_ins.has_credential(name)),
-            [true, false, false]
-        );
-        assert_eq!(
-            ["D", "E", "F"].map(|name| drop_ins.has_variable(name)),
-            [true, true, false]
         );
     }
 }

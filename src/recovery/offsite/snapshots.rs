@@ -13,7 +13,7 @@ use crate::base::clock::DAY_MS;
 use crate::operations::{Kind, Refusal};
 use crate::service::offsite::KEPT_DAYS;
 
-/// Other snapshots in the repository are never touched.
+/// The tag of our snapshots. Other snapshots in the repository are never touched.
 pub(super) const TAG: &str = "onceward";
 
 /// A snapshot's tags.
@@ -79,7 +79,7 @@ pub(super) struct Snapshot {
 }
 
 impl Snapshot {
-    /// As restic shows it.
+    /// The id as restic shows it.
     pub(super) fn short_id(&self) -> &str {
         self.id.get(..8).unwrap_or(&self.id)
     }
@@ -87,9 +87,9 @@ impl Snapshot {
 
 #[derive(Default)]
 pub(super) struct Snapshots {
-    /// Each branch has at least one, and the newest comes first.
+    /// The snapshots of each branch: at least one, and the newest first.
     branches: BTreeMap<String, Vec<Snapshot>>,
-    /// The ids of those that restic could not read.
+    /// The ids of the snapshots that restic could not read.
     pub(super) unreadable: Vec<String>,
 }
 
@@ -102,6 +102,7 @@ impl Snapshots {
             time: String,
             tags: Vec<String>,
         }
+
         let invalid = |why: &dyn std::fmt::Display| {
             Refusal::new(
                 Kind::BadData,
@@ -110,31 +111,22 @@ impl Snapshots {
         };
         let listed: Option<Vec<Listed>> =
             serde_json::from_str(json).map_err(|error| invalid(&error))?;
+
         let mut branches = BTreeMap::<_, Vec<_>>::new();
-        for Listed {
-            id,
-            hostname,
-            time,
-            tags,
-        } in listed.unwrap_or_default()
-        {
-            let Some(label) = Label::parse(&tags) else {
+        for entry in listed.unwrap_or_default() {
+            let Some(label) = Label::parse(&entry.tags) else {
                 continue;
             };
-            let at_ms = time
-                .parse::<Timestamp>()
-                .map_err(|error| invalid(&error))?
-                .as_millisecond();
-            branches
-                .entry(hostname.clone())
-                .or_default()
-                .push(Snapshot {
-                    id,
-                    branch: hostname,
-                    at_ms,
-                    label,
-                });
+            let time: Timestamp = entry.time.parse().map_err(|error| invalid(&error))?;
+            let snapshot = Snapshot {
+                id: entry.id,
+                branch: entry.hostname.clone(),
+                at_ms: time.as_millisecond(),
+                label,
+            };
+            branches.entry(entry.hostname).or_default().push(snapshot);
         }
+
         for snapshots in branches.values_mut() {
             snapshots.sort_by(|one, other| {
                 (other.label.number, &other.id).cmp(&(one.label.number, &one.id))
@@ -146,7 +138,7 @@ impl Snapshots {
         })
     }
 
-    /// The newest first.
+    /// The snapshots of a branch, newest first.
     pub(super) fn of(&self, branch: &str) -> &[Snapshot] {
         self.branches.get(branch).map_or(&[], Vec::as_slice)
     }
@@ -176,12 +168,14 @@ impl Snapshots {
             self.newest_of_each()
                 .find(|newest| newest.label.agent == agent)
         });
-        own.map(|newest| newest.branch.clone()).unwrap_or_else(|| {
-            std::iter::once(host.to_owned())
-                .chain((2_u32..).map(|count| format!("{host}-{count}")))
-                .find(|name| !self.branches.contains_key(name))
-                .expect("the names never run out")
-        })
+        if let Some(newest) = own {
+            return newest.branch.clone();
+        }
+
+        std::iter::once(host.to_owned())
+            .chain((2_u32..).map(|count| format!("{host}-{count}")))
+            .find(|name| !self.branches.contains_key(name))
+            .expect("the names never run out")
     }
 
     /// The branches that have begun on a host with this name.
@@ -198,27 +192,23 @@ impl Snapshots {
             .collect()
     }
 
-    /// All stay for a day, and the last of each day for [`KEPT_DAYS`]. The newest and the proven
-    /// one stay whatever their age.
+    /// The expired snapshots of a branch. Each is kept for a day, and the last of each day for
+    /// [`KEPT_DAYS`]. The newest and the proven one are kept whatever their age.
     pub(super) fn expired(&self, branch: &str, proven: &str, running_ms: i64) -> Vec<&Snapshot> {
         let mut days = HashSet::new();
-        let has_expired = |(at, snapshot): &(usize, &Snapshot)| {
+        let mut expired = Vec::new();
+        for (at, snapshot) in self.of(branch).iter().enumerate() {
             let stored_ms = snapshot.label.running_ms;
-            let kept_days = if days.insert(stored_ms / DAY_MS) {
-                KEPT_DAYS
-            } else {
-                1
-            };
-            *at > 0
+            let is_last_of_day = days.insert(stored_ms / DAY_MS);
+            let kept_days = if is_last_of_day { KEPT_DAYS } else { 1 };
+            if at > 0
                 && snapshot.id != proven
                 && running_ms.saturating_sub(stored_ms) >= kept_days * DAY_MS
-        };
-        self.of(branch)
-            .iter()
-            .enumerate()
-            .filter(has_expired)
-            .map(|(_, snapshot)| snapshot)
-            .collect()
+            {
+                expired.push(snapshot);
+            }
+        }
+        expired
     }
 }
 

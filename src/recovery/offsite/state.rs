@@ -1,5 +1,5 @@
-//! Whether a state directory may be stored, and whether it has changed. Only reads, and takes the
-//! same time for any history.
+//! Decides whether a state directory may be stored, and whether it has changed. It only reads, and
+//! takes the same time for any history.
 //!
 //! Root must call whatever reads the state directory within [`crate::base::user::as_owner_of`].
 
@@ -32,71 +32,68 @@ pub(super) struct State {
 pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusal> {
     let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
     let agent = inbox::agent_id(&inbox)?;
-    // An agent that has not started since has not marked a copy yet.
+    // A copy is marked only when its agent starts, so the witness is checked too.
     let is_witnessed = Witness::open_to_read(state_dir).is_ok_and(|witness| {
         witness.confirms_running(&agent, || progress::last_turn(&inbox).unwrap_or(i64::MIN))
     });
-    Ok(if Retirement::exists(&inbox)? {
-        Some("this server is retired")
-    } else if inbox::needs_adopt(&inbox)?.is_some() {
-        Some("these databases are restored or copied, and wait for `onceward adopt`")
-    } else if !is_witnessed {
-        // A failure, because a running agent goes on sending, and reports nothing else.
+
+    if Retirement::exists(&inbox)? {
+        return Ok(Some("this server is retired"));
+    }
+    if inbox::needs_adopt(&inbox)?.is_some() {
+        return Ok(Some(
+            "these databases are restored or copied, and wait for `onceward adopt`",
+        ));
+    }
+    if !is_witnessed {
+        // This is a failure, because a running agent goes on sending, and reports nothing else.
         let text = "the witness does not confirm these databases, so they may be a copy. Restart the agent, and see `onceward status`";
         return Err(Refusal::new(Kind::Conflict, text));
-    } else if is_fresh(state_dir)? {
-        Some(FRESH)
-    } else {
-        None
-    })
+    }
+    if is_fresh(state_dir)? {
+        return Ok(Some(FRESH));
+    }
+    Ok(None)
 }
 
 /// A digest of the agent's id.
 pub(super) fn agent(state_dir: &Path) -> Result<String, Refusal> {
-    Ok(digest(&[inbox::agent_id(
-        &INBOX.open(&inbox::path(state_dir), Use::Reading)?,
-    )?
-    .into()]))
+    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    Ok(digest(&[inbox::agent_id(&inbox)?.into()]))
 }
 
+/// Whether neither database has had a message or an opt-out.
 pub(super) fn is_fresh(state_dir: &Path) -> Result<bool, Refusal> {
-    Ok(
-        progress::is_fresh(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)?
-            && sqlite::progress::is_fresh(
-                &OUTBOX.open(&sqlite::own_path(state_dir), Use::Reading)?,
-            )?,
-    )
+    if !progress::is_fresh(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)? {
+        return Ok(false);
+    }
+
+    let outbox = OUTBOX.open(&sqlite::own_path(state_dir), Use::Reading)?;
+    Ok(sqlite::progress::is_fresh(&outbox)?)
 }
 
 impl State {
-    /// Read this before copying, so that a change during the copy causes another snapshot.
+    /// Reads the state's digests and size. Call it before copying, so that a change during the copy
+    /// causes another snapshot.
     pub(super) fn read(state_dir: &Path, setup: &Setup) -> Result<Self, Refusal> {
         let [outbox, inbox] = databases(state_dir);
-        let outboxes = Vec::from_iter(
-            mirrors(state_dir, &files::folder(state_dir))?
-                .into_iter()
-                .chain([outbox]),
-        );
+        let mut outboxes = mirrors(state_dir, &files::folder(state_dir))?;
+        outboxes.push(outbox);
+
         let reader = INBOX.open(&inbox.path, Use::Reading)?;
         let mut parts = Vec::from_iter(setup.parts());
-        parts.push(
-            progress::summary(&reader)
-                .map_err(|error| DbError::new(&inbox.path, error))?
-                .into(),
-        );
+        let summary =
+            progress::summary(&reader).map_err(|error| DbError::new(&inbox.path, error))?;
+        parts.push(summary.into());
         for Database {
             path, name, store, ..
         } in &outboxes
         {
-            let summary = sqlite::progress::summary(&store.open(path, Use::Reading)?);
-            parts.push(
-                format!(
-                    "{name} {}",
-                    summary.map_err(|error| DbError::new(path, error))?
-                )
-                .into(),
-            );
+            let summary = sqlite::progress::summary(&store.open(path, Use::Reading)?)
+                .map_err(|error| DbError::new(path, error))?;
+            parts.push(format!("{name} {}", summary).into());
         }
+
         let files = outboxes
             .iter()
             .chain([&inbox])
@@ -105,6 +102,7 @@ impl State {
             .flat_map(|file| file.metadata())
             .map(|found| found.len())
             .sum();
+
         Ok(Self {
             agent: agent(state_dir)?,
             digest: digest(&parts),
@@ -124,15 +122,15 @@ pub(super) fn digest(parts: &[Vec<u8>]) -> String {
 
 /// Checks every database of a working copy, and returns the last turn of its inbox.
 pub(super) fn verify(folder: &Path) -> Result<i64, Refusal> {
-    for Database { name, store, .. } in mirrors(folder, folder)?
+    let all = mirrors(folder, folder)?
         .into_iter()
-        .chain(databases(folder))
-    {
+        .chain(databases(folder));
+    for Database { name, store, .. } in all {
         let path = folder.join(&name);
         db::check_integrity(&store.open(&path, Use::Reading)?)
             .map_err(|error| DbError::new(Path::new(&name), error))?;
     }
-    Ok(progress::last_turn(
-        &INBOX.open(&folder.join("inbox.db"), Use::Reading)?,
-    )?)
+
+    let inbox = INBOX.open(&folder.join("inbox.db"), Use::Reading)?;
+    Ok(progress::last_turn(&inbox)?)
 }

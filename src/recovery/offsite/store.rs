@@ -30,7 +30,7 @@ struct Run<'a> {
     say: &'a dyn Fn(String),
 }
 
-/// Records each step's result for the agent, which raises the problems.
+/// Runs the steps that are due, and records each result for the agent, which raises the problems.
 pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     let _lock = user::as_owner_of(state_dir, || lock(state_dir, say))?;
@@ -42,16 +42,19 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
         has_created_repository: false,
         say,
     };
+
     let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else {
         return Ok(());
     };
+
     let has_proven = snapshots
         .of(&newest.branch)
         .iter()
-        .any(|one| Some(&one.id) == run.record.proven.as_ref());
+        .any(|snapshot| Some(&snapshot.id) == run.record.proven.as_ref());
     if !has_proven || run.record.is_due(Step::Proof) {
         run.step(Step::Proof, |run| run.prove(&restic, &newest).map(Some))?;
     }
+
     if run.record.is_due(Step::Expiry) {
         run.step(Step::Expiry, |run| {
             run.expire(&restic, &snapshots, &newest.branch).map(Some)
@@ -60,18 +63,16 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
     Ok(())
 }
 
-/// Not the lock of `backup --keep`, which a slow upload must not keep from running.
+/// Waits for other off-site runs. It does not take the lock of `backup --keep`, which a slow upload
+/// must not block.
 fn lock(state_dir: &Path, say: &dyn Fn(String)) -> Result<Option<File>, Refusal> {
     let path = inbox::witness_dir(state_dir);
     // A state without a witness stores nothing.
-    let Some(folder) = path
-        .exists()
-        .then(|| File::open(&path))
-        .transpose()
-        .map_err(|error| cannot(&path, &error))?
-    else {
+    if !path.exists() {
         return Ok(None);
-    };
+    }
+
+    let folder = File::open(&path).map_err(|error| cannot(&path, &error))?;
     if folder.try_lock().is_err() {
         say("Waiting for another off-site copy to finish.".into());
         folder.lock().map_err(|error| cannot(&path, &error))?;
@@ -80,8 +81,8 @@ fn lock(state_dir: &Path, say: &dyn Fn(String)) -> Result<Option<File>, Refusal>
 }
 
 impl Run<'_> {
-    /// `work` returns `None` if it has nothing to do yet. A locked repository is no failure, but
-    /// leaves the step due.
+    /// Runs one step, and saves its result. `work` returns `None` if it has nothing to do yet. A
+    /// locked repository is no failure, but leaves the step due.
     fn step<T>(
         &mut self,
         step: Step,
@@ -94,6 +95,7 @@ impl Run<'_> {
             Err(refusal) if refusal.kind == Kind::TryAgain => {}
             Err(refusal) => self.record.fail(step, &refusal.text),
         }
+
         let saved = self.save();
         result.and_then(|value| saved.map(|()| value))
     }
@@ -102,15 +104,18 @@ impl Run<'_> {
         super::write_record(&self.record, self.state_dir)
     }
 
-    /// The repository itself is listed daily, and for as long as it has damage.
+    /// Whether to list the snapshots from restic's cache. It is bypassed daily, and for as long as
+    /// the repository has damage.
     fn cache(&self) -> Cache {
         let is_due = self.record.is_due(Step::Expiry) || !self.record.unreadable.is_empty();
         if is_due { Cache::Bypass } else { Cache::Use }
     }
 
+    /// Stores a snapshot unless the newest is current. Returns the repository, its snapshots and
+    /// this branch's newest one, or `None` if the state must not be stored.
     fn copy(&mut self) -> Result<Option<(Restic, Snapshots, Snapshot)>, Refusal> {
-        // Also if the repository is out of reach, because each boot's time counts up to its last
-        // reading.
+        // Read the running time even if the repository is unreachable, because each boot's time
+        // counts only up to its last reading.
         let running_ms = self.record.time.read();
         let restic = Restic(Environment::load(&self.settings.file)?);
         self.record.has_sample_password = restic.0.has_sample_password();
@@ -119,7 +124,7 @@ impl Run<'_> {
         }
 
         let objection = user::as_owner_of(self.state_dir, || state::objection(self.state_dir))?;
-        // Also without anything to store, so that a wrong setup shows at once.
+        // Open the repository even without anything to store, so that a wrong setup shows at once.
         let snapshots = self.open(&restic)?;
         self.record.unreadable.clone_from(&snapshots.unreadable);
 
@@ -134,14 +139,14 @@ impl Run<'_> {
             (self.say)(format!("Nothing is stored, because {why}."));
             return Ok(None);
         }
+
         let setup = Setup::collect(self.settings)?;
         let state = user::as_owner_of(self.state_dir, || State::read(self.state_dir, &setup))?;
 
         let continues = self.record.continues(self.state_dir);
         let branch = snapshots.branch_for(&state.agent, continues, &host);
-        if let Some(former) = continues
-            .and_then(|id| snapshots.find(id))
-            .filter(|former| former.branch != branch)
+        if let Some(former) = continues.and_then(|id| snapshots.find(id))
+            && former.branch != branch
         {
             (self.say)(format!(
                 "Another server has continued the branch {}. {TWO_SERVERS}.",
@@ -149,14 +154,13 @@ impl Run<'_> {
             ));
             self.record.fork_from(&former.branch);
         }
-        // After a move, or a loss of the record.
-        if let Some(newest) = snapshots
-            .of(&branch)
-            .first()
-            .filter(|one| one.label.running_ms > running_ms)
+        // The branch's running time can be ahead after a move, or a loss of the record.
+        if let Some(newest) = snapshots.of(&branch).first()
+            && newest.label.running_ms > running_ms
         {
             self.record.time = RunningTime::from_ms(newest.label.running_ms);
         }
+
         // After a failed proof, a new snapshot may avoid the damage.
         let is_current = |newest: &&Snapshot| {
             newest.label.state == state.digest && !self.record.has_failed(Step::Proof)
@@ -183,6 +187,7 @@ impl Run<'_> {
                 setup.left_out.join(", ")
             ));
         }
+
         self.record
             .continue_from(&newest.id, &branch, location(&restic), self.state_dir);
         self.record.is_on_local_disk = restic.is_on_local_disk(self.state_dir);
@@ -194,8 +199,8 @@ impl Run<'_> {
         Ok(Some((restic, snapshots, newest)))
     }
 
-    /// A server that begins a branch under a name that is taken probably replaces a lost one, and
-    /// lacks its opt-outs and keys.
+    /// Notes the branches that began under this host's name. A server that begins a branch under a
+    /// name that is taken probably replaces a lost one, and lacks its opt-outs and keys.
     fn look_for_namesakes(&mut self, snapshots: &Snapshots, host: &str) -> Result<(), Refusal> {
         let agent = user::as_owner_of(self.state_dir, || state::agent(self.state_dir))?;
         let continues = self
@@ -219,18 +224,17 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Creates a repository only where this server has never had one. Otherwise it is a mount that
-    /// is missing.
+    /// Opens the repository, and creates it only where this server has never had one. Otherwise a
+    /// mount is probably missing.
     fn open(&mut self, restic: &Restic) -> Result<Snapshots, Refusal> {
         let missing = match restic.open(self.cache()) {
             Err(refusal) if refusal.kind == Kind::NotFound => Refusal::unavailable(refusal.text),
             snapshots => return snapshots,
         };
+
         let is_known = self.record.may_have_used(&location(restic));
-        if let Some(folder) = restic
-            .0
-            .folder()
-            .filter(|_| is_known || restic.is_on_local_disk(self.state_dir))
+        if let Some(folder) = restic.0.folder()
+            && (is_known || restic.is_on_local_disk(self.state_dir))
         {
             let why = if is_known {
                 "no longer has the repository"
@@ -245,6 +249,7 @@ impl Run<'_> {
         if is_known {
             return Err(missing);
         }
+
         restic.create()?;
         self.has_created_repository = true;
         (self.say)("Created the repository.".into());
@@ -259,12 +264,7 @@ impl Run<'_> {
         branch: &str,
         number: u64,
     ) -> Result<(Snapshot, Snapshots), Refusal> {
-        let State {
-            agent,
-            digest,
-            bytes,
-        } = state;
-        let workspace = Workspace::with_room_for(bytes)?;
+        let workspace = Workspace::with_room_for(state.bytes)?;
         backup::copy_all(
             self.state_dir,
             &self.settings.agent.timezone,
@@ -273,12 +273,13 @@ impl Run<'_> {
         )?;
         // A page copy would pass damage on, and the good snapshots would expire.
         let turn = state::verify(&workspace.databases())?;
+
         let label = Label {
             number,
-            agent,
-            state: digest,
+            agent: state.agent,
+            state: state.digest,
             turn,
-            bytes,
+            bytes: state.bytes,
             running_ms: self.record.time.read(),
             lacks: self.record.namesakes.first().cloned(),
         };
@@ -286,6 +287,7 @@ impl Run<'_> {
         let _ = kill::point("offsite-before-upload");
         restic.store(&workspace, branch, &label, clock::wall_ms())?;
         drop(workspace);
+
         let snapshots = restic.snapshots(self.cache())?;
         let stored = snapshots
             .of(branch)
@@ -295,6 +297,7 @@ impl Run<'_> {
         let stored = stored.ok_or_else(|| {
             Refusal::unavailable("the repository does not list the snapshot that was just stored")
         })?;
+
         (self.say)(format!(
             "Stored snapshot {} of the branch {branch}.",
             stored.short_id()
@@ -328,20 +331,17 @@ impl Run<'_> {
         branch: &str,
     ) -> Result<(), Refusal> {
         let running_ms = self.record.time.read();
-        let mut expired = snapshots.expired(
-            branch,
-            self.record.proven.as_deref().unwrap_or_default(),
-            running_ms,
-        );
-        // Unless another server has continued it since.
+        let proven = self.record.proven.as_deref().unwrap_or_default();
+        let mut expired = snapshots.expired(branch, proven, running_ms);
+
+        // A branch that a restore has merged into this one expires whole, unless another server has
+        // continued it since.
         let merged = snapshots.newest_of_each().find(|newest| {
             Some(&newest.id) == self.record.merged.as_ref() && newest.branch != branch
         });
-        expired.extend(
-            merged
-                .into_iter()
-                .flat_map(|newest| snapshots.of(&newest.branch)),
-        );
+        if let Some(newest) = merged {
+            expired.extend(snapshots.of(&newest.branch));
+        }
 
         if !expired.is_empty() {
             self.record.must_prune = true;

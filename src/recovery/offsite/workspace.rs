@@ -15,9 +15,9 @@ use crate::operations::{Kind, Refusal};
 const LOG_TARGET: &str = "onceward::operations::maintenance::offsite::workspace";
 
 const PREFIX: &str = "onceward-offsite-";
-/// For restic's temporary files.
+/// Space for restic's temporary files.
 const SPARE_BYTES: u64 = 64 << 20;
-/// For restic itself, and for the other programs on the server.
+/// Memory for restic itself, and for the other programs on the server.
 const SPARE_MEMORY_BYTES: u64 = 512 << 20;
 
 pub(super) struct Workspace {
@@ -26,7 +26,8 @@ pub(super) struct Workspace {
     _lock: File,
 }
 
-/// systemd empties the unit's runtime directory even after a kill.
+/// The places in memory, best first. systemd empties the unit's runtime directory even after a
+/// kill.
 fn in_memory() -> Vec<PathBuf> {
     std::env::var_os("RUNTIME_DIRECTORY")
         .into_iter()
@@ -45,6 +46,7 @@ impl Workspace {
         let has_room = |place: &Path, reserve: u64| {
             disk::free_bytes(place).is_some_and(|free| free.saturating_sub(reserve) >= needed)
         };
+
         if available_memory().saturating_sub(SPARE_MEMORY_BYTES) >= needed
             && let Some(workspace) = in_memory()
                 .iter()
@@ -53,7 +55,8 @@ impl Workspace {
         {
             return Ok(workspace);
         }
-        // The agent stops sending on a nearly full disk.
+
+        // Leave a reserve, because the agent stops sending on a nearly full disk.
         let place = on_disk();
         if !has_room(&place, 2 * disk::FREE_MIN) {
             let text = format!(
@@ -70,7 +73,8 @@ impl Workspace {
         loop {
             let root = std::path::absolute(place)?.join(format!("{PREFIX}{}", random::<8>()));
             DirBuilder::new().mode(0o700).create(&root)?;
-            // Another run can take it for abandoned until it is locked.
+
+            // Until it is locked, another run can remove the folder as abandoned. Then try again.
             let workspace =
                 File::open(&root).and_then(|lock| lock.lock().map(|()| Self { root, _lock: lock }));
             match workspace
@@ -89,17 +93,14 @@ impl Workspace {
                     found.is_dir() && found.uid() == rustix::process::geteuid().as_raw()
                 })
         };
-        for entry in in_memory()
-            .into_iter()
-            .chain([on_disk()])
-            .flat_map(fs::read_dir)
-            .flatten()
-            .flatten()
-            .filter(is_ours)
-        {
+
+        let places = in_memory().into_iter().chain([on_disk()]);
+        let entries = places.flat_map(fs::read_dir).flatten().flatten();
+        for entry in entries.filter(is_ours) {
             if let Ok(lock) = File::open(entry.path())
                 && lock.try_lock().is_ok()
             {
+                // Dropping a workspace removes its folder.
                 drop(Self {
                     root: entry.path(),
                     _lock: lock,
@@ -112,12 +113,12 @@ impl Workspace {
         &self.root
     }
 
-    /// What a snapshot has.
+    /// The folder with the contents of a snapshot.
     pub(super) fn contents(&self) -> PathBuf {
         self.root.join("snapshot")
     }
 
-    /// As in a backup that `restore` takes.
+    /// The folder with the databases, laid out as a backup for `restore`.
     pub(super) fn databases(&self) -> PathBuf {
         self.contents().join("databases")
     }

@@ -25,7 +25,7 @@ pub(super) struct Replaced {
     path: PathBuf,
     name: String,
     pub(super) is_intact: bool,
-    /// False if it could not be brought to the current format. Its opt-outs are read all the same.
+    /// Whether it could be migrated to the current format. If not, only its opt-outs are read.
     is_current: bool,
 }
 
@@ -36,7 +36,8 @@ impl Drop for Replaced {
 }
 
 impl Replaced {
-    /// `None` if nothing is readable. `restored` is the file that takes its place.
+    /// Copies what is readable in `database`. `None` if nothing is. `restored` is the file that
+    /// takes its place.
     pub(super) fn read(
         database: &Database,
         restored: &Path,
@@ -51,6 +52,7 @@ impl Replaced {
             is_intact: true,
             is_current: true,
         };
+
         let copied = db::check_file(&database.path).and_then(|()| {
             salvage::copy_readable(&database.path, &replaced.path)
                 .map_err(|error| DbError::new(&database.path, error))
@@ -58,6 +60,7 @@ impl Replaced {
         let Some(damage) = report.unless_unreadable(name, copied)? else {
             return Ok(None);
         };
+
         if let Some(tables) = damage {
             replaced.is_intact = false;
             // The format version may be among the lost rows.
@@ -65,14 +68,16 @@ impl Replaced {
             if salvage::columns(&copy)? == salvage::columns(&db::open(restored, Use::Reading)?)? {
                 database.store.assume_latest(&copy)?;
             }
-            report.unread.push(match tables.is_empty() {
-                true => format!("{name} is damaged, but all of its rows were read"),
-                false => format!(
+            report.unread.push(if tables.is_empty() {
+                format!("{name} is damaged, but all of its rows were read")
+            } else {
+                format!(
                     "{name} is damaged, and rows may be missing from: {}",
                     tables.join(", ")
-                ),
+                )
             });
         }
+
         let migrated = database.store.migrate(
             &mut db::open(&replaced.path, Use::Application)?,
             &database.path,
@@ -87,8 +92,8 @@ impl Replaced {
 }
 
 impl Restored {
-    /// Notes that something could not be read. A full disk or a missing permission, however, is no
-    /// reason to go on without it.
+    /// Returns the value, or notes that `what` could not be read. A full disk or a missing
+    /// permission is still an error, because it is no reason to go on without the data.
     fn unless_unreadable<T>(
         &mut self,
         what: &str,
@@ -112,6 +117,7 @@ impl Restored {
     }
 }
 
+/// Adds the opt-outs of the replaced outbox and inbox to the restored outbox.
 pub(super) fn opt_outs(
     outbox: &Path,
     replaced: [Option<&Replaced>; 2],
@@ -120,6 +126,7 @@ pub(super) fn opt_outs(
     let mut restored = db::open(outbox, Use::Application)?;
     let [from_outbox, from_inbox] = replaced;
     let failed = |error| DbError::new(outbox, error);
+
     if let Some(old) = from_outbox {
         let copied = suppress::copy(&old.open()?, &mut restored).map_err(failed);
         let copied = report.unless_unreadable("the opt-outs in outbox.db", copied)?;
@@ -140,7 +147,7 @@ struct Identity {
     agent: String,
     turn: i64,
     messages: i64,
-    /// It needs `adopt` or was retired, so a newer state of its messages may exist.
+    /// Whether it needs `adopt` or was retired, so that a newer state of its messages may exist.
     is_superseded: bool,
     complete_after_ms: i64,
     /// Set in a final backup, until `adopt`.
@@ -172,7 +179,8 @@ impl Identity {
     }
 }
 
-/// Returns whether all of the replaced inbox was merged.
+/// Merges the replaced inbox into the restored one at `path`, in one transaction. Returns whether
+/// all of it was merged.
 pub(super) fn inbox(
     state_dir: &Path,
     [outbox, path]: [&Path; 2],
@@ -182,6 +190,7 @@ pub(super) fn inbox(
     if !replaced.is_current {
         return Ok(false);
     }
+
     let ours = Identity::read(path)?;
     let theirs =
         report.unless_unreadable("the identity of inbox.db", Identity::read(&replaced.path))?;
@@ -190,6 +199,8 @@ pub(super) fn inbox(
     restored
         .attach_for_merge(&replaced.path, outbox)
         .map_err(failed)?;
+
+    // The replaced inbox is *confirmed* if it is intact, and known to be its agent's latest state.
     let witness = Witness::open_to_read(state_dir).ok();
     let confirmed = theirs.as_ref().filter(|theirs| {
         replaced.is_intact
@@ -214,7 +225,6 @@ pub(super) fn inbox(
         theirs.messages >= ours.messages
             || !replaced.is_intact && trust.is_same_agent && theirs.turn >= ours.turn
     });
-
     let has_followed = trust.continues_backup
         || Fact::FormerAgent
             .is_true_of(&replaced.open()?, &ours.agent)
@@ -223,8 +233,9 @@ pub(super) fn inbox(
     let turn = restored.begin(clock::wall_ms(), "").map_err(failed)?;
     let sources_before = inbox::sources(&turn).map_err(failed)?;
     let mut is_complete = replaced.is_intact;
-    // The merge of that table reports it if it is unreadable.
+    // If the table is unreadable, its merge below reports that.
     report.erased = turn.one_sided_erased_numbers().unwrap_or_default();
+
     for table in rules::INBOX {
         let merged = turn.alone(|turn| match table.rule {
             Rule::Messages => turn.merge_messages(trust, OWN),
@@ -240,6 +251,7 @@ pub(super) fn inbox(
         report.messages += merged.unwrap_or(0);
         is_complete &= merged.is_some();
     }
+
     let sources = inbox::sources(&turn)
         .map_err(failed)?
         .into_iter()
@@ -247,12 +259,12 @@ pub(super) fn inbox(
     report.sources = sources
         .filter(|name| sources_before.iter().all(|known| known.name != *name))
         .collect();
+
     report.is_confirmed = trust.continues_backup && is_complete;
     let covers_backup = confirmed.is_some() && is_complete && has_followed;
     if let Some(theirs) = &theirs {
-        let own = MissingPeriod::read(&turn)
-            .map_err(failed)?
-            .filter(|_| !covers_backup);
+        let own = MissingPeriod::read(&turn).map_err(failed)?;
+        let own = if covers_backup { None } else { own };
         turn.set_missing_period(MissingPeriod::union(own, theirs.missing))
             .map_err(failed)?;
         // The merged messages have other row ids.
@@ -260,33 +272,26 @@ pub(super) fn inbox(
             turn.note_lost_history().map_err(failed)?;
         }
     }
-    match confirmed.filter(|_| is_complete) {
-        Some(Identity {
-            agent,
-            turn: number,
-            complete_after_ms,
-            ..
-        }) => {
-            let agent = agent.clone();
-            let continues_backup = trust.continues_backup;
-            Witnessed {
-                agent,
-                turn: *number,
-                complete_after_ms: *complete_after_ms,
-                continues_backup,
+
+    if let Some(theirs) = confirmed {
+        if is_complete {
+            let witnessed = Witnessed {
+                agent: theirs.agent.clone(),
+                turn: theirs.turn,
+                complete_after_ms: theirs.complete_after_ms,
+                continues_backup: trust.continues_backup,
                 covers_backup,
-            }
-            .store(&turn)
+            };
+            witnessed.store(&turn).map_err(failed)?;
+        } else {
+            inbox::doubt::doubt_all(&turn).map_err(failed)?;
         }
-        None if trust.is_confirmed => inbox::doubt::doubt_all(&turn),
-        None => Ok(()),
     }
-    .and_then(|()| turn.commit())
-    .map_err(failed)?;
+    turn.commit().map_err(failed)?;
     Ok(is_complete)
 }
 
-/// `tables` are the rules for this kind of outbox.
+/// Merges a replaced outbox or mirror into the restored one at `path`, by the rules in `tables`.
 pub(super) fn outbox(
     path: &Path,
     replaced: &Replaced,
@@ -296,19 +301,19 @@ pub(super) fn outbox(
     if !replaced.is_current {
         return Ok(());
     }
+
     let failed = |error| DbError::new(path, error);
     let mut restored = db::open(path, Use::Application)?;
     attach_replaced(&restored, &replaced.path).map_err(failed)?;
     let mut tx = restored.transaction().map_err(failed)?;
     let triggers = drop_triggers(&tx).map_err(failed)?;
+
     let is_newer = is_later_state(&tx).unwrap_or(false);
     let rows_before = count_rows(&tx).map_err(failed)?;
     for table in tables {
         let merged = tx.savepoint().and_then(|step| {
-            table
-                .rule
-                .apply(&step, is_newer)
-                .and_then(|()| step.commit())
+            table.rule.apply(&step, is_newer)?;
+            step.commit()
         });
         report.unless_unreadable(
             &format!("the table {} of {}", table.name, replaced.name),
@@ -316,8 +321,7 @@ pub(super) fn outbox(
         )?;
     }
     report.outbox_rows += count_rows(&tx).map_err(failed)? - rows_before;
-    triggers
-        .create_again(&tx)
-        .and_then(|()| tx.commit())
-        .map_err(failed)
+
+    triggers.create_again(&tx).map_err(failed)?;
+    tx.commit().map_err(failed)
 }

@@ -27,6 +27,7 @@ pub(super) fn copy_backup(
     Ok(copies)
 }
 
+/// Merges the existing mirror, if any, into its restored copy `new`.
 pub(super) fn merge(mirror: &Database, new: &Path, report: &mut Restored) -> Result<(), Refusal> {
     if !mirror.path.exists() {
         return Ok(());
@@ -34,10 +35,10 @@ pub(super) fn merge(mirror: &Database, new: &Path, report: &mut Restored) -> Res
     let Some(old) = Replaced::read(mirror, new, report)? else {
         return Ok(());
     };
-    let tables = Vec::from_iter(
-        rules::OUTBOX
-            .iter()
-            .chain(rules::MIRROR.iter().filter(|_| old.is_intact)),
-    );
+
+    let mut tables = Vec::from_iter(rules::OUTBOX.iter());
+    if old.is_intact {
+        tables.extend(rules::MIRROR.iter());
+    }
     Ok(merge::outbox(new, &old, &tables, report)?)
 }

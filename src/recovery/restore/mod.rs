@@ -1,8 +1,12 @@
 //! `restore`: puts the databases of a backup in place, merged with all that is still readable in
 //! the files that they replace.
 //!
-//! Everything happens in copies beside the databases. Only the last step replaces a file, so an
-//! interrupted restore can be repeated.
+//! # Invariants
+//!
+//! - **A restore forgets nothing that it can read.** `merge.rs` applies each table's rule from
+//!   `src/store/restore/rules.rs`, and the report names what was unreadable.
+//! - **An interrupted restore can be repeated.** Everything happens in copies beside the databases,
+//!   and only the last step replaces files.
 
 mod merge;
 mod mirrors;
@@ -37,24 +41,23 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     let contents = user::as_caller(|| Contents::check(state_dir, folder, databases))?;
     let [new_outbox, new_inbox] = &copy_backup(folder, databases, &contents)?;
     let mirrors = mirrors::copy_backup(state_dir, folder, contents.mirrors)?;
-    for Database { path, .. } in databases
-        .iter()
-        .chain(mirrors.iter().map(|(mirror, _)| mirror))
-    {
+    let mirror_databases = mirrors.iter().map(|(mirror, _)| mirror);
+    for Database { path, .. } in databases.iter().chain(mirror_databases) {
         check_unused(path)?;
     }
 
     let mut report = Restored {
-        is_new_server: databases.iter().all(|one| !one.path.exists()),
+        is_new_server: databases.iter().all(|database| !database.path.exists()),
+        lacks_outbox: !contents.has_outbox,
         ..Restored::default()
     };
-    report.lacks_outbox = !contents.has_outbox;
     let old_outbox = Replaced::read(outbox, new_outbox, &mut report)?;
     let old_inbox = Replaced::read(inbox, new_inbox, &mut report)?;
     let mark = FinalMark::read(&db::open(new_inbox, Use::Reading)?)?;
     let retirement = old_inbox
         .as_ref()
         .and_then(|old| Retirement::read(&old.open().ok()?).ok()?);
+
     merge::opt_outs(
         new_outbox,
         [old_outbox.as_ref(), old_inbox.as_ref()],
@@ -67,18 +70,22 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
         Some((mark, retired))
             if mark.retirement.agent == retired.agent && mark.retirement.turn >= retired.turn =>
         {
-            report.called_off = (mark.retirement == retired).then(|| moving::call_off(folder));
+            if mark.retirement == retired {
+                report.called_off = Some(moving::call_off(folder));
+            }
         }
         _ => {
-            let is_complete = old_inbox.as_ref().map_or(Ok(false), |old| {
-                merge::inbox(state_dir, [new_outbox, new_inbox], old, &mut report)
-            })?;
-            old_outbox.as_ref().map_or(Ok(()), |old| {
-                merge::outbox(new_outbox, old, &Vec::from_iter(rules::OUTBOX), &mut report)
-            })?;
-            mirrors
-                .iter()
-                .try_for_each(|(mirror, new)| mirrors::merge(mirror, new, &mut report))?;
+            let is_complete = match &old_inbox {
+                Some(old) => merge::inbox(state_dir, [new_outbox, new_inbox], old, &mut report)?,
+                None => false,
+            };
+            if let Some(old) = &old_outbox {
+                merge::outbox(new_outbox, old, &Vec::from_iter(rules::OUTBOX), &mut report)?;
+            }
+            for (mirror, new) in &mirrors {
+                mirrors::merge(mirror, new, &mut report)?;
+            }
+
             // Only a plain `adopt` reads the statuses of these rows.
             if report.outbox_rows > 0 && !is_complete {
                 FinalMark::remove(&db::open(new_inbox, Use::Application)?)?;
@@ -94,13 +101,13 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     report.missing_sources = unreadable::steps_for_all(&db::open(new_inbox, Use::Application)?)?;
 
     // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last,
-    // because it shows `adopt` that all are.
+    // because it shows `adopt` that all files were replaced.
     let mirrors = mirrors.iter().map(|(mirror, new)| (mirror, new));
-    for (Database { path, mode, .. }, new) in [(inbox, new_inbox)]
+    let in_order = [(inbox, new_inbox)]
         .into_iter()
         .chain(mirrors)
-        .chain([(outbox, new_outbox)])
-    {
+        .chain([(outbox, new_outbox)]);
+    for (Database { path, mode, .. }, new) in in_order {
         put_in_place(new, path, *mode)?;
         let _ = kill::point("restore-one-in-place");
     }
@@ -134,10 +141,9 @@ impl Contents {
             return Err(Refusal::new(Kind::NotFound, text));
         }
 
-        let open = |one: &Database| {
-            one.store
-                .open(&folder.join(&one.name), Use::Reading)
-                .map(drop)
+        let open = |database: &Database| {
+            let path = folder.join(&database.name);
+            database.store.open(&path, Use::Reading).map(drop)
         };
         open(inbox)?;
         let has_outbox = folder.join(&outbox.name).exists();
@@ -145,7 +151,10 @@ impl Contents {
             open(outbox)?;
         }
         let mirrors = backup::mirrors(state_dir, folder)?;
-        mirrors.iter().try_for_each(open)?;
+        for mirror in &mirrors {
+            open(mirror)?;
+        }
+
         Ok(Self {
             has_outbox,
             mirrors,
@@ -174,39 +183,37 @@ fn copy_backup(
     let copies = databases
         .each_ref()
         .map(|database| db::beside(&database.path, ".new"));
-    copy_file(folder, inbox, &copies[1])?;
+    let [new_outbox, new_inbox] = &copies;
+
+    copy_file(folder, inbox, new_inbox)?;
     if contents.has_outbox {
-        copy_file(folder, outbox, &copies[0])?;
+        copy_file(folder, outbox, new_outbox)?;
     } else {
-        make_outbox(&copies[0], &copies[1])?;
+        make_outbox(new_outbox, new_inbox)?;
     }
 
     // A replica has not been marked by `backup`.
-    mark_as_backup(
-        &copies[0],
-        &copies[1],
-        "inbox.db was restored from a backup",
-    )?;
+    mark_as_backup(new_outbox, new_inbox, "inbox.db was restored from a backup")?;
     pair(
-        &db::open(&copies[0], Use::Application)?,
-        &db::open(&copies[1], Use::Application)?,
+        &db::open(new_outbox, Use::Application)?,
+        &db::open(new_inbox, Use::Application)?,
     )
-    .map_err(|error| DbError::new(&copies[1], error))?;
+    .map_err(|error| DbError::new(new_inbox, error))?;
     Ok(copies)
 }
 
-/// An outbox for a backup that has none. It gets the inbox's opt-outs.
+/// Creates an outbox for a backup that has none. It gets the inbox's opt-outs.
 fn make_outbox(path: &Path, inbox: &Path) -> Result<(), Refusal> {
     remove(path)?;
-    let outbox = db::create_with_pages(
-        path,
-        &[db::schema("outbox"), db::schema("opt-outs")].concat(),
-        db::OUTBOX_PAGE_BYTES,
-    )?;
+    let schema = [db::schema("outbox"), db::schema("opt-outs")].concat();
+    let outbox = db::create_with_pages(path, &schema, db::OUTBOX_PAGE_BYTES)?;
+
     let inbox = db::open(inbox, Use::Application)?;
     sqlite::bind(&outbox, inbox::OWN, &inbox::agent_id(&inbox)?)?;
     suppress::rows::merge_index(&outbox, &inbox)?;
-    // A planned move takes every message along.
+
+    // A backup without its outbox is not final, because a planned move must take every message
+    // along.
     Ok(FinalMark::remove(&inbox)?)
 }
 

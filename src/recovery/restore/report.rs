@@ -8,23 +8,23 @@ use crate::store::inbox::recovery::missing::MissingPeriod;
 /// What a restore has kept of the replaced files, and what it could not read.
 #[derive(Default)]
 pub(crate) struct Restored {
-    /// Added or changed in the inbox.
+    /// The number of messages that were added or changed in the inbox.
     pub(super) messages: usize,
     pub(super) outbox_rows: u32,
     pub(super) sources: Vec<String>,
     pub(crate) opt_outs: usize,
     pub(crate) has_all_opt_outs: bool,
     pub(super) unread: Vec<String>,
-    /// For each, the steps that bring it back.
+    /// For each unreadable source, the steps that bring it back.
     pub(super) missing_sources: Vec<String>,
     /// The masked numbers that only one of the merged files had erased.
     pub(super) erased: Vec<String>,
-    /// The replaced inbox is known to be the backup's own, latest state.
+    /// Whether the replaced inbox is known to be the backup's own, latest state.
     pub(super) is_confirmed: bool,
     pub(super) is_final: bool,
     pub(super) lacks_outbox: bool,
     pub(super) missing: Option<MissingPeriod>,
-    /// There were no files to replace.
+    /// Whether there were no files to replace.
     pub(super) is_new_server: bool,
     /// The text for the operator if this restore cancels a move.
     pub(super) called_off: Option<String>,
@@ -32,12 +32,12 @@ pub(crate) struct Restored {
 
 impl Restored {
     pub(crate) fn in_words(&self, zone: &TimeZone) -> String {
-        let mut lines = vec![match self.is_new_server {
-            true => "Restored the databases.".to_owned(),
-            false => {
-                "Restored. The previous databases were kept, with .old- in their names.".to_owned()
-            }
-        }];
+        let opening = if self.is_new_server {
+            "Restored the databases."
+        } else {
+            "Restored. The previous databases were kept, with .old- in their names."
+        };
+        let mut lines = vec![opening.to_owned()];
         lines.extend(self.kept());
         if self.is_confirmed {
             lines.push(
@@ -45,19 +45,24 @@ impl Restored {
                     .into(),
             );
         }
-        let unread = self.unread.iter().filter(|_| !self.is_new_server);
-        lines.extend(
-            unread.map(|what| format!("Could not read all of the previous files: {what}.")),
-        );
+
+        if !self.is_new_server {
+            for what in &self.unread {
+                lines.push(format!("Could not read all of the previous files: {what}."));
+            }
+        }
         if self.lacks_outbox {
             lines.push(
                 "The backup has no outbox.db, so it lacks the messages that had not been ingested."
                     .into(),
             );
         }
-        let missing = self
-            .missing
-            .filter(|_| !self.is_final && !self.is_confirmed);
+
+        let missing = if self.is_final || self.is_confirmed {
+            None
+        } else {
+            self.missing
+        };
         if missing.is_none() && !self.has_all_opt_outs {
             lines.push("Opt-outs newer than the backup may be missing. Check `onceward suppress list` before you continue.".into());
         }
@@ -66,6 +71,7 @@ impl Restored {
         }
         lines.extend(self.missing_sources.clone());
         lines.extend(self.called_off.clone());
+
         lines.push(match missing {
             Some(period) => format!(
                 "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 4.\n  \
@@ -96,18 +102,20 @@ impl Restored {
             (self.outbox_rows, "outbox row", "outbox rows"),
             (self.opt_outs as u32, "opt-out", "opt-outs"),
         ];
-        let counts = counts
-            .into_iter()
-            .filter(|(count, ..)| *count > 0)
-            .map(|(count, one, many)| words::count(count, one, many));
-        let kept = Vec::from_iter(
-            counts.chain(self.sources.iter().map(|name| format!("the source {name}"))),
-        );
-        (!kept.is_empty()).then(|| {
-            format!(
-                "Kept from them what is newer than the backup: {}.",
-                kept.join(", ")
-            )
-        })
+        let mut kept = Vec::new();
+        for (count, one, many) in counts {
+            if count > 0 {
+                kept.push(words::count(count, one, many));
+            }
+        }
+        kept.extend(self.sources.iter().map(|name| format!("the source {name}")));
+
+        if kept.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "Kept from them what is newer than the backup: {}.",
+            kept.join(", ")
+        ))
     }
 }
