@@ -89,7 +89,7 @@ impl Counts {
         self.unknown += other.unknown;
     }
 
-    /// In the order of every table's columns.
+    /// The counts as text, in the order of every table's columns.
     pub(crate) fn columns(self) -> [String; 5] {
         [
             self.sent,
@@ -123,36 +123,26 @@ impl Request for MonthlyReport {
         let period = start_ms(first, zone)?..start_ms(first.saturating_add(1.month()), zone)?;
         let day_of = |ms| clock::local(ms, zone).date().to_string();
         let key_pattern = self.key_pattern(operator)?;
+
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
         let mut groups = BTreeMap::<Group, Counts>::new();
         let mut total = Counts::default();
-        usage::visit(
-            &snapshot,
-            period.clone(),
-            key_pattern.as_deref(),
-            |Used {
-                 at_ms,
-                 kind,
-                 destination,
-                 message_type,
-                 status,
-                 delivery,
-             }| {
-                let counts = Counts::of(status, delivery);
-                groups
-                    .entry(Group {
-                        day: day_of(at_ms),
-                        kind,
-                        destination,
-                        message_type,
-                    })
-                    .or_default()
-                    .add(counts);
-                total.add(counts);
-            },
-        )?;
+        let count = |used: Used| {
+            let counts = Counts::of(used.status, used.delivery);
+            let group = Group {
+                day: day_of(used.at_ms),
+                kind: used.kind,
+                destination: used.destination,
+                message_type: used.message_type,
+            };
+            groups.entry(group).or_default().add(counts);
+            total.add(counts);
+        };
+        usage::visit(&snapshot, period.clone(), key_pattern.as_deref(), count)?;
+
         let deleted_ms = usage::deleted_until_ms(&snapshot, settings.retention.bodies)?;
+        let adopted_ms = crate::store::inbox::last_adoption_ms(&snapshot)?;
         Ok(Usage {
             month: first.strftime("%Y-%m").to_string(),
             timezone: zone.iana_name().unwrap_or("UTC").to_owned(),
@@ -162,16 +152,15 @@ impl Request for MonthlyReport {
                 .collect(),
             total,
             deleted_until: deleted_ms.filter(|ms| *ms >= period.start).map(day_of),
-            restored_on: crate::store::inbox::last_adoption_ms(&snapshot)?
-                .filter(|ms| *ms >= period.start)
-                .map(day_of),
+            restored_on: adopted_ms.filter(|ms| *ms >= period.start).map(day_of),
             this_server_only: !settings.sources.is_empty(),
         })
     }
 }
 
 impl MonthlyReport {
-    /// A misspelled batch is refused, because it would appear to have sent nothing.
+    /// The key pattern of the chosen batch. A misspelled batch is refused, because it would appear
+    /// to have sent nothing.
     fn key_pattern(&self, operator: &Operator) -> Result<Option<String>, Refusal> {
         let Some(name) = self.batch.clone() else {
             return Ok(None);
@@ -183,6 +172,7 @@ impl MonthlyReport {
         let Some(month) = &self.month else {
             return Ok(clock::local(clock::wall_ms(), zone).date().first_of_month());
         };
+
         let month = normalize::for_parsing(month);
         captures!(r"^(2\d{3})[-./년] ?(\d\d?)월?$", month.trim())
             .and_then(|parts| format!("{}-{:0>2}-01", &parts[1], &parts[2]).parse().ok())

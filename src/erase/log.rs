@@ -10,8 +10,8 @@ use crate::store::outbox::follow::{Log, Mirror, SqliteLog};
 const PAGE_ROWS: u32 = 256;
 
 impl Sweep<'_> {
-    /// Names the rows, and returns how many of them the relay has yet to copy. Call this before
-    /// searching the mirror.
+    /// Lists the customer's rows as a leftover, and returns how many of them the relay has yet to
+    /// copy. Call this before searching the mirror.
     pub(super) fn log(
         &mut self,
         source: &str,
@@ -23,17 +23,23 @@ impl Sweep<'_> {
         let mut after = Some(i64::MIN);
         while let Some(last) = after {
             let page = log.page(last, PAGE_ROWS)?;
-            after = page.rows.last().filter(|_| !page.is_last).map(|row| row.id);
-            rows.extend(
-                page.rows
-                    .into_iter()
-                    .filter(|row| row.is_about(&self.customer)),
-            );
+            after = if page.is_last {
+                None
+            } else {
+                page.rows.last().map(|row| row.id)
+            };
+            let found = page
+                .rows
+                .into_iter()
+                .filter(|row| row.is_about(&self.customer));
+            rows.extend(found);
         }
+
         if !rows.is_empty() {
             let ids = Vec::from_iter(rows.iter().map(|row| row.id.to_string())).join(", ");
             self.leave(Remainder::LogRows, &format!("{source}: {ids}"));
         }
+
         let unread = Mirror::unread(mirror, &mut log, rows)?;
         for row in &unread {
             self.seen

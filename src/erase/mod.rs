@@ -1,6 +1,19 @@
-//! `erase`: removes one customer's number and texts. Each step is atomic and can be repeated, and
-//! the inbox comes first, so an interrupted run has stopped the messages and is completed by
-//! running it again.
+//! `erase`: removes one customer's number and texts.
+//!
+//! A *pass* (`sweep.rs`) finds the customer's messages in the inbox and in every outbox, cancels
+//! those that wait, and *wipes* them: it deletes the recipient and payload, and keeps the key and
+//! result. Messages move between the stores meanwhile, so passes repeat until one finds nothing.
+//! The agent's files are then purged of deleted text. The answer lists whatever could not be
+//! reached (`outcome.rs`).
+//!
+//! # Invariants
+//!
+//! - **An interrupted run is completed by running it again.** Each step is atomic and can be
+//!   repeated. The inbox comes first, so the messages are stopped already.
+//! - **A wiped message never returns to the queue,** although `erase` can wipe a message of any
+//!   age, including one in ERROR.
+//! - **`erase` cancels and wipes outbox rows directly,** without the relay. It erases an open row's
+//!   message in the inbox first, so that a later ingest finds a duplicate.
 
 mod log;
 mod outcome;
@@ -25,7 +38,8 @@ use crate::service::maintenance::OwnFiles;
 use crate::store::inbox::{self, By, Did};
 
 const POLL: Duration = Duration::from_millis(100);
-/// Added to the longest request timeout, for recording an outcome and writing it back.
+/// How much longer than the longest request timeout to wait, for recording an outcome and writing
+/// it back.
 const GRACE: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -46,10 +60,8 @@ impl Request for Erase {
         let customer = RecipientSearch::whole(&self.to, operator.settings.agent.region)
             .map_err(|error| Refusal::in_field(Kind::BadData, "to", error.to_string()))?;
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            return Err(Refusal::new(
-                Kind::Conflict,
-                format!("{why}. Run `onceward adopt` first"),
-            ));
+            let text = format!("{why}. Run `onceward adopt` first");
+            return Err(Refusal::new(Kind::Conflict, text));
         }
 
         let by = By::new(who, Did::Erase, None);
@@ -60,7 +72,8 @@ impl Request for Erase {
             Vec::new()
         };
         let found = sweep.pass()?;
-        // Searches accept the last digits. Here they must not pass for a customer without messages.
+        // Other searches accept a number's last digits. Here they are refused, so that they are not
+        // mistaken for a customer without messages.
         if found == 0 && matches!(self.to.trim().parse::<u32>(), Ok(..1_000_000)) {
             return Err(Refusal::in_field(
                 Kind::BadData,
@@ -68,9 +81,11 @@ impl Request for Erase {
                 "must be the full number, not its last digits",
             ));
         }
+
         let mut blocked = Vec::new();
         if self.confirm {
             repeat_until_clean(operator, &mut sweep)?;
+
             let target = words::masked(&self.to);
             if let Err(refusal) = operator.collect_unused() {
                 sweep.leave(Remainder::FileBytes, &refusal.text);
@@ -78,22 +93,22 @@ impl Request for Erase {
             operator.write(move |turn| {
                 turn.erase_unused(&customer)?;
                 turn.erase_left_out()?;
-                turn.audit(&by, &target, None, None)
-                    .and_then(|()| turn.request_rebuild())
+                turn.audit(&by, &target, None, None)?;
+                turn.request_rebuild()
             })?;
+
             let _ = kill::point("erase-before-rebuild");
-            match purge::erase(
-                operator,
-                Method::InPlace {
-                    rebuild_bytes_max: u64::MAX,
-                },
-            ) {
+            let method = Method::InPlace {
+                rebuild_bytes_max: u64::MAX,
+            };
+            match purge::erase(operator, method) {
                 Ok(paths) => blocked = paths,
                 Err(refusal) => sweep.leave(Remainder::FileBytes, &refusal.text),
             }
         }
+
         for path in &OwnFiles::new(&operator.settings.agent.state_dir).all() {
-            sweep.leave_file(path, blocked.iter().any(|one| one == path));
+            sweep.leave_file(path, blocked.iter().any(|blocked| blocked == path));
         }
         for batch in &with_conditions {
             sweep.leave(Remainder::Conditions, batch);
@@ -105,17 +120,18 @@ impl Request for Erase {
     }
 }
 
-/// Messages move between the stores meanwhile, and requests in flight have to end. Only a pass that
-/// finds nothing proves the result.
+/// Repeats passes until one finds nothing, because messages move between the stores meanwhile, and
+/// requests in flight have to end.
 fn repeat_until_clean(operator: &Operator, sweep: &mut Sweep<'_>) -> Result<(), Refusal> {
     let longest = operator
         .settings
         .destinations
         .iter()
-        .map(|one| one.timeout)
+        .map(|destination| destination.timeout)
         .max()
         .unwrap_or_default();
     let deadline = clock::mono() + longest + GRACE;
+
     while sweep.pass()? > 0 {
         if clock::mono() > deadline {
             sweep.leave(Remainder::InFlight, "");

@@ -14,10 +14,11 @@ use crate::operations::text::words;
 use crate::store::inbox;
 use crate::store::outbox::shared::{SharedRow, SharedStore};
 
-/// `erase` does not wait for an agent that has been silent for longer. Such an agent applies its
-/// requests before it sends again.
+/// How recently an agent must have been seen for `erase` to wait for its answer. Any other agent
+/// applies its requests before it sends again.
 const RUNNING_WITHIN_MS: i64 = 20_000;
 
+/// A cancel request for a message that another agent owns.
 pub(super) struct RemoteCancel {
     source: String,
     key: String,
@@ -27,7 +28,8 @@ pub(super) struct RemoteCancel {
 }
 
 impl Sweep<'_> {
-    /// Returns how many rows it found, and how many answers of running agents it still expects.
+    /// Erases the customer in a shared outbox. Returns how many rows it found, plus how many
+    /// answers of running agents it still expects.
     pub(super) fn shared(&mut self, source: &str) -> Result<usize, Refusal> {
         let (mut server, this) = self.operator.connect(source)?;
         let others: Vec<_> = server
@@ -39,18 +41,22 @@ impl Sweep<'_> {
             self.leave(Remainder::OtherAgent, words::host(&agent.id));
         }
         self.leave(Remainder::Postgres, source);
+
         let since_ms = clock::wall_ms() - RUNNING_WITHIN_MS;
         let is_running = |id: &str| {
             others
                 .iter()
-                .any(|one| one.id == id && one.seen_at_ms > Some(since_ms))
+                .any(|agent| agent.id == id && agent.seen_at_ms > Some(since_ms))
         };
+
         let mut server = server.with_patience(BULK_TIMEOUT);
         let rows = server.rows_of_customer(&self.customer, &this)?;
-        // Before the wipe, after which a repeated run could not find the rows.
+        // Request the cancellations before the wipe, after which a repeated run could not find the
+        // rows.
         if self.writes {
             self.cancel_elsewhere(server.as_mut(), source, &this, &rows)?;
         }
+
         let mut reachable = Vec::new();
         let mut awaited = 0;
         for row in rows {
@@ -58,6 +64,7 @@ impl Sweep<'_> {
             let status = row.record.status;
             let is_requested = !self.writes || self.has_requested(source, &key);
             let key = (source.to_owned(), key);
+
             match row.agent.as_deref().filter(|agent| *agent != this) {
                 Some(owner) if !status.is_finished() => {
                     let will_cancel = is_requested && is_running(owner);
@@ -74,23 +81,25 @@ impl Sweep<'_> {
                 Some(_) if status != Status::Cancelled => {
                     self.seen.insert(key, Effect::on(status));
                 }
-                _ => drop(self.seen.entry(key).or_insert(Effect::on(status))),
+                _ => {
+                    self.seen.entry(key).or_insert(Effect::on(status));
+                }
             }
             reachable.push(row);
         }
-        // Even without rows: an earlier attempt may have wiped them in a commit that has not
+
+        // Wipe even without rows: an earlier attempt may have wiped them in a commit that has not
         // reached the standby.
         if self.writes {
             self.finish_rows(server.as_mut(), &this, &reachable)?;
             server.wipe(&reachable)?;
         }
-        for owner in self
-            .owners_without_answer(server.as_mut(), source)?
-            .iter()
-            .filter(|id| is_running(id))
-        {
-            self.leave(Remainder::WaitingElsewhere, words::host(owner));
-            awaited += 1;
+
+        for owner in self.owners_without_answer(server.as_mut(), source)? {
+            if is_running(&owner) {
+                self.leave(Remainder::WaitingElsewhere, words::host(&owner));
+                awaited += 1;
+            }
         }
         Ok(reachable.len() + awaited)
     }
@@ -98,11 +107,11 @@ impl Sweep<'_> {
     fn has_requested(&self, source: &str, key: &str) -> bool {
         self.remote_cancels
             .iter()
-            .any(|one| one.source == source && one.key == key)
+            .any(|cancel| cancel.source == source && cancel.key == key)
     }
 
-    /// Includes messages that a vendor has had, because their rows do not show a waiting copy or a
-    /// later retry.
+    /// Asks the other agents to cancel their messages among `rows`. This includes messages that a
+    /// vendor has had, because their rows do not show a waiting copy or a later retry.
     fn cancel_elsewhere(
         &mut self,
         server: &mut dyn SharedStore,
@@ -124,7 +133,9 @@ impl Sweep<'_> {
         if owners.is_empty() {
             return Ok(());
         }
-        for (key, request) in server.request_cancels(&Vec::from_iter(owners.keys().copied()))? {
+
+        let keys = Vec::from_iter(owners.keys().copied());
+        for (key, request) in server.request_cancels(&keys)? {
             let owner = owners
                 .get(key.as_str())
                 .copied()
@@ -140,17 +151,17 @@ impl Sweep<'_> {
         Ok(())
     }
 
+    /// The owner of each cancel request that is still unanswered.
     fn owners_without_answer(
         &mut self,
         server: &mut dyn SharedStore,
         source: &str,
     ) -> Result<Vec<String>, Refusal> {
         let mut owners = Vec::new();
-        for cancel in self
-            .remote_cancels
-            .iter_mut()
-            .filter(|one| one.source == source)
-        {
+        for cancel in &mut self.remote_cancels {
+            if cancel.source != source {
+                continue;
+            }
             let Some(request) = cancel.unanswered else {
                 continue;
             };
@@ -162,6 +173,7 @@ impl Sweep<'_> {
         Ok(owners)
     }
 
+    /// Gives the unfinished `rows` the final status that their erased messages have in the inbox.
     fn finish_rows(
         &self,
         server: &mut dyn SharedStore,
@@ -172,19 +184,20 @@ impl Sweep<'_> {
         let ids: Vec<String> = open
             .map(|row| row.record.message.message_id.to_string())
             .collect();
+
         // A running agent ingests unclaimed rows on hold. A later pass cancels them in the inbox,
         // which gives each its event.
         if self.operator.settings.with_secrets && !ids.is_empty() {
             server.fetch(&ids, this, legacy::FETCHED)?;
         }
+
         let reader = self.operator.read()?;
         for id in &ids {
             let records = inbox::records(&reader, &inbox::named(&reader, id, None)?)?;
-            for record in records
-                .iter()
-                .filter(|record| record.wiped && record.status.is_finished())
-            {
-                server.finish_own(record, this)?;
+            for record in &records {
+                if record.wiped && record.status.is_finished() {
+                    server.finish_own(record, this)?;
+                }
             }
         }
         Ok(())

@@ -25,6 +25,7 @@ use crate::store::outbox::{OWN, Place, Source};
 
 const MESSAGES_PER_TURN: usize = 256;
 
+/// What erasing does to a message's outcome.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Effect {
     None,
@@ -45,9 +46,10 @@ impl Effect {
 pub(super) struct Sweep<'a> {
     pub operator: &'a Operator,
     pub customer: RecipientSearch,
+    /// False for a preview, which only counts.
     pub writes: bool,
     by: By,
-    /// By source and key, so that a message in two stores counts once.
+    /// The messages found, by source and key, so that a message in two stores counts once.
     pub seen: HashMap<(String, String), Effect>,
     pub remote_cancels: Vec<RemoteCancel>,
     leftovers: Vec<Leftover>,
@@ -71,12 +73,13 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Returns the number of rows found.
+    /// Runs one pass, and returns the number of rows found.
     pub(super) fn pass(&mut self) -> Result<usize, Refusal> {
         let operator = self.operator;
         self.leftovers.clear();
         let mut found = self.inbox()?;
         let _ = kill::point("erase-after-inbox");
+
         let sources = operator.served_sources(&*operator.read()?, None, Timeout::Full)?;
         for source in sources.iter().map(|source| source.state()) {
             let erased = match source.kind() {
@@ -97,10 +100,12 @@ impl<'a> Sweep<'a> {
             };
             found += erased.unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
         }
-        for mirror in files::of_removed(
+
+        let removed = files::of_removed(
             &operator.settings.agent.state_dir,
             &inbox::sources(&*operator.read()?)?,
-        ) {
+        );
+        for mirror in removed {
             found += self
                 .file(&mirror)
                 .unwrap_or_else(|refusal| self.unreachable(&mirror.name, &refusal));
@@ -108,11 +113,13 @@ impl<'a> Sweep<'a> {
         Ok(found)
     }
 
+    /// Notes that a source cannot be reached, and counts it as having no rows.
     fn unreachable(&mut self, source: &str, refusal: &Refusal) -> usize {
         self.leave(Remainder::Unreachable, &format!("{source}: {refusal}"));
         0
     }
 
+    /// Notes a leftover, once.
     pub(super) fn leave(&mut self, remainder: Remainder, detail: &str) {
         let leftover = remainder.with(detail);
         if !self.leftovers.contains(&leftover) {
@@ -120,8 +127,8 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Names the program that has blocked the truncation of a file's WAL. Any such reader may be
-    /// replicating the file.
+    /// Notes the leftovers of a database file. If a program has blocked the truncation of its WAL,
+    /// the note names that program, which may be replicating the file.
     pub(super) fn leave_file(&mut self, path: &Path, is_blocked: bool) {
         if is_blocked {
             let locked = DbError::Locked {
@@ -130,6 +137,7 @@ impl<'a> Sweep<'a> {
             };
             self.leave(Remainder::FileBytes, &locked.to_string());
         }
+
         // Litestream keeps copies of pages in this folder, also after it has stopped.
         let cache = path.with_file_name(format!(
             ".{}-litestream",
@@ -144,11 +152,9 @@ impl<'a> Sweep<'a> {
         let ids = inbox::privacy::erase::find(&*self.operator.read()?, &self.customer)?;
         for batch in ids.chunks(MESSAGES_PER_TURN) {
             for record in inbox::records(&*self.operator.read()?, batch)? {
-                self.seen.insert(
-                    (record.source, record.message.dedup_key),
-                    Effect::on(record.status),
-                );
+                self.note(record);
             }
+
             if self.writes {
                 let batch = batch.to_vec();
                 let by = self.by.clone();
@@ -158,24 +164,26 @@ impl<'a> Sweep<'a> {
                 self.correct(erased);
             }
         }
+
         if self.writes {
             erase_sheet_rows(self.operator, &self.customer)?;
         }
         Ok(ids.len())
     }
 
-    /// A message that seemed to wait may have been sent meanwhile, or may have been in doubt.
+    /// Corrects the expected effects from the erased records. A message that seemed to wait may
+    /// have been sent meanwhile, or may have been in doubt.
     fn correct(&mut self, erased: Vec<Option<Record>>) {
-        for record in erased
-            .into_iter()
-            .flatten()
-            .filter(|record| record.status != Status::Cancelled)
-        {
-            self.seen.insert(
-                (record.source, record.message.dedup_key),
-                Effect::on(record.status),
-            );
+        for record in erased.into_iter().flatten() {
+            if record.status != Status::Cancelled {
+                self.note(record);
+            }
         }
+    }
+
+    fn note(&mut self, record: Record) {
+        let key = (record.source, record.message.dedup_key);
+        self.seen.insert(key, Effect::on(record.status));
     }
 
     fn file(&mut self, source: &Source) -> Result<usize, Refusal> {
@@ -192,6 +200,7 @@ impl<'a> Sweep<'a> {
                 .entry((source.name.clone(), key_in_inbox(row.place, &row.message)))
                 .or_insert(effect);
         }
+
         if self.writes {
             for batch in rows.chunks(MESSAGES_PER_TURN) {
                 let erased = self.erase_open(&source.name, batch.to_vec())?;
@@ -201,8 +210,9 @@ impl<'a> Sweep<'a> {
             }
             eraser.delete_corrections(&self.customer).map_err(in_file)?;
         }
-        // VACUUM can renumber the rows of an application's own tables, so that decision is not
-        // ours.
+
+        // An application's file is not vacuumed, because VACUUM can renumber the rows of its own
+        // tables.
         if source.name != OWN {
             self.leave(Remainder::ApplicationFile, &source.name);
         }
@@ -215,32 +225,35 @@ impl<'a> Sweep<'a> {
                 Ok(())
             };
             self.leave_file(&source.path, is_blocked(&truncated));
-            if let Some(error) = truncated.err().filter(|error| !db::is_busy(error)) {
+            if let Err(error) = truncated
+                && !db::is_busy(&error)
+            {
                 self.leave(Remainder::FileBytes, &in_file(error).to_string());
             }
         }
         Ok(rows.len())
     }
 
-    /// For each row that is open, its erased message in the inbox.
+    /// Erases the messages of the open rows in the inbox. Returns one entry per row: its erased
+    /// message, if it was open.
     fn erase_open(
         &self,
         source: &str,
         mut rows: Vec<CustomerRow>,
     ) -> Result<Vec<Option<Record>>, Refusal> {
-        rows.iter_mut()
-            .for_each(|row| route::assign(&mut row.message, &self.operator.settings.routes));
+        for row in &mut rows {
+            route::assign(&mut row.message, &self.operator.settings.routes);
+        }
+
         let source = source.to_owned();
         let by = self.by.clone();
         self.operator.write(move |turn| {
-            let erase = |row: &CustomerRow| match row.is_open {
-                true => turn.erase_arrival(
-                    &source,
-                    &row.message,
-                    matches!(row.place, Place::Conflict(_)),
-                    &by,
-                ),
-                false => Ok(None),
+            let erase = |row: &CustomerRow| {
+                if !row.is_open {
+                    return Ok(None);
+                }
+                let is_conflict = matches!(row.place, Place::Conflict(_));
+                turn.erase_arrival(&source, &row.message, is_conflict, &by)
             };
             rows.iter().map(erase).collect()
         })
@@ -249,12 +262,14 @@ impl<'a> Sweep<'a> {
     pub(super) fn finish(mut self) -> Result<Erased, Refusal> {
         let operator = self.operator;
         let seen = std::mem::take(&mut self.seen);
+
         let sources = operator.served_sources(&*operator.read()?, None, Timeout::Full)?;
         let served: Vec<_> = sources.iter().map(|source| &source.state().name).collect();
         for (source, _) in seen.keys().filter(|(source, _)| !served.contains(&source)) {
             self.leave(Remainder::RemovedSource, source);
         }
-        let count = |effect| seen.values().filter(|one| **one == effect).count();
+
+        let count = |effect| seen.values().filter(|other| **other == effect).count();
         let keys = seen
             .keys()
             .filter(|(_, key)| self.customer.occurs_in(key))
@@ -267,6 +282,7 @@ impl<'a> Sweep<'a> {
                 self.leave(remainder, &count.to_string());
             }
         }
+
         if offsite::Record::read(&operator.settings.agent.state_dir)
             .is_some_and(|record| record.has_snapshots())
         {
@@ -274,6 +290,7 @@ impl<'a> Sweep<'a> {
             self.leave(Remainder::Offsite, &(offsite::KEPT_DAYS + 1).to_string());
         }
         self.leave(Remainder::Copies, "");
+
         Ok(Erased {
             erased: self.writes,
             messages: seen.len() as u32,
