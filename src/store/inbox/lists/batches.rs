@@ -41,20 +41,21 @@ pub(crate) struct Member {
     pub(crate) payload: Option<String>,
     pub(crate) not_before_ms: Option<i64>,
     pub(crate) expires_at_ms: Option<i64>,
-    /// `CODE: detail`. For an undelivered message, that of its report.
+    /// The reason, as `CODE: detail`. For an undelivered message, that of its report.
     pub(crate) reason: Option<String>,
     pub(crate) is_undelivered: bool,
-    /// Always false in a member read from an outbox.
+    /// Whether its delivery was reported. Always false in a member read from an outbox.
     pub(crate) is_delivered: bool,
-    /// The message was cancelled after a restore or failover, and may have been sent before.
+    /// Whether the message was cancelled after a restore or failover, and may have been sent
+    /// before.
     pub(crate) is_in_doubt: bool,
-    /// The message may have been sent, whatever its status.
+    /// Whether the message may have been sent, whatever its status.
     pub(crate) has_doubt: bool,
-    /// It waits to repeat a request with an idempotency key, which must stay the same.
+    /// Whether it waits to repeat a request with an idempotency key, which must stay the same.
     pub(crate) is_retrying: bool,
     /// When it got its status. Like `facts`, only in a member read from the inbox.
     pub(crate) changed_at_ms: Option<i64>,
-    /// Only if the query asked for payloads.
+    /// The facts about the message. They are read only if the query asked for payloads.
     pub(crate) facts: RowFacts,
 }
 
@@ -68,6 +69,7 @@ pub(crate) struct RowFacts {
 }
 
 impl RowFacts {
+    /// Reads the comma-separated kinds of fact that [`members`] selects.
     fn parse(kinds: Option<&str>) -> Self {
         let has = |fact: Fact| {
             kinds.is_some_and(|kinds| kinds.split(',').any(|kind| kind == fact.as_str()))
@@ -109,11 +111,8 @@ pub(crate) struct MemberQuery<'a> {
 }
 
 pub(crate) fn definitions(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
-    Ok(Meta::Batch
-        .all(inbox)?
-        .into_iter()
-        .map(|(_, json)| json)
-        .collect())
+    let entries = Meta::Batch.all(inbox)?;
+    Ok(entries.into_iter().map(|(_, json)| json).collect())
 }
 
 /// Visits the messages of a batch in all sources, including removed ones.
@@ -124,7 +123,7 @@ pub(crate) fn members(
 ) -> rusqlite::Result<()> {
     let doubt = doubt::cause_sql(inbox)?;
     let has_request = doubt::has_request_sql();
-    formats::prepare(inbox, &format!(
+    let sql = format!(
             "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt,
                     {doubt} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,
                     {doubt} IS 'RETRY' AS is_retrying, delivery IS 'DELIVERED' AS is_delivered, updated_at_ms,
@@ -135,17 +134,30 @@ pub(crate) fn members(
                                                       AND report.delivery = 'UNDELIVERED' ORDER BY report.id DESC), reason) AS reason
                FROM inbox WHERE source IN ({SOURCES}) AND dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'
                 AND ifnull(inbox.reason, '') NOT GLOB 'GIVEN_AWAY:*'"
-        ))?
-        .query_map((query.batch_key, query.with_payloads), |row| {
-            Ok(Member { is_in_doubt: row.get("is_in_doubt")?, has_doubt: row.get("has_doubt")?, is_retrying: row.get("is_retrying")?,
-                is_delivered: row.get("is_delivered")?, changed_at_ms: row.lossy("updated_at_ms")?,
-                facts: RowFacts::parse(row.lossy::<Option<String>>("facts")?.as_deref()), ..Member::read(row)? })
-        })?
-        .try_for_each(|member| member.map(&mut *visit))
+    );
+
+    let read = |row: &rusqlite::Row<'_>| {
+        Ok(Member {
+            is_in_doubt: row.get("is_in_doubt")?,
+            has_doubt: row.get("has_doubt")?,
+            is_retrying: row.get("is_retrying")?,
+            is_delivered: row.get("is_delivered")?,
+            changed_at_ms: row.lossy("updated_at_ms")?,
+            facts: RowFacts::parse(row.lossy::<Option<String>>("facts")?.as_deref()),
+            ..Member::read(row)?
+        })
+    };
+
+    let mut select = formats::prepare(inbox, &sql)?;
+    for member in select.query_map((query.batch_key, query.with_payloads), read)? {
+        visit(member?);
+    }
+    Ok(())
 }
 
 impl Turn<'_> {
-    /// `release --restored` does not lift this hold.
+    /// Holds the messages of a list that was started twice. `release --restored` does not lift this
+    /// hold.
     pub(crate) fn hold_batch_with_two_secrets(&self, batch_key: &str) -> rusqlite::Result<()> {
         let reason = ReasonCode::RowChanged
             .with("its list was started twice, before and after a restore. The customer may have two rows");
@@ -158,8 +170,8 @@ impl Turn<'_> {
         self.hold(&ids, &reason)
     }
 
-    /// Tells a message that was cancelled with the rest of its list from one that its customer does
-    /// not want.
+    /// Records that a message was cancelled with the rest of its list, and not because its customer
+    /// does not want it. Does nothing for a message of no list.
     pub(crate) fn note_bulk_cancel(&self, key: &str, id: &MessageId) -> rusqlite::Result<()> {
         if key.starts_with(PREFIX) {
             self.establish(Fact::CancelledInBulk, id.as_str(), "")

@@ -27,7 +27,7 @@ pub(crate) struct LeftOutRow {
     pub(crate) name_digest: Option<Digest>,
 }
 
-/// Those whose keys begin with `prefix`, in the order of the sheet.
+/// The left-out rows whose keys begin with `prefix`, in the order of the sheet.
 pub(crate) fn with_prefix(inbox: &Connection, prefix: &str) -> Result<Vec<LeftOutRow>> {
     if INBOX.version(inbox)? < 23 {
         return Ok(Vec::new());
@@ -70,7 +70,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Before a person sends a listed row's text. Does nothing for any other key.
+    /// Marks a left-out row as reminded, before a person sends its text. Does nothing for any other
+    /// key.
     pub(crate) fn mark_sent_by_hand(&self, key: &str) -> Result<()> {
         self.prepare_cached(
             "INSERT OR IGNORE INTO mark
@@ -81,7 +82,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// After that text is queued.
+    /// Deletes a left-out row, after its text has been queued.
     pub(crate) fn end_left_out(&self, key: &str) -> Result<()> {
         self.execute(
             "DELETE FROM sheet_row WHERE dedup_key = ?1 AND text IS NOT NULL",
@@ -90,8 +91,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// A row without a valid number may be any customer's, so every erasure removes the names of
-    /// all such rows.
+    /// Erases the names of all rows without a valid number. Every erasure does this, because such a
+    /// row may be any customer's.
     pub(crate) fn erase_left_out(&self) -> Result<()> {
         self.execute(
             "UPDATE main.sheet_row SET name = NULL, key_cell = NULL WHERE dedup_key GLOB 'batch:*:!*'",

@@ -1,5 +1,12 @@
-//! The table `mark`. While a reminder has its row, its state shows its marks, so sending writes
-//! none. They are stored just before it loses its time, its name or its row.
+//! The table `mark`. A *mark* records that an appointment was reminded, held or cancelled, and
+//! `src/lists/appointments/` judges every changed row of a list by the marks of its number.
+//!
+//! # Invariants
+//!
+//! - **A mark outlasts the row that had it.** While a reminder has its row, its marks are derived
+//!   from its state, so sending writes none. They are stored in the turn that changes the
+//!   reminder's time or name, or removes its row, just before that change. Where the time is lost,
+//!   the mark has the deadline instead, and `src/lists/fallback.rs` marks every slot that fits it.
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
@@ -13,8 +20,8 @@ use crate::store::inbox::doubt::was_never_requested;
 use crate::store::inbox::privacy::erase::cancel_reason;
 use crate::store::inbox::{Fact, Record, Turn, records};
 
-/// Retention counts these days after an appointment, so that neither a time zone nor a wrong clock
-/// ends a mark early.
+/// The number of days for which a mark is kept after its appointment, so that neither a time zone
+/// nor a wrong clock ends it early.
 const SPARE_DAYS: u32 = 3;
 
 /// A batch's marks with their keys. Empty in a format that has no such table.
@@ -57,12 +64,14 @@ impl Turn<'_> {
 
     /// Stores the marks that a reminder's state shows. Does nothing for any other message.
     pub(in crate::store::inbox) fn keep_marks(&self, id: i64) -> Result<()> {
-        self.reminder(id)?
-            .map_or(Ok(()), |record| self.store_marks(&record, None))
+        match self.reminder(id)? {
+            Some(record) => self.store_marks(&record, None),
+            None => Ok(()),
+        }
     }
 
-    /// A reminder that has lost its row shows no cancellation, so one that comes later is stored at
-    /// once.
+    /// Stores the cancellation of a reminder that has lost its row, because such a reminder's state
+    /// no longer shows it.
     pub(in crate::store::inbox) fn keep_cancellation(&self, record: &Record) -> Result<()> {
         let key = &record.message.dedup_key;
         let gone = sheet_rows::with_identity(self, key)?.filter(|(row, _)| row.number.is_none());
@@ -71,17 +80,14 @@ impl Turn<'_> {
         };
 
         let time = row.appointment().map(mark::time);
-        let mark = Mark::new(MarkKind::Cancelled, time.unwrap_or(deadline_ms), identity);
-        self.add_mark(
-            key,
-            &Mark {
-                is_deadline: time.is_none(),
-                ..mark
-            },
-        )
+        let mark = Mark {
+            is_deadline: time.is_none(),
+            ..Mark::new(MarkKind::Cancelled, time.unwrap_or(deadline_ms), identity)
+        };
+        self.add_mark(key, &mark)
     }
 
-    /// Stores them before a reminder is wiped or erased, as `ending` says. Its marks lose their
+    /// Stores a reminder's marks before it is wiped or erased, as `ending` says, and removes their
     /// names.
     pub(in crate::store::inbox) fn keep_last_marks(&self, id: i64, ending: MarkKind) -> Result<()> {
         let Some(record) = self.reminder(id)? else {
@@ -90,11 +96,12 @@ impl Turn<'_> {
         self.store_marks(&record, Some(ending))?;
 
         let key = &record.message.dedup_key;
-        self.make_marks_nameless(if ending == MarkKind::Erased {
+        let prefix = if ending == MarkKind::Erased {
             sheet_rows::number_of(key)
         } else {
             key
-        })
+        };
+        self.make_marks_nameless(prefix)
     }
 
     pub(super) fn make_marks_nameless(&self, prefix: &str) -> Result<()> {
@@ -105,7 +112,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// A release ends the stops under the reminder's name that held it.
+    /// Deletes the *stops*, marks of kind HELD or CANCELLED, that held this reminder under its
+    /// name. A release calls it.
     pub(in crate::store::inbox) fn end_stops(&self, key: &str) -> Result<()> {
         if !key.starts_with(PREFIX) {
             return Ok(());
@@ -123,8 +131,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Returns whether there may be more to delete. A deadline can be long before its appointment,
-    /// so its mark stays as long as keys do.
+    /// Deletes some expired marks, and returns whether there may be more. A deadline can be long
+    /// before its appointment, so its mark stays as long as keys do.
     pub(in crate::store::inbox) fn age_marks(&self, limit: u32) -> Result<bool> {
         let deleted = self
             .prepare_cached(
@@ -138,7 +146,7 @@ impl Turn<'_> {
         Ok(deleted >= limit as usize)
     }
 
-    /// Every reminder has a deadline.
+    /// The message, if it is an unwiped reminder: an original row of a list that has a deadline.
     fn reminder(&self, id: i64) -> Result<Option<Record>> {
         let found: Option<i64> = self
             .prepare_cached(
@@ -158,33 +166,29 @@ impl Turn<'_> {
 
         let time = row.appointment().map(mark::time);
         if time.is_none() && ending.is_some() {
-            return Ok(()); // the wiped message still has its deadline and its state
+            // The wiped message still has its deadline and its state.
+            return Ok(());
         }
 
-        // Without its row, it has stored its stop already, and a release may have ended that.
-        let stop = self
-            .stop_of(record)?
-            .filter(|_| has_row || record.status.is_waiting());
-        for kind in [self.request_of(record)?, stop, ending]
-            .into_iter()
-            .flatten()
-        {
-            let mark = Mark::new(
-                kind,
-                time.or(record.message.expires_at_ms).unwrap_or(0),
-                identity,
-            );
-            self.add_mark(
-                key,
-                &Mark {
-                    is_deadline: time.is_none(),
-                    ..mark
-                },
-            )?;
+        let mut stop = self.stop_of(record)?;
+        if !has_row && !record.status.is_waiting() {
+            // Its stop was stored when it lost its row, and a release may have ended that stop.
+            stop = None;
+        }
+        let request = self.request_of(record)?;
+
+        let mark_time = time.or(record.message.expires_at_ms).unwrap_or(0);
+        for kind in [request, stop, ending].into_iter().flatten() {
+            let mark = Mark {
+                is_deadline: time.is_none(),
+                ..Mark::new(kind, mark_time, identity)
+            };
+            self.add_mark(key, &mark)?;
         }
         Ok(())
     }
 
+    /// The mark for a request that was made for the reminder, or may have been.
     fn request_of(&self, record: &Record) -> Result<Option<MarkKind>> {
         if matches!(
             record.status,
@@ -194,21 +198,22 @@ impl Turn<'_> {
         }
 
         let is_due = record.message.not_before_ms <= self.now_ms;
-        Ok((is_due && !was_never_requested(self, record.id)?).then_some(MarkKind::InDoubt))
+        let is_in_doubt = is_due && !was_never_requested(self, record.id)?;
+        Ok(is_in_doubt.then_some(MarkKind::InDoubt))
     }
 
+    /// The mark for a hold or a cancellation of the reminder. An erasure is no such cancellation.
     fn stop_of(&self, record: &Record) -> Result<Option<MarkKind>> {
-        Ok(match record.status {
-            _ if record.may_return() => Fact::RemovedOnHold
-                .is_true_of(self, record.message.message_id.as_str())?
-                .then_some(MarkKind::Held),
-            Status::Cancelled if record.reason != Some(cancel_reason()) => {
-                Some(MarkKind::Cancelled)
-            }
-            _ => record
-                .holds()
-                .has(ReasonCode::Hold)
-                .then_some(MarkKind::Held),
-        })
+        if record.may_return() {
+            let was_held =
+                Fact::RemovedOnHold.is_true_of(self, record.message.message_id.as_str())?;
+            return Ok(was_held.then_some(MarkKind::Held));
+        }
+        if record.status == Status::Cancelled && record.reason != Some(cancel_reason()) {
+            return Ok(Some(MarkKind::Cancelled));
+        }
+
+        let is_held = record.holds().has(ReasonCode::Hold);
+        Ok(is_held.then_some(MarkKind::Held))
     }
 }

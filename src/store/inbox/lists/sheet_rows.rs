@@ -1,5 +1,5 @@
-//! Where each message of a list stood in its sheet, and whose it is. This is personal data, and
-//! goes when the message's text does.
+//! The table `sheet_row`: where each message of a list stood in its sheet, and whose it is. This is
+//! personal data, and is deleted together with the message's text.
 
 use jiff::civil::DateTime;
 use rusqlite::{Connection, OptionalExtension, params};
@@ -36,11 +36,12 @@ impl SheetRow {
 }
 
 pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
-    let column = row.as_ref().column_index("appointment").ok(); // not before format 19
-    let appointment = column
-        .map(|column| row.lossy(column))
-        .transpose()?
-        .flatten();
+    // Formats before 19 lack this column.
+    let appointment = match row.as_ref().column_index("appointment") {
+        Ok(column) => row.lossy(column)?,
+        Err(_) => None,
+    };
+
     Ok(SheetRow {
         number: row.lossy("number")?,
         key_cell: row.lossy("key_cell")?,
@@ -49,7 +50,7 @@ pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
     })
 }
 
-/// `None` before format 23.
+/// The row's digests. `None` before format 23.
 fn read_identity(row: &rusqlite::Row<'_>) -> Option<Identity> {
     Some(Identity {
         name: row.get("name_digest").ok()?,
@@ -57,7 +58,7 @@ fn read_identity(row: &rusqlite::Row<'_>) -> Option<Identity> {
     })
 }
 
-/// The beginning that all keys of one number have in a batch.
+/// The prefix that all keys of one phone number have in a batch.
 pub(crate) fn number_of(key: &str) -> &str {
     let digests = key.splitn(3, ':').nth(2).unwrap_or_default();
     let rest = digests.trim_start_matches(|digit: char| digit.is_ascii_hexdigit());
@@ -76,18 +77,19 @@ pub(super) fn with_identity(
         .optional()
 }
 
-/// A command may read a file that has not been migrated.
+/// Whether the table exists. A command may read a file that has not been migrated.
 fn has_table(inbox: &Connection) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'sheet_row'")?
         .exists([])
 }
 
-/// Also for a copy of the message.
+/// The row of the message with this key, which may be a copy's.
 pub(crate) fn of_key(inbox: &Connection, key: &str) -> rusqlite::Result<Option<SheetRow>> {
     if !key.starts_with(PREFIX) || !has_table(inbox)? {
         return Ok(None);
     }
+
     inbox
         .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key = ?1")?
         .query_row([list_row_key(key)], read)
@@ -119,16 +121,14 @@ pub(crate) fn visit(
     if !has_table(inbox)? {
         return Ok(());
     }
+
     let mut select = inbox.prepare_cached(
         "SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'",
     )?;
     let mut rows = select.query([batch_key])?;
     while let Some(row) = rows.next()? {
-        visit(
-            &row.lossy::<String>("dedup_key")?,
-            &read(row)?,
-            read_identity(row),
-        );
+        let key: String = row.lossy("dedup_key")?;
+        visit(&key, &read(row)?, read_identity(row));
     }
     Ok(())
 }
@@ -149,10 +149,8 @@ pub(crate) fn visit_statuses(
     )?;
     let mut rows = select.query([batch_key])?;
     while let Some(row) = rows.next()? {
-        visit(
-            &row.lossy::<String>("dedup_key")?,
-            row.get_ref("statuses")?.as_blob()?,
-        );
+        let key: String = row.lossy("dedup_key")?;
+        visit(&key, row.get_ref("statuses")?.as_blob()?);
     }
     Ok(())
 }
@@ -170,17 +168,18 @@ pub(crate) fn of_number(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<S
 }
 
 pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<bool> {
-    Ok(has_table(inbox)?
-        && inbox
-            .prepare_cached(
-                "SELECT 1 FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'",
-            )?
-            .exists([prefix])?)
+    if !has_table(inbox)? {
+        return Ok(false);
+    }
+
+    inbox
+        .prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'")?
+        .exists([prefix])
 }
 
 impl Turn<'_> {
-    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure. Without
-    /// an appointment, the stored one stays.
+    /// Inserts or updates a row, unless its message is wiped, so that an upload cannot undo an
+    /// erasure. If `row` has no appointment, the stored one stays.
     pub(crate) fn store_sheet_row(
         &self,
         key: &str,
@@ -216,13 +215,19 @@ impl Turn<'_> {
     }
 
     fn keep_marks_of(&self, key: &str) -> rusqlite::Result<()> {
-        self.prepare_cached("SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2")?
+        let id = self
+            .prepare_cached("SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2")?
             .query_row([OWN, key], |row| row.get(0))
-            .optional()?
-            .map_or(Ok(()), |id| self.keep_marks(id))
+            .optional()?;
+
+        match id {
+            Some(id) => self.keep_marks(id),
+            None => Ok(()),
+        }
     }
 
-    /// For a message that is about to be inserted, because an outbox row cannot ask for a hold.
+    /// Sets whether a message that is about to be inserted starts on hold. An outbox row cannot ask
+    /// for a hold itself.
     pub(crate) fn set_starts_held(&self, key: &str, is_held: bool) -> rusqlite::Result<()> {
         self.prepare_cached(
             "UPDATE sheet_row SET starts_held = ?2 WHERE dedup_key = ?1 AND starts_held <> ?2",
@@ -236,6 +241,7 @@ impl Turn<'_> {
             .exists([key])
     }
 
+    /// Sets a row's number. `None` means that the list no longer has the row.
     pub(crate) fn renumber_sheet_row(
         &self,
         key: &str,
@@ -273,6 +279,7 @@ impl Turn<'_> {
             .prepare_cached(OLDEST)?
             .query_map((before_ms, limit), |row| row.lossy(0))?
             .collect::<Result<_, _>>()?;
+
         for key in &keys {
             let is_kept = format!(
                 "UPDATE sheet_row SET due_ms = ?2 WHERE dedup_key = ?1

@@ -1,6 +1,13 @@
-//! What an update of a list does to the message of one row. The inbox decides, and the relay then
-//! copies the new content to the outbox row (see
-//! [`crate::store::inbox::actions::requests::Revised`]).
+//! What an update of a list does to the message of one row: it changes, removes, holds or returns
+//! the message. A message that no longer waits cannot change, and is kept from being retried or
+//! resent instead.
+//!
+//! # Invariants
+//!
+//! - **The inbox decides an update of a list.** A message is changed in the same turn that finds it
+//!   unclaimed, and the relay then copies the change to the outbox row (`Revised` in
+//!   `src/store/inbox/actions/requests/`). Only such an update can return a CANCELLED message to
+//!   the queue, apart from a restore or `adopt` that finds the row returned in another copy.
 
 use rusqlite::params;
 
@@ -39,23 +46,22 @@ impl Turn<'_> {
     /// Ingests a row that is still in `outbox.db`, so that it can be changed before anything claims
     /// it. The relay later finds it to be a duplicate.
     pub(crate) fn ingest_ahead(&self, message: &Message) -> rusqlite::Result<()> {
-        if !has_key(self, OWN, &message.dedup_key)? {
-            self.ingest(
-                OWN,
-                &Arrival {
-                    message: message.clone(),
-                    initial: InitialStatus::Wait,
-                },
-                None,
-            )?;
-            self.doubt_if_restored(self.last_row()?)?;
+        if has_key(self, OWN, &message.dedup_key)? {
+            return Ok(());
         }
+
+        let arrival = Arrival {
+            message: message.clone(),
+            initial: InitialStatus::Wait,
+        };
+        self.ingest(OWN, &arrival, None)?;
+        self.doubt_if_restored(self.last_row()?)?;
         Ok(())
     }
 
-    /// Gives the message with `new`'s key its content, time and deadline. It keeps its doubt, and
-    /// its holds but that for an invalid row. Returns false if it no longer waits. The outdated
-    /// text is then never retried or resent.
+    /// Gives the message with `new`'s key its content, time and deadline. The message keeps its
+    /// doubt, and its holds except that for an invalid row. Returns false if it no longer waits.
+    /// The outdated text is then never retried or resent.
     pub(crate) fn update_row(
         &self,
         new: &Message,
@@ -65,12 +71,9 @@ impl Turn<'_> {
         let Some(record) = self.untouched(&new.dedup_key, by)? else {
             return Ok(false);
         };
-        let Record {
-            id,
-            status,
-            ref message,
-            ..
-        } = record;
+        let id = record.id;
+        let status = record.status;
+        let message = &record.message;
         self.keep_marks(id)?;
 
         let holds = record.holds().without(ReasonCode::RowInvalid);
@@ -83,21 +86,17 @@ impl Turn<'_> {
             self.undo_removal(&record)?;
             self.hold_if_period_is_missing(id)?;
         } else {
-            self.move_on(
-                id,
-                status,
-                to,
-                Some(holds.to_string())
-                    .filter(|_| to != Status::Pending)
-                    .as_deref(),
-            )?;
+            let reason = (to != Status::Pending).then(|| holds.to_string());
+            self.move_on(id, status, to, reason.as_deref())?;
             self.revise_if_holds_changed(&record)?;
         }
+
         self.set_content(id, new.class.as_str(), &new.payload, new.expires_at_ms)?;
         // After a failover, the claim renders it for the other destination.
         if message.destination == new.destination {
             self.store_rendered(id, rendered)?;
         }
+
         // An overdue reminder is as fresh as a new row, or `max_age` and the quiet hours would
         // count from a time before the update.
         let is_new_time = status == Status::Cancelled || new.not_before_ms != message.not_before_ms;
@@ -107,14 +106,15 @@ impl Turn<'_> {
             i64::MIN
         };
         self.set_requested_time(id, new.not_before_ms.max(earliest_ms))?;
+
         let by = by.doing(Did::UpdateRow);
         self.audit(
             &by,
             message.message_id.as_str(),
             Some(status.as_str()),
             Some(to.as_str()),
-        )
-        .map(|()| true)
+        )?;
+        Ok(true)
     }
 
     /// Cancels the message with this key. Returns false if it no longer waits.
@@ -122,6 +122,7 @@ impl Turn<'_> {
         let Some(record) = self.untouched(key, by)? else {
             return Ok(false);
         };
+
         if self.mark_removed(&record)? {
             let before = record.status.as_str();
             let after = Status::Cancelled.as_str();
@@ -139,10 +140,11 @@ impl Turn<'_> {
     pub(crate) fn hold_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
         let reason = ReasonCode::RowInvalid
             .with("its row may be one that an update of its list could not read");
-        for record in event_group::members(self, OWN, key)?
-            .iter()
-            .filter(|record| record.status.is_waiting())
-        {
+        for record in event_group::members(self, OWN, key)? {
+            if !record.status.is_waiting() {
+                continue;
+            }
+
             self.hold(&[record.id], &reason)?;
             self.audit(
                 &by.doing(Did::Hold),
@@ -158,11 +160,14 @@ impl Turn<'_> {
     pub(crate) fn hold_again(&self, key: &str) -> rusqlite::Result<()> {
         let reason = ReasonCode::Hold
             .with("an earlier reminder to this customer may have been held or cancelled");
-        known_key(self, OWN, key)?.map_or(Ok(()), |known| self.hold(&[known.id], &reason))
+        match known_key(self, OWN, key)? {
+            Some(known) => self.hold(&[known.id], &reason),
+            None => Ok(()),
+        }
     }
 
-    /// A lost history may have reminded of a message's new appointment under another id, which no
-    /// lookup would ask for.
+    /// Notes that a message has a new appointment. A lost history may have sent its reminder under
+    /// another id, which no lookup would ask for.
     pub(crate) fn note_new_appointment(&self, key: &str) -> rusqlite::Result<()> {
         for record in event_group::members(self, OWN, key)? {
             if record.status.is_waiting() && record.doubt.is_none() {
@@ -177,6 +182,7 @@ impl Turn<'_> {
         let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else {
             return Ok(());
         };
+
         let id = record.message.message_id.as_str();
         if is_superseded {
             self.establish(Fact::Superseded, id, "")
@@ -185,32 +191,36 @@ impl Turn<'_> {
         }
     }
 
-    /// Returns whether the message was waiting.
+    /// Cancels a message whose row was removed. Returns whether it was waiting.
     pub(in crate::store::inbox) fn mark_removed(&self, record: &Record) -> rusqlite::Result<bool> {
         let is_removed = record.status.is_waiting()
             && self.move_on(record.id, record.status, Status::Cancelled, Some(REMOVED))?;
         if !is_removed {
             return Ok(false);
         }
+
         let id = record.message.message_id.as_str();
-        match record.holds().iter().any(|hold| {
+        let was_on_hold = record.holds().iter().any(|hold| {
             hold.code.is_hold() && !hold.code.implies_doubt() && hold.code != ReasonCode::RowInvalid
-        }) {
-            true => self.establish(Fact::RemovedOnHold, id, "")?,
-            false => self.retract(Fact::RemovedOnHold, id)?,
+        });
+        if was_on_hold {
+            self.establish(Fact::RemovedOnHold, id, "")?;
+        } else {
+            self.retract(Fact::RemovedOnHold, id)?;
         }
-        self.revise(record.id, Edit::Removal).map(|()| true)
+
+        self.revise(record.id, Edit::Removal)?;
+        Ok(true)
     }
 
     /// Keeps an outdated message from being retried or resent, and cancels its waiting copies.
     pub(crate) fn stop_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
         let reason = ReasonCode::Cancel.with(OUTDATED);
         let by = By::new(&by.who, Did::Cancel, Some(OUTDATED.to_owned()));
-        for record in event_group::members(self, OWN, key)?
-            .iter()
-            .filter(|record| !record.may_return())
-        {
-            self.cancel(record, Some(&reason), &by)?;
+        for record in event_group::members(self, OWN, key)? {
+            if !record.may_return() {
+                self.cancel(&record, Some(&reason), &by)?;
+            }
         }
         Ok(())
     }
@@ -221,6 +231,7 @@ impl Turn<'_> {
         let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else {
             return Ok(());
         };
+
         let id = record.message.message_id.as_str();
         if is_to_call {
             self.establish(Fact::ToCall, id, "")
@@ -235,11 +246,13 @@ impl Turn<'_> {
         if !record.may_return() {
             return Ok(());
         }
+
         let id = record.id;
         let is_traceable = trace::is_traceable(self, record.id)?;
         // A trigger lets no message in doubt become PENDING.
         self.remove_doubt(id)?;
         self.move_on(id, Status::Cancelled, Status::Pending, None)?;
+
         if let Some(cause) = record.doubt {
             self.add_doubt(id, cause)?;
             self.hold_for_restore(id, false)?;
@@ -248,12 +261,8 @@ impl Turn<'_> {
             self.lose_trace(id)?;
         }
         if Fact::RemovedOnHold.is_true_of(self, record.message.message_id.as_str())? {
-            self.add_holds(
-                id,
-                &Holds::parse(Some(
-                    &ReasonCode::Hold.with("it was on hold when its row was removed"),
-                )),
-            )?;
+            let reason = ReasonCode::Hold.with("it was on hold when its row was removed");
+            self.add_holds(id, &Holds::parse(Some(&reason)))?;
         }
         Ok(())
     }
@@ -264,7 +273,7 @@ impl Turn<'_> {
             .is_some_and(Record::is_changeable))
     }
 
-    /// The message, if it could still go and may be changed. Otherwise stops it.
+    /// The message, if it can still be sent and may be changed. Otherwise stops it.
     fn untouched(&self, key: &str, by: &By) -> rusqlite::Result<Option<Record>> {
         match event_group::members(self, OWN, key)?.into_iter().next() {
             Some(record) if record.is_changeable() => Ok(Some(record)),
@@ -272,8 +281,8 @@ impl Turn<'_> {
         }
     }
 
-    /// The message is rendered again when it is released or claimed. Its appointment and name are
-    /// unknown until an update stores them again.
+    /// Replaces a waiting message's content. It is rendered again when it is released or claimed.
+    /// Its appointment and name are unknown until an update stores them again.
     pub(in crate::store::inbox) fn set_content(
         &self,
         id: i64,
@@ -282,6 +291,7 @@ impl Turn<'_> {
         expires_at_ms: Option<i64>,
     ) -> rusqlite::Result<()> {
         self.revise(id, Edit::Content)?;
+
         self.prepare_cached("UPDATE sheet_row SET appointment = NULL, name_digest = NULL WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)")?
             .execute([id])?;
         self.prepare_cached(
