@@ -30,11 +30,12 @@ use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 
 pub(crate) const DEFAULT_KIND: &str = "LIST";
-/// The lowest, so that a list never delays other messages.
+/// The lowest priority, so that a list never delays other messages.
 const PRIORITY: u8 = 9;
-/// Of a name or key cell that is kept for the results.
+/// Maximum length of a name or key cell that is stored for the results.
 const KEPT_CHARS_MAX: usize = 100;
 
+/// Turns the rows of one upload into messages, and knows what each column is used for.
 pub(super) struct Composer<'a> {
     pub(super) mailing: Mailing<'a>,
     pub(super) key_columns: Vec<u32>,
@@ -45,11 +46,13 @@ pub(super) struct Composer<'a> {
     template: Template,
     /// Each variable with its column.
     variables: Vec<(String, u32)>,
-    /// The fields that all rows share, with the batch's key.
+    /// The message fields that all rows share. Its `dedup_key` is the batch's key.
     pub(super) blank: Message,
     secret: hmac::Key,
     region: Region,
+    /// The region when the batch was started, under which its earlier keys were derived.
     first_region: Region,
+    /// The batch is stored in a shared outbox.
     is_shared: bool,
 }
 
@@ -68,31 +71,27 @@ impl<'a> Composer<'a> {
             options.subject.as_ref(),
             settings,
         )?;
-        let with_column = |name: String| mailing.column_titled(&name).map(|column| (name, column));
         let kind = options
             .kind
             .as_deref()
             .or(batch.kind.as_deref())
             .unwrap_or(DEFAULT_KIND);
         validate::name("kind", kind).map_err(Refusal::from)?;
+
+        let class = if options.advertising || batch.is_advertising {
+            Class::Advertising
+        } else {
+            template.class
+        };
+        let batch_destination = batch.destination.as_deref().map(|name| names.current(name));
+        let named_destination = options.destination.as_deref().or(batch_destination);
         let blank = Message {
-            // the outbox assigns one of this length
+            // A placeholder of the same length as the id that the outbox assigns.
             message_id: MessageId::new("ow-000000000000000000000000000"),
             dedup_key: batch.key(),
             kind: kind.to_owned(),
-            class: if options.advertising || batch.is_advertising {
-                Class::Advertising
-            } else {
-                template.class
-            },
-            destination: destination(
-                options
-                    .destination
-                    .as_deref()
-                    .or(batch.destination.as_deref().map(|name| names.current(name))),
-                kind,
-                settings,
-            )?,
+            class,
+            destination: destination(named_destination, kind, settings)?,
             recipient: String::new(),
             payload: String::new(),
             ordering_key: None,
@@ -102,6 +101,8 @@ impl<'a> Composer<'a> {
             created_at_ms: crate::base::clock::wall_ms(),
             traceparent: None,
         };
+
+        let with_column = |name: String| mailing.column_titled(&name).map(|column| (name, column));
         let variables: Vec<_> = template
             .variable_names()
             .into_iter()
@@ -109,20 +110,16 @@ impl<'a> Composer<'a> {
             .collect::<Result<_, _>>()?;
         let key_columns = key_columns(&mailing, options, batch)?;
         let row_times = RowTimes::new(options, &mailing, &settings.agent.timezone)?;
-        let mut used = Vec::from_iter(
-            variables
-                .iter()
-                .map(|(_, column)| *column)
-                .chain(key_columns.iter().copied())
-                .chain(mailing.filter.columns()),
-        );
-        used.extend(
-            row_times
-                .iter()
-                .flat_map(|times| &times.columns)
-                .chain([&mailing.phone_column]),
-        );
+
+        let mut used = Vec::from_iter(variables.iter().map(|(_, column)| *column));
+        used.extend(&key_columns);
+        used.extend(mailing.filter.columns());
+        if let Some(times) = &row_times {
+            used.extend(&times.columns);
+        }
+        used.push(mailing.phone_column);
         mailing.check_columns(&used)?;
+
         Ok(Self {
             name_columns: mailing.name_columns(),
             variables,
@@ -141,41 +138,40 @@ impl<'a> Composer<'a> {
 
     /// What a column is used for.
     pub(super) fn roles(&self, column: u32) -> Vec<&'static str> {
-        let roles = [
+        let is_variable = self.variables.iter().any(|(_, used)| *used == column);
+        let is_filter = self.mailing.filter.columns().any(|used| used == column);
+
+        let mut roles = Vec::new();
+        for (role, applies) in [
             ("recipient", column == self.mailing.phone_column),
-            (
-                "variable",
-                self.variables.iter().any(|(_, used)| *used == column),
-            ),
+            ("variable", is_variable),
             ("time", self.is_time(column)),
             ("key", self.key_columns.contains(&column)),
-            (
-                "filter",
-                self.mailing.filter.columns().any(|used| used == column),
-            ),
+            ("filter", is_filter),
             ("name", self.name_columns.contains(&column)),
-        ];
-        let roles = Vec::from_iter(
-            roles
-                .into_iter()
-                .filter_map(|(role, applies)| applies.then_some(role)),
-        );
-        if roles.is_empty() {
-            vec!["ignored"]
-        } else {
-            roles
+        ] {
+            if applies {
+                roles.push(role);
+            }
         }
+
+        if roles.is_empty() {
+            roles.push("ignored");
+        }
+        roles
     }
 
+    /// The row's number, key cell and name as they are stored. [`Self::booking`] adds the
+    /// appointment.
     pub(super) fn sheet_row(&self, row: &Row<'_>) -> SheetRow {
         let kept = |text: &str| text.chars().take(KEPT_CHARS_MAX).collect::<String>();
-        let name = Vec::from_iter(
-            self.name_columns
-                .iter()
-                .filter_map(|column| mailing::value(row, *column).ok()),
-        )
-        .join(" ");
+        let name_cells = self
+            .name_columns
+            .iter()
+            .filter_map(|column| mailing::value(row, *column).ok());
+        let name = Vec::from_iter(name_cells).join(" ");
         let key_cell = self.key_cells(row).join(" ");
+
         SheetRow {
             number: Some(row.number),
             appointment: None,
@@ -188,11 +184,12 @@ impl<'a> Composer<'a> {
         format!("{}:{key}", self.blank.dedup_key)
     }
 
-    /// The key from a row's number and key cells, whatever its other cells have.
+    /// The key from a row's phone number and key cells, even if its other cells are invalid.
     pub(super) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
+        let number = self.number(row).ok()?;
         Some(RowKey::new(
             &self.secret,
-            self.number(row).ok()?.e164(),
+            number.e164(),
             &self.key_cells(row),
         ))
     }
@@ -201,23 +198,22 @@ impl<'a> Composer<'a> {
         RowKey::new(&self.secret, number.e164(), &[])
     }
 
-    /// For the sheet row of an appointment that has no message here.
+    /// The key for the sheet row of an appointment that has no message in this batch.
     pub(super) fn spare_key(&self, number: &Number, at: DateTime, person: Person) -> RowKey {
-        RowKey::of_appointment(
-            &self.secret,
-            number.e164(),
-            at,
-            person.name.unwrap_or(0) as u32 | 1 << 31,
-        )
+        // The top bit keeps it apart from the choices of real reminders, which count up from 0.
+        let choice = person.name.unwrap_or(0) as u32 | 1 << 31;
+        RowKey::of_appointment(&self.secret, number.e164(), at, choice)
     }
 
-    /// A key for a row's appointment. The first choice is made from its key cells, if it has any.
+    /// The candidate key number `choice` for a row's reminder. With key columns, choice 0 derives
+    /// from the key cells. All other choices derive from the appointment.
     ///
-    /// In `outbox.db` it includes the time. Otherwise a visit whose record a restore has lost would
-    /// share its key and id with the customer's next one. A shared outbox has random ids, and its
-    /// other servers may run release 0.3.0, which knows only the cells.
+    /// In `outbox.db`, a key from key cells also includes the time. Otherwise a visit whose record
+    /// a restore has lost would share its key and id with the customer's next one. A shared outbox
+    /// has random ids, and its other servers may run release 0.3.0, which knows only the cells.
     pub(super) fn appointment_key(&self, row: &Row<'_>, at: DateTime, choice: u32) -> RowKey {
         let number = self.number(row).expect("the row was checked before");
+
         match choice.checked_sub(u32::from(!self.key_columns.is_empty())) {
             None => {
                 let key = RowKey::new(&self.secret, number.e164(), &self.key_cells(row));
@@ -242,13 +238,14 @@ impl<'a> Composer<'a> {
         Person::of(&self.sheet_row(row))
     }
 
-    /// A row's name is its name cell, else the other cells that its text quotes, else its key
-    /// cells.
+    /// The digests of a row's name and key cell. The name is its name cell, else the other cells
+    /// that its text quotes, else its key cells.
     pub(super) fn identity(&self, row: &Row<'_>) -> Identity {
         let SheetRow { name, key_cell, .. } = self.sheet_row(row);
         let name = name
             .or_else(|| Some(self.quoted(row)).filter(|quoted| !quoted.is_empty()))
             .or_else(|| key_cell.as_deref().map(mark::fold_key_cell));
+
         Identity {
             name: Some(self.digest(&name.unwrap_or_default())),
             key_cell: key_cell.map(|cell| mark::key_digest(&self.secret, &cell)),
@@ -259,18 +256,16 @@ impl<'a> Composer<'a> {
         mark::name_digest(&self.secret, text)
     }
 
-    /// [`Self::other_values`], in an order that does not depend on the text's.
+    /// [`Self::other_values`] as one string, sorted so that their order in the text does not
+    /// matter.
     pub(super) fn quoted(&self, row: &Row<'_>) -> String {
-        let mut values = Vec::from_iter(
-            self.other_values(row)
-                .iter()
-                .map(|value| mark::fold_name(value)),
-        );
+        let values = self.other_values(row);
+        let mut values = Vec::from_iter(values.iter().map(|value| mark::fold_name(value)));
         values.sort_unstable();
         values.join("|")
     }
 
-    /// Whether equal texts are for equal names.
+    /// Whether the text quotes every name column, so that equal texts imply equal names.
     pub(super) fn shows_name(&self) -> bool {
         self.name_columns
             .iter()
@@ -292,7 +287,7 @@ impl<'a> Composer<'a> {
         self.row_times.as_ref().is_some_and(RowTimes::catches_up)
     }
 
-    /// Also of a row that is not sent.
+    /// A row's times and appointment, even if the row is excluded or its other cells are invalid.
     pub(super) fn appointment(&self, row: &Row<'_>) -> Option<(Timing, Appointment)> {
         let (timing, appointment) = self.row_times.as_ref()?.of(row).ok()?;
         Some((timing, appointment?))
@@ -312,7 +307,8 @@ impl<'a> Composer<'a> {
             .is_some_and(|times| times.columns.iter().all(is_quoted))
     }
 
-    /// What the text says other than the number and the time, which can be spelled in many ways.
+    /// The cells that the text quotes, except the phone number and the time, which can be spelled
+    /// in many ways.
     pub(super) fn other_values(&self, row: &Row<'_>) -> Vec<String> {
         let columns = self.variables.iter().map(|(_, column)| *column);
         let columns =
@@ -322,8 +318,8 @@ impl<'a> Composer<'a> {
             .collect()
     }
 
-    /// The used columns, except those that only leave out some values. They may have another word
-    /// for the same thing.
+    /// The used columns whose values the sender has already decided on. A column that only has `!=`
+    /// conditions is not among them: it may have another word for an excluded value.
     pub(super) fn decided_columns(&self) -> Vec<u32> {
         self.used
             .iter()
@@ -332,8 +328,8 @@ impl<'a> Composer<'a> {
             .collect()
     }
 
-    /// A row of an appointment book without a name and a number. Without a column of names, any
-    /// cell with letters may be one.
+    /// Whether the row is an unbooked time in an appointment book: it has neither a name nor a
+    /// number. Without a column of names, any cell with letters may be a name.
     pub(super) fn is_free_slot(&self, row: &Row<'_>) -> bool {
         let may_be_name = |cell: &Cell<'_>| match self.name_columns[..] {
             [] => {
@@ -343,13 +339,15 @@ impl<'a> Composer<'a> {
             }
             _ => self.name_columns.contains(&cell.column),
         };
+
         self.has_appointments()
             && row.cell_in(self.mailing.phone_column).is_none()
             && !row.cells.iter().any(may_be_name)
             && self.has_cells_in_place(row)
     }
 
-    /// A long appointment has its name and number merged over several slots of one day.
+    /// Whether the row is a further slot of the appointment above it. A long appointment has its
+    /// name and number merged over several slots of one day.
     pub(super) fn continues_row_above(&self, row: &Row<'_>) -> bool {
         let is_merged = |column: &u32| row.cell_in(*column).is_some_and(|cell| cell.is_from_above);
         if self.name_columns.is_empty()
@@ -366,31 +364,35 @@ impl<'a> Composer<'a> {
                 .filter_map(|column| row.cell_in(*column))
                 .any(|cell| cell.is_struck)
         };
-        let above = self
-            .mailing
-            .sheet()
-            .rows_from(row.number - 1)
-            .next()
-            .filter(|above| above.number < row.number);
-        let above = above
-            .filter(|above| self.mailing.filter.excludes(above).is_none() && !is_struck(above));
-        above
-            .as_ref()
-            .and_then(time)
+
+        let Some(above) = self.mailing.sheet().rows_from(row.number - 1).next() else {
+            return false;
+        };
+        if above.number >= row.number
+            || self.mailing.filter.excludes(&above).is_some()
+            || is_struck(&above)
+        {
+            return false;
+        }
+
+        time(&above)
             .zip(time(row))
             .is_some_and(|(first, own)| first.date() == own.date() && first <= own)
     }
 
+    /// Whether the row's cells can be trusted to be in their columns.
     pub(super) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {
         self.mailing.check_width(row, &self.used).is_ok()
             && self.mailing.check_structure(row).is_ok()
     }
 
-    /// Says which cell and character make a text unfit, if the reason is a character.
+    /// Turns the reason why a text was rejected into a remark. If the reason names a character,
+    /// the remark names the cell that has it.
     pub(super) fn locate(&self, row: &Row<'_>, reason: &str) -> RowRemark {
         let Some(character) = character_in(reason) else {
             return RowRemark::from_reason(row.number, reason);
         };
+
         let has_it = |column: &u32| {
             row.text_in(*column)
                 .is_some_and(|text| normalize::for_unicode(text).contains(character))
@@ -400,6 +402,7 @@ impl<'a> Composer<'a> {
             .iter()
             .map(|(_, column)| *column)
             .find(has_it);
+
         RowRemark {
             row: row.number,
             name: None,
@@ -409,7 +412,8 @@ impl<'a> Composer<'a> {
         }
     }
 
-    /// The key from the row's cells, its message and its appointment, or all problems in its cells.
+    /// Returns the key from the row's cells, its message and its appointment, or else all problems
+    /// in its cells.
     pub(super) fn compose(
         &self,
         row: &Row<'_>,
@@ -420,6 +424,8 @@ impl<'a> Composer<'a> {
         self.mailing
             .check_width(row, &self.used)
             .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
+
+        // Read every cell before giving up, and keep one problem for each column.
         let mut problems = std::collections::BTreeMap::new();
         let number = self
             .number(row)
@@ -434,57 +440,61 @@ impl<'a> Composer<'a> {
             .variables
             .iter()
             .map(|(name, column)| {
-                (
-                    name.clone(),
-                    normalize::for_unicode(mailing::without_text_mark(cell(*column))),
-                )
+                let value = mailing::without_text_mark(cell(*column));
+                (name.clone(), normalize::for_unicode(value))
             })
             .collect();
         let key_cells = Vec::from_iter(self.key_columns.iter().copied().map(cell));
-        let (timing, appointment) = self
-            .row_times
-            .as_ref()
-            .and_then(|times| {
-                times
-                    .of(row)
-                    .map_err(|problem| problems.extend([problem]))
-                    .ok()
-            })
-            .unzip();
-        for cell in self
-            .mailing
-            .filter
-            .columns()
-            .filter_map(|column| row.cell_in(column))
-        {
-            problems.extend(
-                mailing::check_readable(cell)
-                    .err()
-                    .map(|remark| (cell.column, remark)),
-            );
+
+        let mut timing = None;
+        let mut appointment = None;
+        if let Some(times) = &self.row_times {
+            match times.of(row) {
+                Ok((own_timing, own_appointment)) => {
+                    timing = Some(own_timing);
+                    appointment = own_appointment;
+                }
+                Err((column, remark)) => {
+                    problems.insert(column, remark);
+                }
+            }
         }
-        let Some(number) = number.filter(|_| problems.is_empty()) else {
-            let in_cell = |(column, remark)| RowRemark {
-                row: row.number,
-                name: None,
-                appointment: None,
-                column: Some(self.mailing.describe(column)),
-                remark,
-            };
-            return Err(problems.into_iter().map(in_cell).collect());
+
+        for column in self.mailing.filter.columns() {
+            if let Some(cell) = row.cell_in(column)
+                && let Err(remark) = mailing::check_readable(cell)
+            {
+                problems.insert(cell.column, remark);
+            }
+        }
+
+        let number = match number {
+            Some(number) if problems.is_empty() => number,
+            _ => {
+                let in_cell = |(column, remark)| RowRemark {
+                    row: row.number,
+                    name: None,
+                    appointment: None,
+                    column: Some(self.mailing.describe(column)),
+                    remark,
+                };
+                return Err(problems.into_iter().map(in_cell).collect());
+            }
         };
+
         let mut content = self
             .template
             .fill(&values)
             .map_err(|error| vec![RowRemark::from_reason(row.number, &error.reason)])?;
         // The region keeps the meaning of a national number on every server.
         content.region = number.is_korean().then(|| Region::KOREA.to_string());
+
         let key = RowKey::new(&self.secret, number.e164(), &key_cells);
+        let own_deadline_ms = timing.and_then(|timing| timing.expires_at_ms);
         let message = Message {
             dedup_key: self.dedup_key(key),
             not_before_ms: timing.map_or(self.blank.not_before_ms, |timing| timing.not_before_ms),
-            expires_at_ms: timing
-                .and_then(|timing| timing.expires_at_ms)
+            expires_at_ms: own_deadline_ms
                 .into_iter()
                 .chain(self.blank.expires_at_ms)
                 .min(),
@@ -492,9 +502,11 @@ impl<'a> Composer<'a> {
             payload: serde_json::to_string(&content).expect("the content consists of strings"),
             ..self.blank.clone()
         };
-        Ok((key, message, appointment.flatten()))
+        Ok((key, message, appointment))
     }
 
+    /// The row's phone number. It is refused if the batch's first region would read it differently,
+    /// because it would then get another key.
     pub(super) fn number(&self, row: &Row<'_>) -> Result<Number, Remark> {
         let number = self.mailing.number(row, self.region);
         let first = self.first_region;
@@ -523,6 +535,7 @@ pub(super) fn unfit_character(character: char) -> Remark {
         character
     };
     let code = u32::from(character);
+
     remark!(
         "INVALID_CHARACTER",
         "the text has {shown} (U+{code:04X}), which a Korean text message cannot carry. Remove it",
@@ -530,6 +543,7 @@ pub(super) fn unfit_character(character: char) -> Remark {
     )
 }
 
+/// The named template from the settings, or a template made of the given text and subject.
 pub(super) fn template(
     name: Option<&String>,
     text: Option<&String>,
@@ -562,6 +576,7 @@ pub(super) fn template(
                     "비어 있거나 닫히지 않은 변수가 있습니다. #{{이름}}처럼 적어 주세요"
                 ));
             }
+
             // Browsers send line breaks as CR LF.
             let text = Some(text.replace("\r\n", "\n"));
             let content = Neutral {
@@ -583,6 +598,7 @@ pub(super) fn template(
     }
 }
 
+/// The named destination, or else the one to which the routes send this kind.
 pub(super) fn destination(
     named: Option<&str>,
     kind: &str,
@@ -617,11 +633,15 @@ fn key_columns(
             .map(|name| mailing.column(name))
             .collect::<Result<Vec<_>, _>>()
     };
+
     let names = batch.key_columns();
     let given = BTreeSet::from_iter(find(&options.key_columns)?);
-    if given.is_empty() || find(&names).is_ok_and(|own| BTreeSet::from_iter(own) == given) {
+    let is_unchanged =
+        given.is_empty() || find(&names).is_ok_and(|own| BTreeSet::from_iter(own) == given);
+    if is_unchanged {
         return Ok(find(&names)?);
     }
+
     match names.join(", ").as_str() {
         "" => Err(ListError::Conflict(remark!(
             "OTHER_KEY_COLUMN",

@@ -11,6 +11,7 @@ pub(super) fn code(times: Common, mut digest: Context, updates_revision: Option<
     if let Some(deadline_ms) = times.expires_at_ms {
         digest.update(&deadline_ms.to_be_bytes());
     }
+
     let time = times
         .not_before_ms
         .map_or("now".to_owned(), |time_ms| time_ms.to_string());
@@ -21,12 +22,14 @@ pub(super) fn code(times: Common, mut digest: Context, updates_revision: Option<
     let revision = updates_revision
         .map(|revision| format!(".r{revision}"))
         .unwrap_or_default();
+
     format!(
         "{time}.{:.32}{deadline}{revision}",
         hex::encode(digest.finish())
     )
 }
 
+/// The send time and the deadline that a code carries.
 pub(super) fn times(code: &str) -> Common {
     Common {
         not_before_ms: code.split('.').next().and_then(|time| time.parse().ok()),
@@ -36,11 +39,14 @@ pub(super) fn times(code: &str) -> Common {
     }
 }
 
-/// The revision that an update must have been previewed against. After a double click or a crash,
-/// the only changes since then are its own.
+/// The batch revision that belongs in an update's code: the current one, unless `code` repeats the
+/// last update. After a double click or a crash, the only changes since the preview are its own, so
+/// the code's revision still counts.
 pub(super) fn revision(code: Option<&str>, batch: &Definition) -> u64 {
-    let repeated = code.filter(|_| code == batch.last_update.as_deref());
-    repeated
-        .and_then(|code| code.split_once(".r")?.1.parse().ok())
+    if code != batch.last_update.as_deref() {
+        return batch.revision;
+    }
+
+    code.and_then(|code| code.split_once(".r")?.1.parse().ok())
         .unwrap_or(batch.revision)
 }

@@ -28,22 +28,25 @@ pub(super) fn key_names(composer: &Composer<'_>) -> Vec<String> {
 pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     let mut definition = batch.definition.clone();
     let options = plan.options;
-    definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
+    definition.last_update = if options.update {
+        plan.report.confirmation.clone()
+    } else {
+        None
+    };
+
     // An empty list cannot show that its options fit the batch's columns.
-    if plan
-        .composer
-        .mailing
-        .rows()
-        .chain(plan.composer.mailing.sheet().hidden_rows())
-        .next()
-        .is_none()
-    {
+    let mailing = &plan.composer.mailing;
+    let mut rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+    if rows.next().is_none() {
         return definition;
     }
+
     if batch.is_new {
         let mut names = key_names(plan.composer).into_iter();
-        (definition.key_column, definition.further_key_columns) = (names.next(), names.collect());
+        definition.key_column = names.next();
+        definition.further_key_columns = names.collect();
     }
+
     let times = plan
         .in_file
         .values()
@@ -53,18 +56,16 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
         .map(|timing| timing.not_before_ms)
         .chain([plan.now_ms])
         .max();
+
+    // `fallback.rs` needs every lead time and deadline that the batch's reminders have had.
     if let Some(before) = options.before.clone() {
         definition.leads = definition.all_leads();
         definition.leads.insert(Lead {
             before,
             at: options.at.clone(),
         });
-        definition.deadlines_ms.extend(
-            definition
-                .expires_at_ms
-                .into_iter()
-                .chain(plan.report.expires_at_ms),
-        );
+        definition.deadlines_ms.extend(definition.expires_at_ms);
+        definition.deadlines_ms.extend(plan.report.expires_at_ms);
         let oldest_ms = plan.now_ms - clock::ms(plan.settings.retention.keys);
         definition
             .deadlines_ms
@@ -73,10 +74,12 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
             .iter()
             .any(|text| text.as_deref() == Some(SENDING_DAY));
     }
+
     if batch.is_new || options.update {
         definition.is_advertising = plan.composer.blank.class == Class::Advertising;
         definition.template.clone_from(&options.template);
         definition.expires_at_ms = plan.report.expires_at_ms;
+
         let mut numbers = plan.in_file.keys().map(|key| key.recipient);
         let has_several_numbers = numbers
             .next()
@@ -87,11 +90,13 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
             expires,
             ..options.to_remember(plan.composer, has_several_numbers)
         };
+
         if batch.is_new || options.at.is_some() || !options.at_columns.is_empty() {
-            (definition.at, definition.not_before_ms) =
-                (options.at.clone(), plan.report.not_before_ms);
+            definition.at = options.at.clone();
+            definition.not_before_ms = plan.report.not_before_ms;
         }
     }
+
     definition.written.has_varied =
         Some(!batch.is_new && !options.has_conditions_of(&batch.definition));
     definition
@@ -102,23 +107,25 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
 pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
     let old = &batch.definition;
     let new = &redefine(plan, batch);
+
     let deadline = |one: &Definition| {
         let ends_with_day = one.written.expires.as_deref() == Some(SENDING_DAY);
-        (ends_with_day, one.expires_at_ms.filter(|_| !ends_with_day))
+        let fixed_ms = if ends_with_day {
+            None
+        } else {
+            one.expires_at_ms
+        };
+        (ends_with_day, fixed_ms)
     };
     let row_times = |one: &Definition| {
         let options = ListOptions::of_batch(one.clone());
-        (
-            RowTimes::columns(&options, &plan.composer.mailing).ok(),
-            options
-                .before
-                .as_deref()
-                .and_then(time::lead_time)
-                .map(Span::fieldwise),
-            options.at.as_deref().and_then(time::time_of_day),
-        )
+        let columns = RowTimes::columns(&options, &plan.composer.mailing).ok();
+        let lead_time = options.before.as_deref().and_then(time::lead_time);
+        let time_of_day = options.at.as_deref().and_then(time::time_of_day);
+        (columns, lead_time.map(Span::fieldwise), time_of_day)
     };
     let upcoming_ms = |one: &Definition| one.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
+
     let differs = old.is_advertising != new.is_advertising
         || plan.options.has_picked_values
             && BTreeSet::from_iter(&old.written.conditions)
@@ -126,13 +133,14 @@ pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
         || deadline(old) != deadline(new)
         || row_times(old) != row_times(new)
         || old.at != new.at && upcoming_ms(old) != upcoming_ms(new);
+
     // The lead time of a repeated upload tells which rows the lost one may have reminded.
     !batch.is_new && (differs || batch.may_lack_rows && old.all_leads() != new.all_leads())
 }
 
-/// Warns of an update under whose times no later row could be sent, and does not save it unless it
-/// has other work. That is no error, because a scheduled job can run after its own deadline with
-/// nothing to do.
+/// Warns if an update sets times under which no later row could be sent. Those times are saved only
+/// if the update also has work on rows. This is not an error, because a scheduled job can run after
+/// its own deadline with nothing to do.
 pub(super) fn review_new_times(plan: &mut Plan<'_>, batch: &Definition, times: Common) {
     let upcoming_ms = times.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
     let has_new_times = plan.options.update
@@ -144,6 +152,7 @@ pub(super) fn review_new_times(plan: &mut Plan<'_>, batch: &Definition, times: C
     if !has_new_times || is_possible {
         return;
     }
+
     let warning = if plan.report.has_work_on_rows() {
         remark!(
             "PAST_DEADLINE",

@@ -1,5 +1,6 @@
 //! Rows that need a second look before the list is confirmed, collected into one warning for each
-//! kind.
+//! kind. A `Doubt` only warns. It has nothing to do with a message that is *in doubt*, which may
+//! have been sent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +11,10 @@ use crate::base::text::time;
 use crate::model::message::Class;
 use crate::spreadsheet::table::{Flaw, Row};
 
+/// Maximum number of rows that one warning names.
 const ROWS_NAMED: usize = 10;
-/// More rows than these after an empty one are a further part of the table.
+/// Maximum number of rows after an empty one that may be a footer. More are a further part of the
+/// table.
 const FOOTER_ROWS_MAX: usize = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,23 +27,29 @@ pub(super) enum Doubt {
     StaysQueued,
     /// Sent, although its number was reminded of its time under another name.
     Takeover,
-    /// Sent, because only its key cell tells it from a cancelled row.
+    /// Sent, because only its key cell distinguishes it from a cancelled row.
     OtherKey,
     /// Held, because a person may have stopped its customer's reminder.
     HeldAgain,
+    /// Sent, although a cell is struck through, in part or outside the used columns.
     StruckElsewhere,
+    /// Sent, although a cell has a word for "cancelled".
     SaysVoid,
+    /// Sent, although it has fewer cells than there are headings.
     Short,
+    /// Sent, although it is one of a few last rows after an empty one.
     AfterGap,
     Landline,
+    /// Sent at once, because its send time has passed.
     TimePassed,
     Night,
-    /// Such as `2:30` for the afternoon.
+    /// Its appointment is between 01:00 and 06:59, as when `2:30` means the afternoon.
     EarlyAppointment,
     /// The text quotes a time in another zone.
     OtherZone,
 }
 
+/// For each kind, the number of rows and the first of them.
 #[derive(Default)]
 pub(super) struct Doubts(BTreeMap<Doubt, (usize, Vec<u32>)>);
 
@@ -48,34 +57,33 @@ impl Doubts {
     pub(super) fn note(&mut self, doubt: Doubt, row: u32) {
         let (count, rows) = self.0.entry(doubt).or_default();
         *count += 1;
-        rows.extend((*count <= ROWS_NAMED).then_some(row));
+        if *count <= ROWS_NAMED {
+            rows.push(row);
+        }
     }
 
     pub(super) fn warnings(&self) -> impl Iterator<Item = Remark> {
         self.0.iter().map(|(doubt, (count, rows))| {
             let (code, english, korean) = doubt.words();
-            naming_rows(
-                &Vec::from_iter(rows.iter().map(u32::to_string)),
-                *count,
-                &Remark {
-                    code: code.to_owned(),
-                    text: english.to_owned(),
-                    korean: korean.to_owned(),
-                },
-            )
+            let remark = Remark {
+                code: code.to_owned(),
+                text: english.to_owned(),
+                korean: korean.to_owned(),
+            };
+            let first = Vec::from_iter(rows.iter().map(u32::to_string));
+            naming_rows(&first, *count, &remark)
         })
     }
 }
 
-fn naming_rows(
-    first: &[String],
-    count: usize,
-    Remark {
+/// Appends the `first` of `count` row numbers to a remark.
+fn naming_rows(first: &[String], count: usize, remark: &Remark) -> Remark {
+    let Remark {
         code,
         text: english,
         korean,
-    }: &Remark,
-) -> Remark {
+    } = remark;
+
     let list = first.join(", ");
     let named = match (count, count - first.len()) {
         (1, _) => remark!("", "{english}: row {list}", "{korean}: {list}행"),
@@ -86,6 +94,7 @@ fn naming_rows(
             "{korean}: {list}행 외 {more}개"
         ),
     };
+
     Remark {
         code: code.clone(),
         ..named
@@ -95,21 +104,23 @@ fn naming_rows(
 impl Plan<'_> {
     /// Adds the rows and their customers' names to a remark. `None` without rows.
     pub(super) fn about_rows(&self, rows: &[u32], remark: &Remark) -> Option<Remark> {
+        if rows.is_empty() {
+            return None;
+        }
+
         let first = || rows.iter().take(ROWS_NAMED);
-        let Remark { code, text, korean } = naming_rows(
-            &Vec::from_iter(first().map(u32::to_string)),
-            rows.len(),
-            remark,
-        );
-        let names =
-            Vec::from_iter(first().filter_map(|row| self.composer.sheet_row(&self.row(*row)).name))
-                .join(", ");
+        let numbers = Vec::from_iter(first().map(u32::to_string));
+        let Remark { code, text, korean } = naming_rows(&numbers, rows.len(), remark);
+
+        let names = first().filter_map(|row| self.composer.sheet_row(&self.row(*row)).name);
+        let names = Vec::from_iter(names).join(", ");
         let names = if names.is_empty() {
             names
         } else {
             format!(" ({names})")
         };
-        (!rows.is_empty()).then(|| Remark {
+
+        Some(Remark {
             code,
             text: text + &names,
             korean: korean + &names,
@@ -121,83 +132,72 @@ impl Plan<'_> {
         let mailing = &self.composer.mailing;
         let zone = &self.settings.agent.timezone;
         let row = self.row(checked.row);
+
         let time_ms = checked.timing.not_before_ms;
         let is_overdue =
             self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
         let is_requested =
             !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
         let is_held = self.is_held_afterwards(checked);
-        let doubts = [
-            (
-                Doubt::Takeover,
-                !is_held && self.pairing.exchanged.contains(&checked.row),
-            ),
-            (Doubt::OtherKey, self.pairing.spared.contains(&checked.row)),
-            (
-                Doubt::HeldAgain,
-                self.pairing.to_hold.contains(&checked.row),
-            ),
-            (
-                Doubt::OtherZone,
-                self.composer.shows_time()
-                    && self
-                        .composer
-                        .row_times
-                        .as_ref()
-                        .is_some_and(|times| times.has_other_zone(&row)),
-            ),
+        let is_takeover = !is_held && self.pairing.exchanged.contains(&checked.row);
+        let has_other_key = self.pairing.spared.contains(&checked.row);
+        let is_held_again = self.pairing.to_hold.contains(&checked.row);
+        let quotes_other_zone = self.composer.shows_time()
+            && self
+                .composer
+                .row_times
+                .as_ref()
+                .is_some_and(|times| times.has_other_zone(&row));
+        let is_landline = mailing
+            .number(&row, self.settings.agent.region)
+            .is_ok_and(|number| number.is_landline());
+        let goes_at_once = is_overdue && !is_held && self.postponed_ms(checked).is_none();
+        let is_early = checked
+            .appointment
+            .is_some_and(|appointment| (1..7).contains(&appointment.at.hour()));
+        let goes_at_night = checked.class != Class::Advertising
+            && !is_requested
+            && schedule::is_at_night(self.due_ms(checked), zone);
+
+        for (doubt, applies) in [
+            (Doubt::Takeover, is_takeover),
+            (Doubt::OtherKey, has_other_key),
+            (Doubt::HeldAgain, is_held_again),
+            (Doubt::OtherZone, quotes_other_zone),
             (Doubt::Short, mailing.is_short(&row)),
-            (
-                Doubt::Landline,
-                mailing
-                    .number(&row, self.settings.agent.region)
-                    .is_ok_and(|number| number.is_landline()),
-            ),
-            (
-                Doubt::TimePassed,
-                is_overdue && !is_held && self.postponed_ms(checked).is_none(),
-            ),
-            (
-                Doubt::EarlyAppointment,
-                checked
-                    .appointment
-                    .is_some_and(|appointment| (1..7).contains(&appointment.at.hour())),
-            ),
-            (
-                Doubt::Night,
-                checked.class != Class::Advertising
-                    && !is_requested
-                    && schedule::is_at_night(self.due_ms(checked), zone),
-            ),
-        ];
-        doubts
-            .into_iter()
-            .filter(|(_, applies)| *applies)
-            .for_each(|(doubt, _)| self.doubts.note(doubt, row.number));
+            (Doubt::Landline, is_landline),
+            (Doubt::TimePassed, goes_at_once),
+            (Doubt::EarlyAppointment, is_early),
+            (Doubt::Night, goes_at_night),
+        ] {
+            if applies {
+                self.doubts.note(doubt, row.number);
+            }
+        }
     }
 
-    /// Notes the marks on a row whose message will go, even if it was queued earlier.
+    /// Notes the signs that a row is not meant to be sent: a strikethrough, a word for "cancelled"
+    /// or the start of a footer. Applies to every row whose message will go, even an earlier one.
     pub(super) fn doubt_marks(&mut self, row: &Row<'_>) {
-        if row
+        let mailing = &self.composer.mailing;
+        let has_struck_cell = row
             .cells
             .iter()
-            .any(|cell| cell.is_struck || cell.flaw == Some(Flaw::PartlyStruck))
-        {
+            .any(|cell| cell.is_struck || cell.flaw == Some(Flaw::PartlyStruck));
+
+        if has_struck_cell {
             self.doubts.note(Doubt::StruckElsewhere, row.number);
         }
-        if self
-            .composer
-            .mailing
-            .says_void(row, &self.composer.decided_columns())
-        {
+        if mailing.says_void(row, &self.composer.decided_columns()) {
             self.doubts.note(Doubt::SaysVoid, row.number);
         }
-        if self.composer.mailing.begins_like_footer(row) {
+        if mailing.begins_like_footer(row) {
             self.doubts.note(Doubt::Footer, row.number);
         }
     }
 
-    /// A few rows after the only empty one may be a footer in words that are not known.
+    /// Notes a few last rows that follow the table's only gap. They may be a footer in unknown
+    /// words.
     pub(super) fn doubt_last_rows(&mut self) {
         let sheet = self.composer.mailing.sheet();
         let numbers: BTreeSet<u32> = self
@@ -207,6 +207,7 @@ impl Plan<'_> {
             .chain(sheet.hidden_rows())
             .map(|row| row.number)
             .collect();
+
         let mut after_gaps = numbers
             .iter()
             .skip(1)
@@ -214,15 +215,18 @@ impl Plan<'_> {
         let (Some(first), None) = (after_gaps.next(), after_gaps.next()) else {
             return;
         };
+
         if numbers.range(first..).count() <= FOOTER_ROWS_MAX {
             let rows = Vec::from_iter(self.to_send().map(|row| row.row).filter(|row| row >= first));
-            rows.into_iter()
-                .for_each(|row| self.doubts.note(Doubt::AfterGap, row));
+            for row in rows {
+                self.doubts.note(Doubt::AfterGap, row);
+            }
         }
     }
 }
 
 impl Doubt {
+    /// The warning's code, English text and Korean text.
     #[rustfmt::skip]
     fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {

@@ -23,13 +23,14 @@ use crate::store::outbox::batches::{Definition, Written};
 
 const PLACEHOLDER: &str = "=(erased)";
 
-/// Call this before the customer's texts are wiped. Returns the customer's batches whose conditions
-/// may be about a person.
+/// Erases the conditions that name a customer. Call this before the customer's texts are wiped.
+/// Returns the customer's batches whose conditions may be about a person.
 pub(crate) fn erase_conditions(
     operator: &Operator,
     customer: &RecipientSearch,
 ) -> Result<Vec<String>, Refusal> {
     let batches = identity::definitions_in_inbox(&*operator.read()?)?;
+
     let mut names = Vec::new();
     for batch in batches {
         let Some(personal) = personal_conditions(operator, &batch, customer)? else {
@@ -40,6 +41,7 @@ pub(crate) fn erase_conditions(
         }
         names.push(batch.name);
     }
+
     Ok(names)
 }
 
@@ -59,6 +61,7 @@ pub(super) fn replace_erased(written: &mut Written, given: &[String]) {
         if let Some(at) = written.filtered.iter().position(|name| name == column) {
             written.filtered.remove(at);
         }
+
         for text in given {
             let is_value =
                 Condition::parse(text).is_ok_and(|one| one.is_wanted && one.column == column);
@@ -70,7 +73,7 @@ pub(super) fn replace_erased(written: &mut Written, given: &[String]) {
     }
 }
 
-/// Other customers may meet an erased condition by now.
+/// Refuses to inherit an erased condition, because other customers may meet it by now.
 pub(super) fn require_intact(inherited: &[String]) -> Result<(), Remark> {
     let Some(column) = inherited
         .iter()
@@ -78,6 +81,7 @@ pub(super) fn require_intact(inherited: &[String]) -> Result<(), Remark> {
     else {
         return Ok(());
     };
+
     Err(remark!(
         "CONDITION_ERASED",
         "this list's condition on column {column} was erased with a customer. Give all its conditions again, with --where",
@@ -85,7 +89,7 @@ pub(super) fn require_intact(inherited: &[String]) -> Result<(), Remark> {
     ))
 }
 
-/// Those whose value only this customer's texts quote.
+/// The conditions whose value only this customer's texts quote.
 /// `None` if the batch is not the customer's, or no condition of it can be a name.
 fn personal_conditions<'a>(
     operator: &Operator,
@@ -149,7 +153,10 @@ fn texts_of(payload: &str) -> String {
         }
     }
 
-    serde_json::from_str(payload).map_or_else(|_| fold(payload), |json| strings(&json))
+    match serde_json::from_str(payload) {
+        Ok(json) => strings(&json),
+        Err(_) => fold(payload),
+    }
 }
 
 /// Whether the text has the value as a word of its own. Korean attaches titles and particles to a
@@ -171,7 +178,8 @@ fn quotes(text: &str, value: &str) -> bool {
     })
 }
 
-/// Chinese and Japanese have no spaces, so each of their characters can begin a word.
+/// Whether `right` continues the word with which `left` ends. Chinese and Japanese have no spaces,
+/// so each of their characters can begin a word.
 fn continues_word(left: &str, right: &str) -> bool {
     let (Some(last), Some(first)) = (left.chars().next_back(), right.chars().next()) else {
         return false;

@@ -1,5 +1,7 @@
-//! Foresees which of a batch's messages go on which day, and which are put on hold. Of other
-//! messages, it knows only those that were sent.
+//! Predicts which of a batch's messages go on which day, and which are put on hold.
+//!
+//! It replays the queued messages against `[limits]`, in the order in which they are due. Of the
+//! messages outside the batch, it knows only those that were already sent.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -36,8 +38,10 @@ pub(super) struct Excess {
 struct Counted(VecDeque<i64>);
 
 impl Counted {
+    /// Whether the quota is used up at `time_ms`. Forgets the times that have left its window.
     fn fills(&mut self, time_ms: i64, quota: Option<Quota>) -> bool {
         let Some(quota) = quota else { return false };
+
         while self
             .0
             .front()
@@ -45,18 +49,21 @@ impl Counted {
         {
             self.0.pop_front();
         }
+
         self.0.len() >= quota.messages as usize
     }
 }
 
 impl Plan<'_> {
-    /// Fills in `days` and `held`.
+    /// Fills in the report's `days`, `hours` and `held`.
     pub(super) fn forecast(&mut self, inbox: &Connection) -> rusqlite::Result<Excess> {
         let mut going = self.going();
         let is_held = |one: &mut Going| one.row.is_some_and(|row| self.is_held_afterwards(&row));
         let mut held = going.extract_if(.., is_held).count() as u32;
+
         let settings = &self.settings.limits;
         let mut excess = Excess::default();
+        // For each day: the number of messages, and the first and the last due time.
         let mut days = BTreeMap::new();
         let mut texts = BTreeMap::new();
         let mut recipients = BTreeMap::<_, Counted>::new();
@@ -67,6 +74,7 @@ impl Plan<'_> {
                 .0
                 .extend(std::iter::repeat_n(first.time_ms, used as usize));
         }
+
         for one in &going {
             let Going {
                 key,
@@ -80,10 +88,12 @@ impl Plan<'_> {
             let window = settings
                 .same_text
                 .map(|window| limits::same_text_window(window, time_ms > self.now_ms));
+            let last_same_text_ms = texts.get(&(key.recipient, content));
             let is_repeat = row.is_some_and(|row| row.repeats_sent_text)
                 || window
-                    .zip(texts.get(&(key.recipient, content)))
+                    .zip(last_same_text_ms)
                     .is_some_and(|(window, last_ms)| time_ms - last_ms < clock::ms(window));
+
             let limit = if is_repeat {
                 &mut excess.same_text
             } else if recipient.fills(time_ms, settings.per_recipient) {
@@ -95,16 +105,17 @@ impl Plan<'_> {
                 recipient.0.push_back(time_ms);
                 total.0.push_back(time_ms);
                 if row.is_some() || self.kept.contains_key(&key) {
-                    days.entry(self.calendar.day(time_ms))
-                        .or_insert((0, time_ms, time_ms));
-                    days.entry(self.calendar.day(time_ms))
-                        .and_modify(|day| *day = (day.0 + 1, day.1, time_ms));
+                    let day = self.calendar.day(time_ms);
+                    let (count, _, last_ms) = days.entry(day).or_insert((0, time_ms, time_ms));
+                    *count += 1;
+                    *last_ms = time_ms;
                 }
                 continue;
             };
             *limit += 1;
             held += 1;
         }
+
         self.report.held = held;
         if self.composer.row_times.is_some() {
             self.report.days = days
@@ -140,24 +151,20 @@ impl Plan<'_> {
                 || known.may_return
                 || known.is_held_only_for_its_row()
         };
+
         let mut earlier: BTreeMap<RowKey, Going> = BTreeMap::new();
-        for (key, known) in self
-            .members
-            .iter()
-            .filter(|(_, known)| known.status == Some(Status::Pending))
-        {
-            let time_ms = known.timing.not_before_ms.max(self.now_ms);
-            let row = self.in_file.get(key).copied();
-            earlier.insert(
-                *key,
-                Going {
+        for (key, known) in self.members {
+            if known.status == Some(Status::Pending) {
+                let going = Going {
                     key: *key,
                     content: known.content,
-                    time_ms,
-                    row,
-                },
-            );
+                    time_ms: known.timing.not_before_ms.max(self.now_ms),
+                    row: self.in_file.get(key).copied(),
+                };
+                earlier.insert(*key, going);
+            }
         }
+
         for key in self.update.iter().flat_map(super::update::Update::stopped) {
             earlier.remove(key);
         }
@@ -165,11 +172,13 @@ impl Plan<'_> {
             .to_change()
             .filter(|row| is_queued(&self.members[&row.key]) && !row.is_opted_out);
         earlier.extend(changed.map(|row| (row.key, of_row(row))));
+
         let mut all = Vec::from_iter(earlier.into_values().chain(self.to_send().map(of_row)));
         all.sort_by_key(|one| one.time_ms);
         all
     }
 
+    /// The times at which the batch has already sent to this key's recipient.
     fn sent_to(&self, key: RowKey) -> Counted {
         let sent = self
             .members
@@ -180,36 +189,41 @@ impl Plan<'_> {
         Counted(times.into())
     }
 
-    pub(super) fn limit_warnings(&self, excess: &Excess) -> [Option<Remark>; 3] {
+    pub(super) fn limit_warnings(&self, excess: &Excess) -> Vec<Remark> {
         let limits = &self.settings.limits;
         let Excess {
             same_text,
             per_recipient,
             total,
         } = excess;
-        [
-            limits.total.filter(|_| *total > 0).map(|quota| {
-                remark!(
-                    "LIMIT_TOTAL",
-                    "the list exceeds the total limit of {quota} by {total}. Once the limit is reached, all messages are put on hold, \
-                     including those outside this list",
-                    "전체 발송 한도({quota})를 {total}건 넘습니다. 한도에 이르면 이 명단 외의 메시지도 확인 대기 상태가 됩니다"
-                )
-            }),
-            limits.per_recipient.filter(|_| *per_recipient > 0).map(|quota| {
-                remark!(
-                    "LIMIT_PER_RECIPIENT",
-                    "messages above the limit of {quota} per recipient will be put on hold: {per_recipient}",
-                    "고객별 발송 한도({quota})를 넘는 {per_recipient}건은 확인 대기 상태가 됩니다"
-                )
-            }),
-            (*same_text > 0).then(|| {
-                remark!(
-                    "LIMIT_SAME_TEXT",
-                    "messages that repeat a text to the same number will be put on hold: {same_text}",
-                    "같은 번호로 같은 내용을 보내는 {same_text}건은 확인 대기 상태가 됩니다"
-                )
-            }),
-        ]
+
+        let mut warnings = Vec::new();
+        if *total > 0
+            && let Some(quota) = limits.total
+        {
+            warnings.push(remark!(
+                "LIMIT_TOTAL",
+                "the list exceeds the total limit of {quota} by {total}. Once the limit is reached, all messages are put on hold, \
+                 including those outside this list",
+                "전체 발송 한도({quota})를 {total}건 넘습니다. 한도에 이르면 이 명단 외의 메시지도 확인 대기 상태가 됩니다"
+            ));
+        }
+        if *per_recipient > 0
+            && let Some(quota) = limits.per_recipient
+        {
+            warnings.push(remark!(
+                "LIMIT_PER_RECIPIENT",
+                "messages above the limit of {quota} per recipient will be put on hold: {per_recipient}",
+                "고객별 발송 한도({quota})를 넘는 {per_recipient}건은 확인 대기 상태가 됩니다"
+            ));
+        }
+        if *same_text > 0 {
+            warnings.push(remark!(
+                "LIMIT_SAME_TEXT",
+                "messages that repeat a text to the same number will be put on hold: {same_text}",
+                "같은 번호로 같은 내용을 보내는 {same_text}건은 확인 대기 상태가 됩니다"
+            ));
+        }
+        warnings
     }
 }

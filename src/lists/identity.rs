@@ -1,4 +1,15 @@
-//! Finds or starts a batch. If its earlier keys cannot be derived, the upload is refused.
+//! Finds or starts a batch, and makes sure that every upload of it derives the same keys.
+//!
+//! A row's deduplication key is a digest under the batch's secret, which is part of its
+//! `Definition`. With another secret, every row would look new and be sent again.
+//!
+//! # Invariants
+//!
+//! - **A list's keys never change.** `save` stores the secret in every database that gets the
+//!   batch's keys, before the first row. An upload is refused if keys exist without the secret.
+//! - **While a period is missing, new, moved and returning rows are held in doubt,** because a lost
+//!   upload may have sent them. `Batch::open` detects this (`may_lack_rows`), and the inbox places
+//!   the holds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,6 +26,7 @@ use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
 
+/// A batch as it is stored before an upload.
 pub(super) struct Batch {
     pub(super) definition: Definition,
     pub(super) members: Members,
@@ -28,23 +40,23 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// Writes nothing.
+    /// Loads the batch that the options name, or makes the definition of a new one. Writes nothing.
     pub(super) fn open(operator: &Operator, options: &ListOptions) -> Result<Self, ListError> {
         let name = BatchName::parse(&options.batch)?;
         require_complete_sources(operator)?;
-        let stored = choose(
-            &name,
-            local_definitions(operator)?,
-            shared_definitions(operator)?,
-        )
-        .map_err(ListError::Conflict)?;
+
+        let local = local_definitions(operator)?;
+        let shared = shared_definitions(operator)?;
+        let stored = choose(&name, local, shared).map_err(ListError::Conflict)?;
         let is_new = stored.is_none();
         let mut definition = stored.unwrap_or_else(|| new_definition(operator, &name, options));
         super::erased_conditions::replace_erased(&mut definition.written, &options.conditions);
+
         check_usable(operator, &definition).map_err(ListError::Conflict)?;
         if options.update {
             check_updatable(operator, &definition)?;
         }
+
         let (members, marks) = members::load_with_rows(operator, &definition)?;
         let restored_at_ms = restored_at_ms(&*operator.read()?).map_err(Refusal::from)?;
         let mut batch = Self {
@@ -55,6 +67,7 @@ impl Batch {
             may_lack_rows: false,
             restored_at_ms,
         };
+
         let is_confirmed = Witness::confirms(operator, &batch)?;
         if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(
@@ -65,6 +78,7 @@ impl Batch {
                  업체의 발송 내역을 확인하고, 받지 못한 고객에게만 새 이름으로 보내 주세요"
             )));
         }
+
         let is_period_missing = MissingPeriod::read(&*operator.read()?)
             .map_err(Refusal::from)?
             .is_some();
@@ -75,7 +89,9 @@ impl Batch {
 }
 
 fn restored_at_ms(inbox: &rusqlite::Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(inbox::last_adoption_ms(inbox)?.max(inbox::needs_adopt(inbox)?.map(|_| clock::wall_ms())))
+    let adopted_ms = inbox::last_adoption_ms(inbox)?;
+    let awaiting_adoption_ms = inbox::needs_adopt(inbox)?.map(|_| clock::wall_ms());
+    Ok(adopted_ms.max(awaiting_adoption_ms))
 }
 
 /// Stores the next revision everywhere. The shared outbox is first, because it decides between two
@@ -90,6 +106,7 @@ pub(super) fn save(
         // machine.
         Witness::record(operator, batch, stage)?;
     }
+
     batch.revision += 1;
     if batch.source != OWN {
         operator.batch_source(&batch.source).define_batch(batch)?;
@@ -98,9 +115,11 @@ pub(super) fn save(
     let name = batch.name.clone();
     let json = batch.to_json();
     operator.write(move |turn| turn.define_batch(&name, &json))?;
+
     Witness::record(operator, batch, stage)
 }
 
+/// The definitions in `outbox.db` and in the inbox. A batch is usually in both.
 pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
     let mut all = operator.batch_source(OWN).batches()?;
     all.extend(definitions_in_inbox(&*operator.read()?)?);
@@ -113,12 +132,15 @@ pub(crate) fn with_two_secrets(operator: &Operator) -> Result<BTreeSet<String>, 
     let mut secrets = BTreeMap::new();
     let mut found = BTreeSet::new();
     for batch in local_definitions(operator)? {
-        if batch.has_lost_secret
-            || *secrets
-                .entry(batch.key())
-                .or_insert_with(|| batch.secret.clone())
-                != batch.secret
-        {
+        if batch.has_lost_secret {
+            found.insert(batch.key());
+            continue;
+        }
+
+        let first_secret = secrets
+            .entry(batch.key())
+            .or_insert_with(|| batch.secret.clone());
+        if *first_secret != batch.secret {
             found.insert(batch.key());
         }
     }
@@ -128,12 +150,12 @@ pub(crate) fn with_two_secrets(operator: &Operator) -> Result<BTreeSet<String>, 
 pub(super) fn definitions_in_inbox(
     inbox: &rusqlite::Connection,
 ) -> rusqlite::Result<Vec<Definition>> {
-    Ok(Definition::parse_all(&inbox::lists::batches::definitions(
-        inbox,
-    )?))
+    let stored = inbox::lists::batches::definitions(inbox)?;
+    Ok(Definition::parse_all(&stored))
 }
 
-/// Includes the local batches of other servers, whose source is [`OWN`].
+/// The definitions in the shared outboxes. They include the local batches of other servers, whose
+/// source is [`OWN`].
 pub(super) fn shared_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
     let mut all = Vec::new();
     for source in &operator.settings.sources {
@@ -156,14 +178,11 @@ pub(super) fn latest_definitions(operator: &Operator) -> Result<Vec<Definition>,
     let shared = shared_definitions(operator)?
         .into_iter()
         .filter(|batch| batch.source != OWN);
-    Ok(BTreeMap::from_iter(
-        local
-            .into_iter()
-            .chain(shared)
-            .map(|batch| (batch.key(), batch)),
-    )
-    .into_values()
-    .collect())
+
+    // Of several definitions with one key, the map keeps the last.
+    let all = local.into_iter().chain(shared);
+    let by_key = BTreeMap::from_iter(all.map(|batch| (batch.key(), batch)));
+    Ok(by_key.into_values().collect())
 }
 
 fn require_complete_sources(operator: &Operator) -> Result<(), ListError> {
@@ -180,7 +199,8 @@ fn require_complete_sources(operator: &Operator) -> Result<(), ListError> {
     Ok(())
 }
 
-/// The valid copy of a batch's definition.
+/// Chooses the valid copy of a batch's definition: that of its shared outbox, or else the latest
+/// local one. Fails if a shared outbox has the name with another secret.
 fn choose(
     name: &BatchName,
     local: Vec<Definition>,
@@ -192,6 +212,7 @@ fn choose(
         .max_by_key(|batch| batch.revision);
     shared.retain(|batch| batch.name == name.as_str());
     let in_shared_source = shared.iter().find(|batch| batch.source != OWN);
+
     let secret = local
         .as_ref()
         .or(in_shared_source)
@@ -204,25 +225,20 @@ fn choose(
             "같은 이름의 발송을 {host} 서버에서 따로 시작했습니다. 그 서버에서 파일을 올려 주세요"
         ));
     }
+
     Ok(in_shared_source.cloned().or(local))
 }
 
 fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) -> Definition {
     let settings = &operator.settings;
+    let source_names = settings.sources.iter().map(|source| source.name.as_str());
+    let host = rustix::system::uname();
+
     Definition {
         name: name.as_str().to_owned(),
         secret: fingerprint::random::<32>(),
-        source: settings
-            .sources
-            .iter()
-            .map(|source| source.name.as_str())
-            .min()
-            .unwrap_or(OWN)
-            .to_owned(),
-        host: rustix::system::uname()
-            .nodename()
-            .to_string_lossy()
-            .into_owned(),
+        source: source_names.min().unwrap_or(OWN).to_owned(),
+        host: host.nodename().to_string_lossy().into_owned(),
         region: settings.agent.region.to_string(),
         key_column: options.key_columns.first().cloned(),
         further_key_columns: options.key_columns.iter().skip(1).cloned().collect(),
@@ -245,6 +261,7 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
     }
 }
 
+/// Whether retention may have deleted some of the batch's keys.
 pub(super) fn is_too_old(operator: &Operator, batch: &Definition) -> bool {
     clock::wall_ms() - batch.created_at_ms > clock::ms(operator.settings.retention.keys)
 }
@@ -258,20 +275,22 @@ fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
             "이 발송의 기록은 설정에서 빠진 {source}에 있습니다. 서버 담당자에게 알려 주세요"
         ));
     }
+
     if is_too_old(operator, batch) && batch.written.before.is_none() {
         return Err(too_old());
     }
     Ok(())
 }
 
-/// A list of appointments can go on for years, because a reminder that was due within the retention
-/// of keys is still known.
+/// Refuses new rows whose earlier keys retention may have deleted. A list of appointments can go on
+/// for years, because a reminder that was due within the retention of keys is still known.
 pub(super) fn check_age(operator: &Operator, plan: &Plan<'_>) -> Result<(), ListError> {
     let oldest_ms = plan.now_ms - clock::ms(operator.settings.retention.keys);
     let may_be_forgotten = |row: &Checked| {
         row.appointment
             .is_none_or(|own| plan.calendar.first_due_ms(own, row.timing) < oldest_ms)
     };
+
     if is_too_old(operator, plan.calendar.batch) && plan.to_send().any(may_be_forgotten) {
         return Err(ListError::Conflict(too_old()));
     }
@@ -286,8 +305,8 @@ fn too_old() -> Remark {
     )
 }
 
-/// Only this agent's inbox can tell, in the same step as the change, that a message has not been
-/// claimed.
+/// Refuses an update of a batch in a shared outbox, or of restored data before `adopt`. Only this
+/// agent's inbox can tell, in the same step as the change, that a message has not been claimed.
 fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListError> {
     if batch.source != OWN {
         return Err(ListError::Conflict(remark!(
@@ -297,6 +316,7 @@ fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListEr
             "여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없습니다. 바뀐 메시지를 취소하고 그 행만 새 이름으로 보내 주세요"
         )));
     }
+
     if inbox::needs_adopt(&*operator.read()?)
         .map_err(Refusal::from)?
         .is_some()

@@ -16,8 +16,8 @@ use crate::store::inbox::lists::batches::PREFIX;
 
 const NAME_CHARS_MAX: usize = 60;
 
-/// In lower case and with hyphens for spaces, slashes and the like, so that `Flu 2027` and
-/// `flu-2027` are one batch.
+/// A batch's normalized name: in lower case and with hyphens for spaces, slashes and the like, so
+/// that `Flu 2027` and `flu-2027` are one batch.
 pub(crate) struct BatchName(String);
 
 impl BatchName {
@@ -30,6 +30,7 @@ impl BatchName {
         {
             return Ok(Self(name));
         }
+
         Err(remark!(
             "INVALID_NAME",
             "a list name has up to {NAME_CHARS_MAX} letters, digits, spaces and . , - _ / ~ ( ), and starts with a letter or digit",
@@ -37,7 +38,7 @@ impl BatchName {
         ))
     }
 
-    /// A valid name like that of a file, with room for a date.
+    /// A valid name derived from a file name, with room for a date.
     pub(crate) fn like(file_name: &str) -> Option<Self> {
         let stem = file_name
             .rsplit_once('.')
@@ -49,6 +50,7 @@ impl BatchName {
                 ' '
             }
         });
+
         Self::parse(&String::from_iter(kept.take(NAME_CHARS_MAX - 20))).ok()
     }
 
@@ -86,7 +88,8 @@ impl RowKey {
         }
     }
 
-    /// `choice` tells apart reminders that were first made for the same number and time.
+    /// The key of a reminder. `choice` distinguishes reminders that were first made for the same
+    /// number and time.
     pub(super) fn of_appointment(
         secret: &hmac::Key,
         e164: &str,
@@ -99,7 +102,7 @@ impl RowKey {
         }
     }
 
-    /// Changes the part that is in the message id.
+    /// Mixes a time into the part of the key that is in the message id.
     pub(super) fn at_time(self, secret: &hmac::Key, at: DateTime) -> Self {
         let mut row = self.row.unwrap_or_default();
         row[..3].copy_from_slice(&digest::<3>(secret, &format!("{self}\n{at}")));
@@ -109,7 +112,7 @@ impl RowKey {
         }
     }
 
-    /// The part after the recipient's that is also in the message id.
+    /// The bytes of the row's digest that are also in the message id.
     pub(super) fn in_id(self) -> [u8; 3] {
         *self
             .row
@@ -131,23 +134,23 @@ impl RowKey {
         }
     }
 
-    /// `None` for a derived key, such as that of a conflict.
+    /// Reads the row's part of a deduplication key. `None` for a derived key, such as that of a
+    /// conflict.
     pub(super) fn parse(dedup_key: &str) -> Option<Self> {
         let mut parts = dedup_key.splitn(3, ':').nth(2)?.splitn(2, '-');
         let recipient = hex::FromHex::from_hex(parts.next()?).ok()?;
-        Some(Self {
-            recipient,
-            row: parts.next().map(hex::FromHex::from_hex).transpose().ok()?,
-        })
+        let row = parts.next().map(hex::FromHex::from_hex).transpose().ok()?;
+        Some(Self { recipient, row })
     }
 }
 
 impl fmt::Display for RowKey {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&hex::encode(self.recipient))?;
-        self.row
-            .iter()
-            .try_for_each(|row| write!(formatter, "-{}", hex::encode(row)))
+        if let Some(row) = self.row {
+            write!(formatter, "-{}", hex::encode(row))?;
+        }
+        Ok(())
     }
 }
 

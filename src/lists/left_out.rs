@@ -19,9 +19,10 @@ use crate::store::inbox::lists::left_out::{self, LeftOutRow};
 use crate::store::inbox::lists::sheet_rows::number_of;
 use crate::store::outbox::batches::Definition;
 
+/// Maximum number of left-out rows that one upload stores.
 const KEPT_MAX: usize = 2_000;
 
-/// Both maps are by key.
+/// The rows that earlier uploads left out (`stored`) and that this one does (`in_file`), by key.
 #[derive(Default)]
 pub(super) struct LeftOut {
     stored: BTreeMap<String, LeftOutRow>,
@@ -30,6 +31,7 @@ pub(super) struct LeftOut {
     pub(super) calls: BTreeMap<RowKey, Call>,
 }
 
+/// A call about a listed row, whose slot was reminded under another name.
 pub(super) struct Call {
     pub(super) row: u32,
     /// No earlier upload has listed the row, so no earlier call was about it.
@@ -50,6 +52,8 @@ impl LeftOut {
 }
 
 impl Plan<'_> {
+    /// Lists a row instead of reminding it. If it replaces a reminded name, also keeps its text, so
+    /// that a person can send it by hand, and asks for a call.
     pub(super) fn list(&mut self, row: &Row<'_>, bar: Bar, message: &Message) {
         let remark = why_listed(bar);
         self.count_changed(row.number, remark.clone());
@@ -58,24 +62,20 @@ impl Plan<'_> {
             self.keep_left_out(row, remark, None);
             return;
         };
+
         let text = render::final_texts(self.settings, message)
             .into_iter()
             .next()
             .map(|first| first.text);
         let is_new = self.keep_left_out(row, remark, text);
-        if self
-            .members
-            .get(&key)
-            .is_some_and(|known| known.content.is_some())
-        {
-            self.left_out
-                .calls
-                .entry(key)
-                .or_insert(Call {
-                    row: row.number,
-                    is_new,
-                })
-                .is_new |= is_new;
+
+        let member = self.members.get(&key);
+        if member.is_some_and(|known| known.content.is_some()) {
+            let call = self.left_out.calls.entry(key).or_insert(Call {
+                row: row.number,
+                is_new,
+            });
+            call.is_new |= is_new;
         }
     }
 
@@ -88,7 +88,8 @@ impl Plan<'_> {
         self.keep_left_out(row, remark, None);
     }
 
-    /// Returns whether the batch has yet to store the row. An upload must not undo an erasure.
+    /// Notes a left-out row for storing, and returns whether the batch has yet to store it. Skips a
+    /// past appointment, and a customer who may have been erased: an upload must not undo that.
     fn keep_left_out(&mut self, cells: &Row<'_>, remark: Remark, text: Option<String>) -> bool {
         let number = self.composer.key_of(cells).map(RowKey::number);
         if self.left_out.in_file.len() == KEPT_MAX
@@ -107,10 +108,11 @@ impl Plan<'_> {
 
         // A row's number changes with the rows above it, so it counts only if nothing else tells
         // whose row this is.
-
-        let position = row
-            .number
-            .filter(|_| number.is_none() && row.name.is_none());
+        let position = if number.is_none() && row.name.is_none() {
+            row.number
+        } else {
+            None
+        };
         let who = serde_json::json!([
             self.composer.identity(cells).name,
             row.appointment,
@@ -157,8 +159,8 @@ impl Plan<'_> {
                 .is_some_and(|(_, known)| is_wiped_early(known))
     }
 
-    /// The stored rows that are no longer left out. Without an update, the file may be only a part
-    /// of the list, so it must have them.
+    /// The keys of the stored rows that are no longer left out. Without an update, the file may be
+    /// only a part of the list, so a row counts only if this upload adds it.
     fn ended_left_out(&self) -> Vec<String> {
         let LeftOut {
             stored, in_file, ..
@@ -168,15 +170,14 @@ impl Plan<'_> {
                 .values()
                 .filter(|one| !in_file.contains_key(&one.key)),
         );
+
         if self.update.is_none() && !ended.is_empty() {
+            let added = || self.additions.iter();
             let names = BTreeSet::from_iter(
-                self.additions
-                    .iter()
-                    .map(|row| self.composer.person(&self.row(row.row)).name),
+                added().map(|row| self.composer.person(&self.row(row.row)).name),
             );
-            let rows = BTreeSet::from_iter(self.additions.iter().map(|row| Some(row.row)));
-            let numbers =
-                BTreeSet::from_iter(self.additions.iter().map(|row| Some(row.key.number())));
+            let rows = BTreeSet::from_iter(added().map(|row| Some(row.row)));
+            let numbers = BTreeSet::from_iter(added().map(|row| Some(row.key.number())));
             ended.retain(|one| match Person::of(&one.row).name {
                 name @ Some(_) => names.contains(&name),
                 None => {
@@ -185,6 +186,7 @@ impl Plan<'_> {
                 }
             });
         }
+
         ended.into_iter().map(|one| one.key.clone()).collect()
     }
 
@@ -201,15 +203,18 @@ impl Plan<'_> {
         let rows = in_file.len() - in_file.values().filter(is_stored).count()
             + self.ended_left_out().len();
 
+        // Waiting reminders whose rows have another name or key cell.
         let mut reassigned = 0;
-        for row in self.in_file.values().filter(|_| self.update.is_some()) {
-            let known = self
-                .members
-                .get(&row.key)
-                .filter(|known| known.is_changeable());
-            let both = known.zip(self.pairing.identities.get(&row.row));
-            reassigned +=
-                usize::from(both.is_some_and(|(known, identity)| known.identity != *identity));
+        if self.update.is_some() {
+            for row in self.in_file.values() {
+                if let Some(known) = self.members.get(&row.key)
+                    && known.is_changeable()
+                    && let Some(identity) = self.pairing.identities.get(&row.row)
+                    && known.identity != *identity
+                {
+                    reassigned += 1;
+                }
+            }
         }
 
         let marks = &self.pairing.new_marks;
@@ -229,10 +234,13 @@ impl Plan<'_> {
         }
 
         operator.write(move |turn| {
-            ended
-                .iter()
-                .try_for_each(|key| turn.delete_sheet_rows(key))?;
-            rows.iter().try_for_each(|one| turn.store_left_out(one))
+            for key in &ended {
+                turn.delete_sheet_rows(key)?;
+            }
+            for row in &rows {
+                turn.store_left_out(row)?;
+            }
+            Ok(())
         })
     }
 }
@@ -262,7 +270,7 @@ fn why_listed(bar: Bar) -> Remark {
     }
 }
 
-/// `None` if the reminder has arrived, may have, or still can.
+/// Why a reminder did not reach its customer. `None` if it has arrived, may have, or still can.
 pub(super) fn why_unreminded(known: &Known) -> Option<Remark> {
     match known.status? {
         Status::Cancelled => Some(remark!(

@@ -1,37 +1,42 @@
-//! An update as a clerk has made it: one line for each customer. A move can be two changes of
-//! messages, such as a call and a new reminder.
+//! Groups the changes of an update for display: one line for each customer, as the person who
+//! edited the sheet sees it. A move can be two changes of messages, such as a call and a new
+//! reminder.
 
 use super::report::{RowAction, RowChange, UpdateReport};
 use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
 
 pub(crate) struct Line<'a> {
-    /// What becomes of the row in the file, or else of the one that is gone.
+    /// The change for the row in the file or, without one, for the row that is gone.
     pub(crate) change: &'a RowChange,
-    /// What becomes of the message that a new one replaces.
+    /// The change for the message that a new one replaces.
     pub(crate) replaced: Option<&'a RowChange>,
     pub(crate) call: Option<&'a RowChange>,
 }
 
 impl<'a> Line<'a> {
     pub(crate) fn old_row(&self) -> Option<&'a SheetRow> {
-        let gone = Some(self.change).filter(|change| change.row.number.is_none());
-        gone.or(self.replaced)
-            .map(|change| &change.row)
-            .or(self.change.earlier.as_ref())
+        if self.change.row.number.is_none() {
+            Some(&self.change.row)
+        } else if let Some(replaced) = self.replaced {
+            Some(&replaced.row)
+        } else {
+            self.change.earlier.as_ref()
+        }
     }
 
     pub(crate) fn new_row(&self) -> Option<&'a SheetRow> {
         Some(&self.change.row).filter(|row| row.number.is_some())
     }
 
-    /// Masked. Only if the number has changed.
+    /// The former phone number, masked, if the number has changed.
     pub(crate) fn old_recipient(&self) -> Option<&'a str> {
         self.replaced
             .filter(|old| !has_same_number(old, self.change))
             .map(|old| old.recipient.as_str())
     }
 
-    /// Only for showing. It decides nothing.
+    /// Whether this line's new row seems to be the same booking as a row that is gone. This affects
+    /// only the display.
     fn continues(&self, gone: &RowChange) -> bool {
         let old = &gone.row;
         let new = &self.change.row;
@@ -44,6 +49,7 @@ impl<'a> Line<'a> {
             .is_none_or(|origin| origin.appointment == old.appointment);
         let has_new_number =
             old.name.is_some() && old.appointment.is_some() && old.appointment == new.appointment;
+
         is_new
             && has_its_origin
             && old.name == new.name
@@ -56,7 +62,7 @@ fn has_same_number(one: &RowChange, other: &RowChange) -> bool {
 }
 
 impl UpdateReport {
-    /// The customers to call are first.
+    /// The lines to show, beginning with the customers to call.
     pub(crate) fn lines(&self) -> Vec<Line<'_>> {
         let mut lines: Vec<Line<'_>> = Vec::new();
         // In reverse, new rows come before those that they replace, and calls come last.
@@ -76,7 +82,8 @@ impl UpdateReport {
             } else if is_gone
                 && let Some(line) = lines.iter_mut().find(|line| line.continues(change))
             {
-                (line.replaced, line.call) = (Some(change), call);
+                line.replaced = Some(change);
+                line.call = call;
             } else {
                 lines.push(Line {
                     change,

@@ -1,5 +1,6 @@
-//! The events that a batch already has: the union of its outbox and the inbox, because either may
-//! have lost some.
+//! Loads the messages that a batch already has: the union of its outbox and the inbox, because
+//! either may have lost some. The copies that `resend` made are merged into their originals, so
+//! each row has one member.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
@@ -25,12 +26,14 @@ pub(super) type Members = BTreeMap<RowKey, Known>;
 /// The stored marks, under the key of a message or of a number.
 pub(super) type Marks = BTreeMap<RowKey, BTreeSet<Mark>>;
 
-/// A [`Member`] in a few bytes.
+/// A message from an earlier upload: a [`Member`] in a few bytes.
 pub(super) struct Known {
+    /// `None` if only its deduplication key is still known.
     pub(super) status: Option<Status>,
+    /// The [`content_hash`] of its payload. `None` if it was wiped, or loaded without payloads.
     pub(super) content: Option<u64>,
     pub(super) timing: Timing,
-    /// Only for a message that has not arrived and will not go by itself.
+    /// Its reason, kept only if it has not arrived and will not go by itself.
     pub(super) reason: Option<Box<str>>,
     /// An update has cancelled it, and may bring it back.
     pub(super) may_return: bool,
@@ -40,9 +43,11 @@ pub(super) struct Known {
     is_fixed: bool,
     pub(super) is_delivered: bool,
     pub(super) is_undelivered: bool,
+    /// It was cancelled after a restore or failover, and may have been sent before.
     pub(super) is_in_doubt: bool,
     pub(super) changed_at_ms: Option<i64>,
-    /// The remaining fields are only set by [`load_with_rows`].
+    /// What earlier updates and calls have established. This field and the following ones are only
+    /// set by [`load_with_rows`].
     pub(super) facts: RowFacts,
     pub(super) person: Person,
     pub(super) appointment: Option<DateTime>,
@@ -54,7 +59,8 @@ pub(super) struct Known {
     pub(super) may_have_told_another_time: bool,
 }
 
-/// Hashes of what a sheet says about whose row it is.
+/// Hashes of a row's name cell and key cell, for comparisons within one request. An [`Identity`] is
+/// stored instead, and has a name even without a name cell.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Person {
     pub(super) name: Option<u64>,
@@ -69,6 +75,7 @@ impl Person {
         }
     }
 
+    /// Whether both have a name, and the names differ.
     pub(super) fn is_other_than(self, other: Self) -> bool {
         self.name
             .zip(other.name)
@@ -77,6 +84,47 @@ impl Person {
 }
 
 impl Known {
+    fn of(member: Member) -> Self {
+        let status = member.status;
+        let is_copy = member.key != list_row_key(&member.key);
+        let is_removed = reason::code(member.reason.as_deref()) == Some(ReasonCode::RowRemoved);
+        let has_trouble = member.is_undelivered
+            || !matches!(
+                status,
+                Some(Status::Pending | Status::Sending | Status::Sent)
+            );
+        let reason = if has_trouble { member.reason } else { None };
+        let was_requested = member.has_doubt
+            || is_copy
+            || matches!(
+                status,
+                None | Some(Status::Sending | Status::Sent | Status::Failed | Status::Error)
+            );
+
+        Self {
+            status,
+            content: member.payload.as_deref().map(content_hash),
+            timing: Timing {
+                not_before_ms: member.not_before_ms.unwrap_or(0),
+                expires_at_ms: member.expires_at_ms,
+            },
+            reason: reason.map(Into::into),
+            may_return: status == Some(Status::Cancelled) && is_removed && member.payload.is_some(),
+            was_requested,
+            is_fixed: member.is_retrying || is_copy,
+            is_delivered: member.is_delivered,
+            is_undelivered: member.is_undelivered,
+            is_in_doubt: member.is_in_doubt,
+            changed_at_ms: member.changed_at_ms,
+            facts: member.facts,
+            person: Person::default(),
+            appointment: None,
+            identity: Identity::default(),
+            has_row: true,
+            may_have_told_another_time: false,
+        }
+    }
+
     pub(super) fn may_still_go(&self) -> bool {
         matches!(
             self.status,
@@ -116,7 +164,7 @@ impl Known {
             && self.reason.as_deref() != Some(&cancel_reason())
     }
 
-    /// Whether a request was made for it, and not only may have been.
+    /// Whether a request was made for it. Unlike `was_requested`, a mere doubt does not count.
     pub(super) fn has_gone(&self) -> bool {
         self.is_fixed
             || matches!(
@@ -143,6 +191,7 @@ impl Known {
                 .is_some_and(|ms| ms < self.timing.not_before_ms)
     }
 
+    /// Whether it waits, and an update may change its text and time.
     pub(super) fn is_changeable(&self) -> bool {
         self.may_still_go() && !self.is_fixed
     }
@@ -154,62 +203,29 @@ pub(super) fn load(
     query: MemberQuery<'_>,
 ) -> Result<Members, Refusal> {
     let mut members = Members::new();
-    // By row and generation. A later store replaces what an earlier one said.
+    // The copies, by row and generation. As in `members`, a store that is read later wins.
     let mut copies = BTreeMap::new();
     let mut delivered = BTreeSet::new();
+
     let mut add = |member: Member| {
-        let Member {
-            key,
-            status,
-            payload,
-            is_undelivered,
-            is_delivered,
-            is_in_doubt,
-            has_doubt,
-            ..
-        } = member;
-        let Some(row) = RowKey::parse(list_row_key(&key)) else {
+        let original_key = list_row_key(&member.key);
+        let Some(row) = RowKey::parse(original_key) else {
             return;
         };
-        let is_removed = reason::code(member.reason.as_deref()) == Some(ReasonCode::RowRemoved);
-        let has_trouble = is_undelivered
-            || !matches!(
-                status,
-                Some(Status::Pending | Status::Sending | Status::Sent)
-            );
-        let known = Known {
-            status,
-            content: payload.as_deref().map(content_hash),
-            timing: Timing {
-                not_before_ms: member.not_before_ms.unwrap_or(0),
-                expires_at_ms: member.expires_at_ms,
-            },
-            reason: member.reason.filter(|_| has_trouble).map(Into::into),
-            may_return: status == Some(Status::Cancelled) && is_removed && payload.is_some(),
-            was_requested: has_doubt
-                || key != list_row_key(&key)
-                || matches!(
-                    status,
-                    None | Some(Status::Sending | Status::Sent | Status::Failed | Status::Error)
-                ),
-            is_fixed: member.is_retrying || key != list_row_key(&key),
-            is_delivered,
-            is_undelivered,
-            is_in_doubt,
-            changed_at_ms: member.changed_at_ms,
-            facts: member.facts,
-            person: Person::default(),
-            appointment: None,
-            identity: Identity::default(),
-            has_row: true,
-            may_have_told_another_time: false,
-        };
-        match key.len() - list_row_key(&key).len() {
-            0 => members.insert(row, known),
-            generation => copies.insert((row, generation), known),
-        };
-        delivered.extend(is_delivered.then_some(row));
+        // A copy's key is its original's with a suffix, which grows with each generation.
+        let generation = member.key.len() - original_key.len();
+
+        if member.is_delivered {
+            delivered.insert(row);
+        }
+        let known = Known::of(member);
+        if generation == 0 {
+            members.insert(row, known);
+        } else {
+            copies.insert((row, generation), known);
+        }
     };
+
     if source != OWN {
         operator
             .batch_source(source)
@@ -218,6 +234,7 @@ pub(super) fn load(
     operator.batch_source(OWN).batch_members(query, &mut add)?;
     // Last, because it has the latest status.
     batches::members(&*operator.read()?, query, &mut add)?;
+
     // An event has the status of its latest copy, unless that copy ended unsent.
     for ((row, _), copy) in copies {
         let is_unsent = matches!(
@@ -234,40 +251,45 @@ pub(super) fn load(
                     ..copy
                 }
             }
-            None => drop(members.insert(row, copy)),
+            None => {
+                members.insert(row, copy);
+            }
         }
     }
+
+    // One delivered version is enough.
     for row in delivered {
-        members.entry(row).and_modify(|known| {
-            (known.status, known.is_undelivered, known.is_in_doubt) =
-                (Some(Status::Sent), false, false);
-            (known.is_delivered, known.reason) = (true, None);
-        });
+        if let Some(known) = members.get_mut(&row) {
+            known.status = Some(Status::Sent);
+            known.is_delivered = true;
+            known.is_undelivered = false;
+            known.is_in_doubt = false;
+            known.reason = None;
+        }
     }
+
     Ok(members)
 }
 
-/// Also loads what an upload compares: texts, sheet rows and marks.
+/// Like [`load`], with everything that an upload compares: texts, sheet rows and marks.
 pub(super) fn load_with_rows(
     operator: &Operator,
     batch: &Definition,
 ) -> Result<(Members, Marks), Refusal> {
     let batch_key = &batch.key();
     let secret = batch.digest_key();
-    let mut members = load(
-        operator,
-        &batch.source,
-        MemberQuery {
-            batch_key,
-            with_payloads: true,
-        },
-    )?;
+    let query = MemberQuery {
+        batch_key,
+        with_payloads: true,
+    };
+    let mut members = load(operator, &batch.source, query)?;
 
     let reader = operator.read()?;
     sheet_rows::visit(&reader, batch_key, |key, row, identity| {
         let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) else {
             return;
         };
+
         known.person = Person::of(row);
         known.appointment = row.appointment();
         known.has_row = row.number.is_some();
@@ -288,9 +310,9 @@ pub(super) fn load_with_rows(
         let Some(key) = RowKey::parse(&key) else {
             continue;
         };
-        if let Some(known) = members
-            .get_mut(&key)
-            .filter(|_| mark.kind == MarkKind::InDoubt)
+
+        if mark.kind == MarkKind::InDoubt
+            && let Some(known) = members.get_mut(&key)
         {
             let own = if mark.is_deadline {
                 known.timing.expires_at_ms
@@ -301,10 +323,11 @@ pub(super) fn load_with_rows(
         }
         all.entry(key).or_default().insert(mark);
     }
+
     Ok((members, all))
 }
 
-/// For comparisons within one request. It is never stored.
+/// A hash for comparisons within one request. It is never stored.
 pub(super) fn content_hash(payload: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write(payload.as_bytes());
@@ -327,6 +350,7 @@ pub(super) fn usual_time(members: &Members) -> Option<i64> {
     for known in members.values().filter(|known| known.may_still_go()) {
         *counts.entry(known.timing.not_before_ms).or_default() += 1;
     }
+
     counts
         .into_iter()
         .max_by_key(|(_, count)| *count)

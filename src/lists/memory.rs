@@ -1,5 +1,6 @@
-//! Refuses an update that would get the agent killed, which would turn its requests in flight into
-//! ERROR. `bench/run updates` measures what the estimate is made of.
+//! Refuses an update that needs more memory than the agent's limit. The kernel would kill the
+//! agent, and its requests in flight would become ERROR. `bench/run updates` measures the
+//! constants.
 
 use super::compose::Composer;
 use super::identity::Batch;
@@ -7,7 +8,7 @@ use crate::base::memory;
 use crate::base::text::remark::{Remark, remark};
 use crate::spreadsheet::table::Sheet;
 
-/// The agent with full caches, and another list that the file is compared with.
+/// Memory for the agent with full caches, and for another list that the file is compared with.
 const AGENT_BYTES: usize = 80 << 20;
 /// A request has the file in base64 and decoded.
 const FILE_COPIES: usize = 3;

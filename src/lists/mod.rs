@@ -1,7 +1,33 @@
-//! Sending to a list. `compose.rs` turns a row into a message, `plan` compares the file with its
-//! batch, `send.rs` queues the new rows and `update` changes the earlier ones. `identity.rs` makes
-//! sure that every upload of a batch derives the same keys.
-//! In a list of appointments, `appointments` decides which earlier message a row has.
+//! Sends one message to each row of a spreadsheet. The same file, or a corrected one, can be
+//! uploaded any number of times under the same name, and no row is sent twice.
+//!
+//! # The path of an upload
+//!
+//! `ListOptions::upload` in `send.rs` runs these steps, for a preview and for its confirmation:
+//!
+//! 1. `src/spreadsheet/` reads the file and finds the recipients.
+//! 2. `identity.rs` finds or starts the batch, and `members.rs` loads its earlier messages.
+//! 3. `compose.rs` turns a row into a message, with a deduplication key from `key.rs`.
+//! 4. `plan/` compares each row with the batch, and decides what to queue or change. For
+//!    appointments, `appointments/` first decides which earlier message belongs to which row.
+//! 5. `forecast.rs` and `warnings.rs` complete the report. A preview ends here.
+//! 6. `update/` changes the earlier messages, and `send.rs` inserts the new ones into the outbox.
+//!
+//! # Terms
+//!
+//! | Term | Meaning |
+//! |---|---|
+//! | batch | A list: all uploads under one name. Public names use this word. |
+//! | member | A message that the batch has from an earlier upload (`Known`). |
+//! | update | An upload with `--update`, which also changes and cancels members. |
+//! | number | A phone number, except in `Row` and `SheetRow`, where it is the row number. |
+//! | key cell | A row's value in a `--key-column`, such as a booking number. |
+//! | sheet row | The row number, name, key cell and appointment that are stored for a message. |
+//! | plain list | A list without `--before`. With it, the rows are appointments. |
+//! | call | A request that a person phone a customer, whose message may be out of date. |
+//! | missing period | A period whose records a restore has lost. |
+//!
+//! `appointments/mod.rs` defines the terms of reminders: slot, name, mark, stop and listed row.
 
 mod appointments;
 mod compose;
@@ -59,7 +85,7 @@ pub(crate) enum ListError {
     Input(Remark),
     /// The batch's history does not allow this upload.
     Conflict(Remark),
-    /// The server cannot take it now.
+    /// A temporary failure. The same upload can be retried.
     TryAgain(Remark),
     Other(Refusal),
 }
@@ -87,7 +113,7 @@ impl From<ListError> for Refusal {
     }
 }
 
-/// A remark with the options that answer it. The page has fields instead.
+/// A remark's text, followed by the command-line options that resolve it.
 pub(crate) fn explain(remark: &Remark) -> String {
     let options = match remark.code.as_str() {
         "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
@@ -99,5 +125,6 @@ pub(crate) fn explain(remark: &Remark) -> String {
         "CANCELS_MOST" => " with --cancel-most",
         _ => "",
     };
+
     format!("{}{options}", remark.text)
 }

@@ -10,8 +10,8 @@ use super::schedule::{self, Timing};
 use crate::base::text::remark::{Remark, remark};
 
 impl Plan<'_> {
-    /// The end of the quiet hours, if this row's message waits for it. One that would expire first
-    /// goes at once.
+    /// The end of the quiet hours, if this row's message waits for it. A message that would expire
+    /// before then goes at once.
     pub(super) fn postponed_ms(&self, row: &Checked) -> Option<i64> {
         let morning_ms = self.quiet_until_ms?;
 
@@ -48,13 +48,11 @@ impl Plan<'_> {
             .chain(self.to_change())
             .filter(|row| self.postponed_ms(row).is_some());
 
-        self.about_rows(
-            &Vec::from_iter(rows.map(|row| row.row)),
-            &remark!(
-                "QUIET_HOURS",
-                "overdue reminders wait until the quiet hours end at {time}",
-                "발송 시각이 지난 알림은 야간 발송 제한이 끝나는 {time}에 보냅니다"
-            ),
-        )
+        let remark = remark!(
+            "QUIET_HOURS",
+            "overdue reminders wait until the quiet hours end at {time}",
+            "발송 시각이 지난 알림은 야간 발송 제한이 끝나는 {time}에 보냅니다"
+        );
+        self.about_rows(&Vec::from_iter(rows.map(|row| row.row)), &remark)
     }
 }

@@ -110,8 +110,8 @@ pub(crate) struct ListOptions {
 }
 
 impl ListOptions {
-    /// The options with which the page offers to upload a batch again. A batch with a time for each
-    /// row usually changes.
+    /// The options with which the page offers to upload a batch again. A local batch with a time
+    /// for each row usually changes, so it is offered as an update.
     pub(super) fn of_batch(batch: Definition) -> Self {
         let key_columns = batch.key_columns();
         let Written {
@@ -128,11 +128,13 @@ impl ListOptions {
             filtered: _,
             has_varied: _,
         } = batch.written;
+        let has_row_times = !at_columns.is_empty();
+
         Self {
             batch: batch.name,
             template: batch.template,
-            at: batch.at.filter(|_| !at_columns.is_empty()),
-            update: !at_columns.is_empty() && batch.source == crate::store::outbox::OWN,
+            at: if has_row_times { batch.at } else { None },
+            update: has_row_times && batch.source == crate::store::outbox::OWN,
             key_columns,
             expires: expires.filter(|text| [SENDING_DAY, NO_DEADLINE].contains(&text.as_str())),
             advertising: batch.is_advertising,
@@ -150,10 +152,12 @@ impl ListOptions {
         }
     }
 
-    /// Stands for the list among unused input.
+    /// The key under which the list is recorded as unused input, even if its name is invalid.
     pub(crate) fn key(&self) -> String {
-        let name = BatchName::parse(&self.batch)
-            .map_or_else(|_| self.batch.clone(), |name| name.as_str().to_owned());
+        let name = match BatchName::parse(&self.batch) {
+            Ok(name) => name.as_str().to_owned(),
+            Err(_) => self.batch.clone(),
+        };
         format!("{PREFIX}{name}")
     }
 
@@ -168,11 +172,12 @@ impl ListOptions {
         }
     }
 
-    /// With the batch's time column. A forgotten option must not send next week's reminders today.
-    /// An update also has the batch's conditions, if the file has their columns and they are not
-    /// ignored.
+    /// These options, with the omitted time options inherited from the batch: a forgotten option
+    /// must not send next week's reminders today. An update also inherits the batch's conditions,
+    /// if the file has their columns and they are not ignored.
     pub(super) fn continuing(&self, batch: &Definition, mailing: &Mailing<'_>) -> Self {
         let mut options = self.clone();
+
         let has_column = |text: &String| {
             let column = Condition::parse(text)
                 .and_then(|condition| mailing.column(condition.column))
@@ -190,13 +195,11 @@ impl ListOptions {
         {
             options.conditions = batch.own_conditions().to_vec();
         }
-        options.expires = options.expires.or_else(|| {
-            batch
-                .written
-                .expires
-                .clone()
-                .filter(|text| text == SENDING_DAY)
-        });
+
+        if options.expires.is_none() && batch.written.expires.as_deref() == Some(SENDING_DAY) {
+            options.expires.clone_from(&batch.written.expires);
+        }
+
         if !batch.written.at_columns.is_empty() {
             if options.at_columns.is_empty() {
                 options.at_columns.clone_from(&batch.written.at_columns);
@@ -208,10 +211,11 @@ impl ListOptions {
                 options.at = options.at.or_else(|| batch.at.clone());
             }
         }
+
         options
     }
 
-    /// A time of day goes only with whole days.
+    /// Whether `--at` can be combined with `--before`, which must then be whole days.
     pub(crate) fn takes_time_of_day(&self) -> bool {
         self.before
             .as_deref()
@@ -219,6 +223,8 @@ impl ListOptions {
             .is_none_or(|span| !schedule::has_hours(span))
     }
 
+    /// Whether the conditions count as the batch's own, so that an update removes the rows that
+    /// fail them.
     pub(super) fn has_conditions_of(&self, batch: &Definition) -> bool {
         self.update && self.has_picked_values
             || !self.conditions.is_empty()
@@ -226,6 +232,8 @@ impl ListOptions {
                     == BTreeSet::from_iter(batch.own_conditions())
     }
 
+    /// The options that the batch stores. A text or a condition that may be about one person is
+    /// omitted.
     pub(super) fn to_remember(
         &self,
         composer: &Composer<'_>,
@@ -245,11 +253,17 @@ impl ListOptions {
             .text
             .clone()
             .filter(|text| text.contains("#{") || self.before.is_some() && has_several_numbers);
+        let subject = if text.is_some() {
+            self.subject.clone()
+        } else {
+            None
+        };
+
         Written {
             at_columns: self.at_columns.clone(),
             before: self.before.clone(),
             expires: self.expires.clone(),
-            subject: self.subject.clone().filter(|_| text.is_some()),
+            subject,
             text,
             column: self.column.clone(),
             sheet: self.sheet.clone(),
@@ -271,8 +285,8 @@ impl ListOptions {
     }
 }
 
-/// A command and an agent of different releases talk to each other during an upgrade, and 0.3.0 has
-/// at most one key column.
+/// Serializes a single key column as a string. A command and an agent of different releases talk to
+/// each other during an upgrade, and 0.3.0 has at most one key column.
 mod one_or_many {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

@@ -1,4 +1,4 @@
-//! `batch`: lists batches, and shows their progress.
+//! The requests behind the command `batch`, which list the batches and show their progress.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -51,6 +51,7 @@ impl From<Definition> for BatchSummary {
             created_at_ms,
             ..
         } = batch;
+
         Self {
             name,
             source,
@@ -74,6 +75,7 @@ impl Request for ListBatches {
             .chain(shared)
             .map(|batch| (batch.name.clone(), batch))
             .collect();
+
         let mut batches: Vec<BatchSummary> = by_name.into_values().map(Into::into).collect();
         batches.sort_by_key(|batch| Reverse(batch.created_at_ms));
         Ok(Batches { batches })
@@ -150,12 +152,14 @@ impl ShowBatch {
                 self.name
             ))
         };
+
         let name = BatchName::parse(&self.name).map_err(|_| unknown())?;
         let named = |all: Vec<Definition>| {
             all.into_iter()
                 .filter(|batch| batch.name == name.as_str())
                 .max_by_key(|batch| batch.revision)
         };
+
         let found = match named(local_definitions(operator)?) {
             // A local batch can be followed and stopped while PostgreSQL is down.
             Some(local) if local.source == OWN => Some(local),
@@ -185,14 +189,13 @@ impl ShowBatch {
     ) -> Result<(Progress, Vec<BatchRow>), Refusal> {
         let batch = self.find(operator)?;
         let batch_key = &format!("{PREFIX}{}", batch.name);
-        let members = members::load(
-            operator,
-            &batch.source,
-            MemberQuery {
-                batch_key,
-                with_payloads: false,
-            },
-        )?;
+
+        let query = MemberQuery {
+            batch_key,
+            with_payloads: false,
+        };
+        let members = members::load(operator, &batch.source, query)?;
+
         let mut counts = Counts::default();
         let mut states = BTreeMap::new();
         for known in members.values() {
@@ -201,6 +204,7 @@ impl ShowBatch {
                 *states.entry(status.to_string()).or_default() += 1;
             }
         }
+
         let due_times = || {
             members
                 .values()
@@ -209,10 +213,13 @@ impl ShowBatch {
         };
         let with_state = |(dedup_key, row): (String, SheetRow)| {
             let known = members.get(&RowKey::parse(&dedup_key)?)?;
-            let delivery = known
-                .is_delivered
-                .then_some("DELIVERED")
-                .or(known.is_undelivered.then_some("UNDELIVERED"));
+            let delivery = if known.is_delivered {
+                Some("DELIVERED")
+            } else if known.is_undelivered {
+                Some("UNDELIVERED")
+            } else {
+                None
+            };
             let reason = known.reason.as_deref().map(Into::into);
             let not_before_ms = known.timing.not_before_ms;
             Some(BatchRow {
@@ -224,10 +231,15 @@ impl ShowBatch {
                 not_before_ms,
             })
         };
+
         let rows = match range.len() as u32 {
             0 => Vec::new(),
             count => sheet_rows::in_order(&*operator.read()?, batch_key, range.start, count)?,
         };
+
+        let failures = members
+            .values()
+            .filter(|known| has_failed(known) || has_ended_unsent(known));
         let progress = Progress {
             delivered: members.values().filter(|known| known.is_delivered).count() as u32,
             due_ms: due_times()
@@ -237,11 +249,7 @@ impl ShowBatch {
             reasons: frequent_reasons(members.values()),
             left_out: left_out::with_prefix(&*operator.read()?, &format!("{batch_key}:"))?,
             failed: members.values().filter(|known| has_failed(known)).count() as u32,
-            failures: frequent_reasons(
-                members
-                    .values()
-                    .filter(|known| has_failed(known) || has_ended_unsent(known)),
-            ),
+            failures: frequent_reasons(failures),
             batch,
             total: members.len() as u32,
             counts,
@@ -253,6 +261,7 @@ impl ShowBatch {
             not_before_ms: members::usual_time(&members)
                 .filter(|time_ms| *time_ms > clock::wall_ms()),
         };
+
         Ok((progress, rows.into_iter().filter_map(with_state).collect()))
     }
 }
@@ -271,6 +280,7 @@ fn frequent_reasons<'a>(members: impl Iterator<Item = &'a Known>) -> BTreeMap<St
     for reason in members.filter_map(|known| known.reason.as_deref()) {
         *counts.entry(reason).or_default() += 1;
     }
+
     let mut counts = Vec::from_iter(counts);
     counts.sort_by_key(|(_, count)| Reverse(*count));
     counts

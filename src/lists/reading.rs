@@ -1,5 +1,6 @@
-//! What one row is by itself: no customer, a message, or a problem. Nothing is counted here, so a
-//! file can be read twice.
+//! Reads one row by itself, without its batch: it is no customer, a message, or a problem. Nothing
+//! is counted here, so a list of appointments can be read twice: once for pairing, once for the
+//! plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,31 +17,43 @@ use crate::model::message::Message;
 use crate::spreadsheet::list::mailing;
 use crate::spreadsheet::table::Row;
 
+/// Why a row is not a customer to send to.
 pub(super) enum Skip {
+    /// A used cell is struck through.
     Struck,
     Footer,
+    /// An unbooked time in an appointment book.
     FreeSlot,
+    /// A further slot of the appointment above it.
     Continued,
-    Excluded { column: u32, keeps_message: bool },
+    /// It fails the condition on `column`. Unless `keeps_message`, an update removes its message.
+    Excluded {
+        column: u32,
+        keeps_message: bool,
+    },
 }
 
-/// A row in a list of appointments.
+/// A row in a list of appointments, as the rules in `appointments/` see it.
 pub(super) struct Entry {
     pub(super) row: u32,
-    /// From its number and key cells.
+    /// The key from its number and key cells. Its reminder may have another.
     pub(super) key: RowKey,
     pub(super) person: Person,
     pub(super) identity: Identity,
-    /// A hash. `None` for a row that is hidden or excluded, and only keeps its message.
+    /// A hash of its payload. `None` for a row that is hidden or excluded, and only keeps its
+    /// message.
     pub(super) text: Option<u64>,
     /// A hash of the variables other than the number and the time.
     pub(super) values: u64,
-    /// Only a hidden or excluded row can lack them. Its `time` is then that of no slot.
+    /// Its reminder's times, and its appointment. Only a hidden or excluded row can lack them.
     pub(super) times: Option<(Timing, Appointment)>,
+    /// The time of its slot. Without `times`, a value that no slot has.
     pub(super) time: Time,
+    /// Its appointment and its deadline have both passed.
     pub(super) is_past: bool,
     /// Its reminder can still go.
     pub(super) is_in_time: bool,
+    /// See [`Plan::may_have_lost_reminder`].
     pub(super) may_have_lost_reminder: bool,
 }
 
@@ -64,6 +77,7 @@ impl Plan<'_> {
                 && self.composer.has_cells_in_place(row)
         };
         let is_struck = |column: &u32| row.cell_in(*column).is_some_and(|cell| cell.is_struck);
+
         if self.composer.used.iter().any(is_struck) {
             Some(Skip::Struck)
         } else if mailing.is_footer(row) {
@@ -77,22 +91,20 @@ impl Plan<'_> {
                 .update
                 .as_ref()
                 .is_none_or(|update| !update.removes_excluded_rows);
-            mailing
-                .filter
-                .excludes(row)
-                .filter(is_certain)
-                .map(|column| Skip::Excluded {
-                    column,
-                    keeps_message,
-                })
+            let column = mailing.filter.excludes(row).filter(is_certain)?;
+            Some(Skip::Excluded {
+                column,
+                keeps_message,
+            })
         }
     }
 
-    /// The row with its rendered message.
+    /// Validates a row. Returns it with its rendered message, or else its problems.
     pub(super) fn check(&self, row: &Row<'_>) -> Result<(Checked, Message), Vec<RowRemark>> {
         let (key, input, appointment) = self.composer.compose(row)?;
         let rendered = render::checked(self.settings, &input)
             .map_err(|unfit| vec![self.composer.locate(row, &unfit.reason)])?;
+
         let checked = Checked {
             row: row.number,
             key,
@@ -113,10 +125,11 @@ impl Plan<'_> {
         Ok((checked, rendered.apply(input)))
     }
 
-    /// Reads the whole file ahead, because which message a row has depends on the other rows of its
-    /// number.
+    /// Fills in `pairing`. Reads the whole file ahead, because which message a row has depends on
+    /// the other rows of its number.
     pub(super) fn pair_appointments(&mut self) {
         let composer = self.composer;
+
         let mut entries = Vec::new();
         for row in composer.mailing.rows() {
             match self.skip_of(&row) {
@@ -132,13 +145,9 @@ impl Plan<'_> {
                 },
             }
         }
-        entries.extend(
-            composer
-                .mailing
-                .sheet()
-                .hidden_rows()
-                .filter_map(|row| self.entry(&row, None)),
-        );
+        for row in composer.mailing.sheet().hidden_rows() {
+            entries.extend(self.entry(&row, None));
+        }
 
         // The order of the file must not decide a key, because two servers may take the same rows
         // at once.
@@ -151,6 +160,7 @@ impl Plan<'_> {
                 one.row,
             )
         });
+
         let mut pairing = Pairing::default();
         for rows in entries.chunk_by_mut(|one, other| one.key.recipient == other.key.recipient) {
             self.tell_namesakes_apart(rows);
@@ -159,15 +169,14 @@ impl Plan<'_> {
         self.pairing = pairing;
     }
 
+    /// `checked` is `None` for a hidden or excluded row, which has no entry without a valid number.
     fn entry(&self, row: &Row<'_>, checked: Option<&Checked>) -> Option<Entry> {
         let composer = self.composer;
         let (key, times) = match checked {
-            Some(checked) => (
-                checked.key,
-                checked
-                    .appointment
-                    .map(|appointment| (checked.timing, appointment)),
-            ),
+            Some(checked) => {
+                let times = checked.appointment.map(|own| (checked.timing, own));
+                (checked.key, times)
+            }
             None => (composer.key_of(row)?, composer.appointment(row)),
         };
 
@@ -189,41 +198,34 @@ impl Plan<'_> {
         })
     }
 
-    /// Adds the quoted cells to a name that a slot has twice. A row keeps its name when a namesake
-    /// comes or goes, and when it moves.
+    /// Gives namesakes different names. *Namesakes* are rows at one slot that have the same name
+    /// cell but quote different cells. Each gets a *long name*, which includes its quoted cells. A
+    /// row keeps its name when a namesake comes or goes, and when it moves.
     fn tell_namesakes_apart(&self, rows: &mut [Entry]) {
         let is_named = |row: &&mut Entry| row.text.is_some() && row.has_name_cell();
+
+        // For each slot and name: the quoted values, or `None` if its rows differ in them.
         let mut only_values = BTreeMap::new();
         for row in rows.iter_mut().filter(is_named) {
             let values = only_values
                 .entry((row.time, row.person.name))
                 .or_insert(Some(row.values));
-            values.take_if(|values| *values != row.values);
+            if *values != Some(row.values) {
+                *values = None;
+            }
         }
 
-        let known_names =
-            BTreeMap::from_iter(self.members.range(rows[0].key.siblings()).filter_map(
-                |(_, known)| {
-                    Some((
-                        (
-                            mark::time(known.appointment?),
-                            known.person.name,
-                            known.content,
-                        ),
-                        known.identity.name?,
-                    ))
-                },
-            ));
-        let marks = self
-            .marks
-            .range(rows[0].key.siblings())
-            .flat_map(|(_, marks)| marks);
-        let used_names = BTreeSet::from_iter(
-            known_names
-                .values()
-                .copied()
-                .chain(marks.filter_map(|mark| mark.name)),
-        );
+        // The names that this number's reminders and marks already have.
+        let keys = rows[0].key.siblings();
+        let mut known_names = BTreeMap::new();
+        for (_, known) in self.members.range(keys.clone()) {
+            if let Some((at, name)) = known.appointment.zip(known.identity.name) {
+                known_names.insert((mark::time(at), known.person.name, known.content), name);
+            }
+        }
+        let marks = self.marks.range(keys).flat_map(|(_, marks)| marks);
+        let mut used_names = BTreeSet::from_iter(known_names.values().copied());
+        used_names.extend(marks.filter_map(|mark| mark.name));
 
         for row in rows.iter_mut().filter(is_named) {
             let has_namesake = only_values[&(row.time, row.person.name)].is_none();

@@ -12,6 +12,7 @@ use crate::model::reason::Reason;
 use crate::model::unused::UnusedInput;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 
+/// Maximum number of problems, and of left-out rows for each reason, that a report lists.
 const LISTED_MAX: usize = 200;
 
 /// Every row of the file counts in `skipped` or in `rows`. Each of `rows` counts in exactly one of
@@ -271,11 +272,13 @@ impl ListReport {
         self.rows + self.skipped.values().sum::<u32>()
     }
 
+    /// Counts and lists a row that is no customer to send to.
     pub(super) fn skip(&mut self, row: u32, remark: Remark) {
         *self.skipped.entry(remark.code.clone()).or_default() += 1;
         self.leave_out(row, remark);
     }
 
+    /// Counts an invalid row, and lists its problems.
     pub(super) fn reject(&mut self, problems: Vec<RowRemark>) {
         self.invalid += 1;
         self.problems.extend(problems);
@@ -301,7 +304,8 @@ impl ListReport {
         }
     }
 
-    /// Here the text is the reason, because several share one code.
+    /// Like [`Self::leave_out`], but the limit applies to each text instead of each code, because
+    /// several reasons share one code.
     pub(super) fn leave_out_upcoming(&mut self, row: u32, remark: Remark) {
         if self.takes_another(&remark.text) {
             self.left_out.push(RowRemark::new(row, remark));
@@ -310,6 +314,7 @@ impl ListReport {
         }
     }
 
+    /// Counts a row under `reason`, and returns whether there is room to list it.
     fn takes_another(&mut self, reason: &str) -> bool {
         let count = self
             .left_out_by_reason
@@ -335,7 +340,7 @@ pub(crate) struct Counts {
 
 impl Counts {
     pub(super) fn add(&mut self, known: &Known) {
-        *match known.status {
+        let count = match known.status {
             _ if known.is_in_doubt => &mut self.unknown,
             Some(Status::Sent) => &mut self.sent,
             Some(Status::Pending | Status::Sending) => &mut self.waiting,
@@ -344,7 +349,8 @@ impl Counts {
                 &mut self.not_sent
             }
             Some(Status::Error) | None => &mut self.unknown,
-        } += 1;
+        };
+        *count += 1;
     }
 }
 
@@ -364,7 +370,8 @@ pub(crate) struct RowRemark {
 }
 
 impl RowRemark {
-    /// With the code instead of the text, which can quote the cell.
+    /// The record of this row as unused input. It has the code instead of the text, which can quote
+    /// the cell.
     pub(crate) fn as_unused(&self, origin: &str, key: &str) -> UnusedInput {
         let letter = self
             .column
@@ -377,12 +384,9 @@ impl RowRemark {
                 .map(|letter| format!(", column {letter}"))
                 .unwrap_or_default()
         );
-        UnusedInput::new(
-            origin,
-            Some(key),
-            &field,
-            &self.remark.code.to_lowercase().replace('_', " "),
-        )
+        let why = self.remark.code.to_lowercase().replace('_', " ");
+
+        UnusedInput::new(origin, Some(key), &field, &why)
     }
 
     pub(super) fn new(row: u32, remark: Remark) -> Self {
@@ -397,14 +401,12 @@ impl RowRemark {
 
     pub(super) fn from_reason(row: u32, reason: &str) -> Self {
         let Reason { code, detail } = Reason::parse(reason);
-        Self::new(
-            row,
-            Remark {
-                code: code.as_str().to_owned(),
-                text: detail.to_owned(),
-                korean: String::new(),
-            },
-        )
+        let remark = Remark {
+            code: code.as_str().to_owned(),
+            text: detail.to_owned(),
+            korean: String::new(),
+        };
+        Self::new(row, remark)
     }
 }
 

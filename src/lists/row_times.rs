@@ -19,11 +19,12 @@ const SAMPLE_ROWS: usize = 50;
 
 /// `--at-column`: a time for each row.
 pub(super) struct RowTimes {
-    /// The date, and the time of day if it is apart.
+    /// The column of the date, then that of the time of day if it is separate.
     pub(super) columns: Vec<u32>,
-    /// With it the cell is an appointment, and without it the send time.
+    /// The lead time. With one, the cell is an appointment. Without, it is the send time.
     before: Option<Span>,
     time_of_day: Option<Time>,
+    /// Each message expires at the end of its sending day.
     ends_with_day: bool,
     order: Option<DateOrder>,
     now: ZonedDateTime,
@@ -46,6 +47,7 @@ impl RowTimes {
                 "예약 날짜가 있는 열을 골라 주세요. 시각이 따로 있으면 시각 열도 고릅니다"
             ));
         }
+
         let before = options.before.as_deref().map(|text| {
             time::lead_time(text).ok_or_else(|| {
                 remark!(
@@ -73,6 +75,7 @@ impl RowTimes {
                 "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
             ));
         }
+
         let order = date_order(mailing.rows(), columns[0]);
         let ends_with_day = options.expires.as_deref() == Some(SENDING_DAY);
         Ok(Some(Self {
@@ -112,6 +115,7 @@ impl RowTimes {
             .is_some_and(|at| at > self.now.datetime())
     }
 
+    /// The columns that `--at-column` names. One value can name two, joined by `,` or `+`.
     pub(super) fn columns(
         options: &ListOptions,
         mailing: &Mailing<'_>,
@@ -125,11 +129,12 @@ impl RowTimes {
         }
     }
 
-    /// The first column that has mostly dates, some of them ahead. If they have no time of day,
-    /// also the nearest column that has one.
+    /// Proposes the time columns: the first one that has mostly dates, some of them upcoming. If
+    /// they have no time of day, also the nearest column that has one.
     pub(super) fn propose(mailing: &Mailing<'_>, zone: &TimeZone) -> Vec<u32> {
         let rows = Vec::from_iter(mailing.rows_with_phone().take(SAMPLE_ROWS));
         let now = clock::local(clock::wall_ms(), zone);
+        // The appointments in these columns, if most rows have one.
         let read = |columns: Vec<u32>| {
             let order = date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]);
             let before = Some(Span::new());
@@ -145,15 +150,19 @@ impl RowTimes {
             Some(found).filter(|found| 2 * found.len() > rows.len())
         };
         let has_hours = |found: &[DateTime]| found.iter().any(|at| at.time() != Time::MIN);
+
         let upcoming = |column| {
-            Some((
-                column,
-                read(vec![column]).filter(|found| found.iter().any(|at| *at > now.datetime()))?,
-            ))
+            let found = read(vec![column])?;
+            let has_upcoming = found.iter().any(|at| *at > now.datetime());
+            has_upcoming.then_some((column, found))
         };
         let Some((day, found)) = mailing.columns().take(COLUMNS_MAX).find_map(upcoming) else {
             return Vec::new();
         };
+        if has_hours(&found) {
+            return vec![day];
+        }
+
         let is_time = |column: &u32| {
             let is_count = |row: &Row<'_>| {
                 row.text_in(*column)
@@ -166,7 +175,6 @@ impl RowTimes {
         let time = mailing
             .columns()
             .take(COLUMNS_MAX)
-            .filter(|_| !has_hours(&found))
             .filter(is_time)
             .min_by_key(|column| (*column < day, column.abs_diff(day)));
         [day].into_iter().chain(time).collect()
@@ -177,6 +185,7 @@ impl RowTimes {
     pub(super) fn unread_column(&self, mailing: &Mailing<'_>) -> Option<u32> {
         let rows = mailing.rows_with_phone().take(SAMPLE_ROWS);
         let rows = Vec::from_iter(rows.filter_map(|row| Some((self.of(&row).ok()?.1?, row))));
+
         let is_unread = |column: u32, appointment: &Appointment, row: &Row<'_>| {
             let Some(cell) = row.cell_in(column) else {
                 return false;
@@ -211,7 +220,7 @@ impl RowTimes {
             .is_some_and(|text| time::has_other_zone(text, &self.now))
     }
 
-    /// The row's times, or the column that is wrong.
+    /// The row's times, or the invalid column with its problem.
     pub(super) fn of(&self, row: &Row<'_>) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
         let cell = |column: &u32| {
             let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
@@ -221,6 +230,7 @@ impl RowTimes {
                 .unwrap_or(mailing::without_text_mark(text)))
         };
         let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
+
         let invalid = |column: u32, error: &dyn std::fmt::Display| {
             let remark = remark!(
                 "INVALID_TIME",
@@ -229,11 +239,14 @@ impl RowTimes {
             );
             (column, remark)
         };
+
+        // The date is first read alone, so that an error names the right column.
         time::in_cell(texts[0], None, self.order, &self.now)
             .map_err(|error| invalid(self.columns[0], &error))?;
         let last = self.columns[texts.len() - 1];
         let (day, time) = time::in_cell(texts[0], texts.get(1).copied(), self.order, &self.now)
             .map_err(|error| invalid(last, &error))?;
+
         self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
             .map_err(|_| invalid(last, &"is out of range"))
     }
@@ -245,13 +258,11 @@ impl RowTimes {
     ) -> Result<(Timing, Option<Appointment>), jiff::Error> {
         let zone = self.now.time_zone();
         let ms = |time: DateTime| {
-            Ok::<_, jiff::Error>(
-                time.to_zoned_datetime(zone.clone())?
-                    .timestamp()
-                    .as_millisecond(),
-            )
+            time.to_zoned_datetime(zone.clone())
+                .map(|zoned| zoned.timestamp().as_millisecond())
         };
         let send_time = send_time(written, self.before.unwrap_or_default(), self.time_of_day)?;
+
         // An appointment without a time may begin at any hour, so only a reminder that is meant for
         // its day may go on that day.
         let is_open_all_day = !has_time && send_time.date() == written.date();
@@ -260,6 +271,7 @@ impl RowTimes {
         } else {
             written
         };
+
         let not_before_ms = ms(send_time)?;
         let starts_ms = ms(written)?;
         let ends_ms = ms(deadline)?;
@@ -268,27 +280,28 @@ impl RowTimes {
             starts_ms,
             ends_ms,
         });
-        let deadlines = appointment
-            .map(|_| ends_ms)
-            .into_iter()
-            .chain(self.ends_with_day.then(|| end_of_day(not_before_ms, zone)));
-        Ok((
-            Timing {
-                not_before_ms,
-                expires_at_ms: deadlines.min(),
-            },
-            appointment,
-        ))
+
+        let appointment_deadline_ms = appointment.map(|appointment| appointment.ends_ms);
+        let day_deadline_ms = self.ends_with_day.then(|| end_of_day(not_before_ms, zone));
+        let timing = Timing {
+            not_before_ms,
+            expires_at_ms: appointment_deadline_ms
+                .into_iter()
+                .chain(day_deadline_ms)
+                .min(),
+        };
+        Ok((timing, appointment))
     }
 
-    /// Whether a send time in the past still means "as soon as possible". Without an appointment,
-    /// nothing says until when.
+    /// Whether a send time in the past still means "as soon as possible". That needs an
+    /// appointment, which limits how late the message may go.
     pub(super) fn catches_up(&self) -> bool {
         self.before.is_some()
     }
 }
 
-/// A workbook's dates have their own formats, and say nothing about a date that is typed as text.
+/// The order of day and month in a column's typed dates. A workbook's date cells have their own
+/// formats, and say nothing about a date that is typed as text.
 fn date_order<'a>(rows: impl Iterator<Item = Row<'a>>, column: u32) -> Option<DateOrder> {
     let typed = rows.filter_map(|row| {
         row.cell_in(column)

@@ -16,7 +16,7 @@ use crate::base::text::time::{self, Towards};
 use crate::model::mark;
 use crate::store::outbox::batches::{Definition, Lead};
 
-/// A send time may pass while somebody reads the preview.
+/// How long ago a send time may be, because it can pass while somebody reads the preview.
 const GRACE_MS: i64 = 5 * 60_000;
 
 /// A value of `--expires`: each message expires with the day on which it is due.
@@ -41,6 +41,7 @@ pub(super) struct Timing {
 }
 
 impl Timing {
+    /// Whether the deadline has passed, or is not after the send time.
     pub(super) fn is_too_late(self, now_ms: i64) -> bool {
         self.expires_at_ms
             .is_some_and(|deadline_ms| deadline_ms <= self.not_before_ms.max(now_ms))
@@ -51,7 +52,7 @@ impl Timing {
             .is_some_and(|deadline_ms| deadline_ms <= now_ms)
     }
 
-    /// All send times in the past mean "immediately".
+    /// Whether both have the same effect. All send times in the past mean "immediately".
     pub(super) fn is_like(self, other: Self, now_ms: i64) -> bool {
         (self.not_before_ms.max(now_ms), self.expires_at_ms)
             == (other.not_before_ms.max(now_ms), other.expires_at_ms)
@@ -60,7 +61,7 @@ impl Timing {
 
 #[derive(Clone, Copy)]
 pub(super) struct Appointment {
-    /// As the sheet has it. Midnight, if it has no time.
+    /// The local time in the sheet. Midnight, if the sheet has only a date.
     pub(super) at: DateTime,
     pub(super) starts_ms: i64,
     /// The latest deadline that its reminder can have.
@@ -71,7 +72,7 @@ pub(super) struct Appointment {
 pub(super) struct Calendar<'a> {
     pub(super) zone: &'a TimeZone,
     pub(super) now_ms: i64,
-    /// As it was before this upload.
+    /// The batch's definition before this upload.
     pub(super) batch: &'a Definition,
 }
 
@@ -84,7 +85,7 @@ impl Calendar<'_> {
         self.local(time_ms).date()
     }
 
-    /// Where it is not stored, it is usually the deadline.
+    /// A reminder's stored appointment, or else its deadline, which is usually the same.
     pub(super) fn appointment_of(&self, known: &Known) -> Option<DateTime> {
         known
             .appointment
@@ -99,18 +100,20 @@ impl Calendar<'_> {
             self.batch.expires_at_ms == Some(deadline_ms)
                 || self.batch.deadlines_ms.contains(&deadline_ms)
         });
+        let implied = self
+            .appointment_of(known)
+            .filter(|at| !is_shared && at.time() != Time::MIN);
+
         known.appointment.is_none()
             && self.batch.has_had_expires()
-            && self
-                .appointment_of(known)
-                .filter(|at| !is_shared && at.time() != Time::MIN)
-                != Some(appointment.at)
+            && implied != Some(appointment.at)
     }
 
     pub(super) fn is_over(&self, known: &Known) -> bool {
         self.has_passed(known.appointment, known.timing.expires_at_ms)
     }
 
+    /// Whether both the deadline and the appointment, if there is one, have passed.
     pub(super) fn has_passed(
         &self,
         appointment: Option<DateTime>,
@@ -127,18 +130,14 @@ impl Calendar<'_> {
             .fold(own.not_before_ms, i64::min)
     }
 
-    /// One for each lead time that the batch has had.
+    /// An appointment's send times, one for each lead time that the batch has had.
     fn due_times_ms(&self, appointment: Appointment) -> impl Iterator<Item = i64> {
         let due_ms = move |lead: Lead| {
             let time_of_day = lead.at.as_deref().and_then(time::time_of_day);
             let due =
                 send_time(appointment.at, time::lead_time(&lead.before)?, time_of_day).ok()?;
-            Some(
-                due.to_zoned_datetime(self.zone.clone())
-                    .ok()?
-                    .timestamp()
-                    .as_millisecond(),
-            )
+            let due = due.to_zoned_datetime(self.zone.clone()).ok()?;
+            Some(due.timestamp().as_millisecond())
         };
         self.batch.all_leads().into_iter().filter_map(due_ms)
     }
@@ -149,11 +148,8 @@ impl Calendar<'_> {
         let batch = self.batch;
         let mut all = BTreeSet::from_iter(batch.expires_at_ms);
         if !batch.deadlines_ms.is_empty() {
-            all.extend(
-                batch
-                    .deadlines_ms
-                    .range(self.first_due_ms(appointment, own) + 1..),
-            );
+            let first_due_ms = self.first_due_ms(appointment, own);
+            all.extend(batch.deadlines_ms.range(first_due_ms + 1..));
         }
         if batch.has_had_sending_day || batch.written.expires.as_deref() == Some(SENDING_DAY) {
             all.extend(
@@ -163,15 +159,12 @@ impl Calendar<'_> {
         }
 
         all.retain(|deadline_ms| *deadline_ms <= appointment.starts_ms);
-        all.extend(
-            [appointment.starts_ms, appointment.ends_ms]
-                .into_iter()
-                .chain(own.expires_at_ms),
-        );
+        all.extend([appointment.starts_ms, appointment.ends_ms]);
+        all.extend(own.expires_at_ms);
         all
     }
 
-    /// An appointment without a time of day lasts until its day ends.
+    /// Whether an appointment is upcoming. One without a time of day lasts until its day ends.
     pub(super) fn is_ahead(&self, time: mark::Time) -> bool {
         const DAY: i64 = DAY_MS / 1_000;
         let end = if time % DAY == 0 { time + DAY } else { time };
@@ -194,9 +187,11 @@ pub(super) fn end_of_day(time_ms: i64, zone: &TimeZone) -> i64 {
         .date()
         .tomorrow()
         .and_then(|day| day.to_datetime(Time::MIN).to_zoned_datetime(zone.clone()));
-    next.map_or(time_ms.saturating_add(DAY_MS), |next| {
-        next.timestamp().as_millisecond()
-    })
+
+    match next {
+        Ok(next) => next.timestamp().as_millisecond(),
+        Err(_) => time_ms.saturating_add(DAY_MS),
+    }
 }
 
 pub(super) fn has_hours(span: Span) -> bool {
@@ -204,6 +199,8 @@ pub(super) fn has_hours(span: Span) -> bool {
 }
 
 impl Common {
+    /// Resolves `--at` and `--expires`. If one is written as in the earlier upload, or omitted, the
+    /// batch's time applies.
     pub(super) fn resolve(
         options: &ListOptions,
         batch: &Batch,
@@ -214,6 +211,7 @@ impl Common {
         let upcoming_ms = members::usual_time(&batch.members)
             .or(known.not_before_ms)
             .filter(|time_ms| *time_ms > now_ms);
+
         let not_before_ms = match options.at.as_deref() {
             _ if !options.at_columns.is_empty() => None,
             None => upcoming_ms,
@@ -223,6 +221,7 @@ impl Common {
             }
             Some(text) => Some(parse(text, zone)?),
         };
+
         let expires_at_ms = match options.expires.as_deref() {
             Some(SENDING_DAY) if options.at_columns.is_empty() => {
                 Some(end_of_day(not_before_ms.unwrap_or(0).max(now_ms), zone))
@@ -231,6 +230,7 @@ impl Common {
             Some(text) if options.expires != known.written.expires => Some(parse(text, zone)?),
             _ => known.expires_at_ms,
         };
+
         Ok(Self {
             not_before_ms,
             expires_at_ms,
@@ -239,9 +239,8 @@ impl Common {
 
     pub(super) fn require_upcoming(self, zone: &TimeZone) -> Result<(), Remark> {
         let now_ms = clock::wall_ms();
-        if let Some(time_ms) = self
-            .not_before_ms
-            .filter(|time_ms| *time_ms < now_ms - GRACE_MS)
+        if let Some(time_ms) = self.not_before_ms
+            && has_passed(time_ms, now_ms)
         {
             let time = describe(time_ms, zone);
             return Err(remark!(
@@ -250,12 +249,14 @@ impl Common {
                 "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
             ));
         }
+
         let Some(deadline_ms) = self
             .expires_at_ms
             .filter(|ms| *ms <= self.not_before_ms.unwrap_or(0).max(now_ms))
         else {
             return Ok(());
         };
+
         let time = describe(deadline_ms, zone);
         Err(remark!(
             "PAST_DEADLINE",

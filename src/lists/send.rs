@@ -1,5 +1,11 @@
-//! Previews a list, and queues it. Nothing is stored between the two: the confirmation is a digest
-//! of the previewed messages.
+//! Previews a list, and queues it.
+//!
+//! Nothing is stored between the two. A preview returns a confirmation code, which has a digest of
+//! the previewed messages. The confirming request brings the file again, makes the same plan, and
+//! is refused unless it arrives at the same code.
+//!
+//! Queueing takes many transactions, and can be interrupted. Uploading the file again adds the
+//! rest, because the rows that were queued are known by their keys.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -34,9 +40,10 @@ use crate::store::outbox::batches::Definition;
 
 /// Rows per transaction. Applications wait for its lock.
 const CHUNK: usize = 200;
+/// Maximum pause between two transactions.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-/// A longer list is inserted in the order of its keys, because random keys would each dirty another
-/// index page.
+/// Maximum number of rows that are inserted in the order of the file. A longer list is inserted in
+/// the order of its keys, because random keys would each dirty another index page.
 const FILE_ORDER_MAX: usize = 2_000;
 
 const PARTLY_QUEUED: &str =
@@ -73,10 +80,8 @@ impl Request for SendList {
     type Answer = ListReport;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<ListReport, Refusal> {
-        Ok(self
-            .list
-            .options
-            .upload(operator, &self.list.file.0, Some(&self.confirmation), who)?)
+        let PreviewList { file, options } = &self.list;
+        Ok(options.upload(operator, &file.0, Some(&self.confirmation), who)?)
     }
 }
 
@@ -93,6 +98,7 @@ impl ListOptions {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let _writing = confirmation.map(|_| Writing::begin(self.key()));
 
+        // Read the file, and complete the options from the batch.
         let agent = &operator.settings.agent;
         let sheets = self.sheets(file, agent.region)?;
         let mut mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
@@ -102,6 +108,7 @@ impl ListOptions {
             super::erased_conditions::require_intact(&options.conditions)?;
             mailing = Mailing::new(&sheets, &options.choices(), agent.region)?;
         }
+
         let times = match confirmation {
             Some(code) => confirmation::times(code),
             None => Common::resolve(options, &batch, &agent.timezone)?,
@@ -115,17 +122,17 @@ impl ListOptions {
             &names,
             &operator.settings,
         )?;
-        let becomes_advertising =
-            composer.blank.class == Class::Advertising && !batch.definition.is_advertising;
-        let update = self.update.then(|| {
-            Update::new(
-                becomes_advertising,
-                options.has_conditions_of(&batch.definition),
-            )
-        });
-        if self.update {
+
+        // Make the plan.
+        let update = if self.update {
             memory::check(&composer, &batch, &sheets, file)?;
-        }
+            let becomes_advertising =
+                composer.blank.class == Class::Advertising && !batch.definition.is_advertising;
+            let removes_excluded_rows = options.has_conditions_of(&batch.definition);
+            Some(Update::new(becomes_advertising, removes_excluded_rows))
+        } else {
+            None
+        };
         let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
         identity::check_age(operator, &plan)?;
         let _ = kill::point(if confirmation.is_some() {
@@ -133,9 +140,12 @@ impl ListOptions {
         } else {
             "list-previewed"
         });
+
         plan.report_update(operator)?;
         plan.report.has_new_options = has_new_options(&plan, &batch);
         describe(&mut plan, &batch.definition, times, confirmation);
+
+        // Refuse a plan that must not be applied.
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
             return Err(ListError::Conflict(remark!(
                 "PREVIEW_OUTDATED",
@@ -143,17 +153,20 @@ impl ListOptions {
                 "미리 보기 이후 파일이나 설정이 바뀌어 등록하지 않았습니다. 파일을 다시 확인해 주세요"
             )));
         }
+
         let update = plan.report.update.as_ref();
-        if !plan.additions.is_empty()
-            || update.is_some_and(|update| {
-                update.returned > 0
-                    || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
-            })
-        {
+        let sets_times = update.is_some_and(|update| {
+            update.returned > 0
+                || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
+        });
+        if !plan.additions.is_empty() || sets_times {
             times.require_upcoming(&agent.timezone)?;
         }
+
         if let Some(update) = update
-            .filter(|update| confirmation.is_some() && update.cancels_most && !self.cancel_most)
+            && update.cancels_most
+            && confirmation.is_some()
+            && !self.cancel_most
         {
             let count = update.removed;
             return Err(ListError::Conflict(remark!(
@@ -162,6 +175,8 @@ impl ListOptions {
                 "이 파일은 대기 중인 메시지 대부분({count}건)을 취소합니다. 아무것도 바꾸지 않았습니다. 맞는 파일이면 확인란을 선택해 주세요"
             )));
         }
+
+        // Add the forecast and the warnings.
         let excess = plan.forecast(&*operator.read()?).map_err(Refusal::from)?;
         let others = plan
             .warnings(&*operator.read()?, &excess)
@@ -171,10 +186,10 @@ impl ListOptions {
         plan.report.warnings.extend(dropped);
         review_new_times(&mut plan, &batch.definition, times);
         if self.update && batch.is_new && !self.is_job {
-            plan.report
-                .warnings
-                .push(warnings::nothing_to_update(&batch.definition.name));
+            let warning = warnings::nothing_to_update(&batch.definition.name);
+            plan.report.warnings.push(warning);
         }
+
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
@@ -205,25 +220,23 @@ fn unreadable(error: io::Error) -> Remark {
     )
 }
 
+/// Completes the report with the batch, the columns and the confirmation code.
 fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: Option<&str>) {
     let report = &mut plan.report;
     let composer = plan.composer;
     let options = plan.options;
     let mailing = &composer.mailing;
+
     report.batch.clone_from(&batch.name);
     report.source.clone_from(&batch.source);
     report.destination = composer.blank.destination.to_string();
     report.sheet = Some(mailing.sheet().name.clone()).filter(|name| !name.is_empty());
     report.phone_column = mailing.describe(mailing.phone_column);
     report.key_column = Some(key_names(composer).join(", ")).filter(|names| !names.is_empty());
+
     let counted = BTreeSet::from_iter(plan.in_file.values().map(|row| row.row));
-    let dismissed = Vec::from_iter(
-        composer
-            .used
-            .iter()
-            .copied()
-            .chain(mailing.ignored_columns()),
-    );
+    let dismissed = composer.used.iter().copied();
+    let dismissed = Vec::from_iter(dismissed.chain(mailing.ignored_columns()));
     let mut statuses = statuses::of(mailing, &dismissed, |row| counted.contains(&row.number));
     let roles = |column| ColumnRoles {
         column: mailing.describe(column),
@@ -237,23 +250,20 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
     };
     report.columns = mailing.columns().map(roles).collect();
     report.has_damaged_text = options.is_job && has_damaged_text(composer);
+
     let mut digest = plan.digest.clone();
-    digest.update(
-        serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms])
-            .to_string()
-            .as_bytes(),
-    );
+    let common = serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]);
+    digest.update(common.to_string().as_bytes());
     if options.update {
-        // The digest has the text of a listed row. Whether it keeps a message changes when the
-        // agent settles one.
-        for key in plan
-            .kept
-            .keys()
-            .filter(|key| !plan.pairing.unsure.contains_key(key))
-        {
-            digest.update(key.to_string().as_bytes());
+        // The messages of listed rows are omitted, because whether such a row keeps one changes
+        // when the agent settles it. The digest already has the row's text.
+        for key in plan.kept.keys() {
+            if !plan.pairing.unsure.contains_key(key) {
+                digest.update(key.to_string().as_bytes());
+            }
         }
     }
+
     let revision = options
         .update
         .then(|| confirmation::revision(given_code, batch));
@@ -270,6 +280,7 @@ fn has_damaged_text(composer: &Composer<'_>) -> bool {
     cells.any(|cell| variables.contains(&cell.column) && damage::is_in_text(cell.text))
 }
 
+/// Applies a confirmed plan. Returns the number of inserted rows.
 fn queue(
     operator: &Operator,
     plan: &mut Plan<'_>,
@@ -279,23 +290,25 @@ fn queue(
     if !plan.report.has_work() {
         return Ok(0);
     }
+
     let count = plan.additions.len();
     if count > FILE_ORDER_MAX {
         plan.additions.sort_unstable_by_key(|row| row.key);
     }
+
     if batch.may_lack_rows {
-        // Before the witness forgets what it knew.
+        // This must precede `save`, which overwrites the witness that shows the gap.
         operator.write(|turn| turn.note_missing_history())?;
     }
+
     let mut definition = redefine(plan, batch);
-    identity::save(
-        operator,
-        &mut definition,
-        Stage::Started(batch.members.len()),
-    )?;
+    let started = Stage::Started(batch.members.len());
+    identity::save(operator, &mut definition, started)?;
+
     let by = By::new(who, Did::SendList, Some(format!("{count} rows")));
     let target = definition.key();
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+
     let mut write = || -> Result<u32, ListError> {
         plan.store_dropped_appointments(operator)?;
         plan.store_marks(operator)?;
@@ -304,12 +317,10 @@ fn queue(
         plan.store_statuses(operator)?;
         plan.store_left_out(operator)?;
         let inserted = insert(operator, plan, &definition.source)?;
-        // A backup that was made meanwhile has only some of the keys.
-        identity::save(
-            operator,
-            &mut definition,
-            Stage::Finished(batch.members.len() + plan.additions.len()),
-        )?;
+
+        // A second revision, because a backup that was made meanwhile has only some of the keys.
+        let finished = Stage::Finished(batch.members.len() + plan.additions.len());
+        identity::save(operator, &mut definition, finished)?;
         Ok(inserted)
     };
     write().map_err(|error| match error {
@@ -344,19 +355,20 @@ fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Lis
                 "서버의 저장 공간이 부족해 끝까지 등록하지 못했습니다. 서버 담당자에게 알려 주세요"
             )));
         }
+
         let messages = Vec::from_iter(chunk.iter().map(|row| {
-            let message = Message {
-                class: row.class,
-                ..plan.message(row.row)
-            };
+            let message = plan.message(row.row);
             Message {
+                class: row.class,
                 not_before_ms: plan.postponed_ms(row).unwrap_or(message.not_before_ms),
                 ..message
             }
         }));
+
         let started = Instant::now();
         inserted += store.insert_into_batch(&messages)?;
         let _ = kill::point("list-after-chunk");
+
         // SQLite has no queue of writers, so the lock must be free for most of their retries.
         std::thread::sleep(PAUSE_MAX.min(2 * started.elapsed()));
     }

@@ -1,4 +1,5 @@
-//! Keeps each row's number, key cell and name for the results, and erases them with their customer.
+//! Stores the *sheet row* of each message, for the results and for later updates: its row number,
+//! key cell, name and appointment. Erases the sheet rows of an erased customer.
 
 use std::collections::BTreeSet;
 
@@ -14,6 +15,7 @@ use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 
 const ROWS_PER_TURN: usize = 1_000;
 
+/// A sheet row that is ready to be stored.
 struct Note {
     key: String,
     row: SheetRow,
@@ -47,27 +49,28 @@ impl Plan<'_> {
                 (note, self.pairing.to_hold.contains(&row.row))
             });
         write_each(operator, new, |turn, (note, is_held)| {
-            note.store(turn)
-                .and_then(|()| turn.set_starts_held(&note.key, *is_held))
+            note.store(turn)?;
+            turn.set_starts_held(&note.key, *is_held)
         })
     }
 
-    /// A changed message has got its row in the turn that changed it. A reminder that has ended
-    /// keeps its name.
+    /// Updates the sheet rows of the messages that this update does not change. The others have got
+    /// theirs in the turn that changed them. A reminder that has ended keeps its name.
     fn store_known_rows(&self, operator: &Operator) -> Result<(), Refusal> {
         let mut numbers = Vec::from_iter(self.claims.gone.iter().map(|key| (*key, None)));
         let mut unchanged = Vec::new();
         let changed = BTreeSet::from_iter(self.to_change().map(|row| row.key));
         let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
 
-        for (key, known) in self
-            .members
-            .iter()
-            .filter(|(key, known)| known.content.is_some() && !changed.contains(key))
-        {
+        for (key, known) in self.members {
+            if known.content.is_none() || changed.contains(key) {
+                continue;
+            }
             let Some(row) = self.in_file.get(key) else {
                 let number = self.kept.get(key).copied();
-                numbers.extend((known.has_row || number.is_some()).then_some((*key, number)));
+                if known.has_row || number.is_some() {
+                    numbers.push((*key, number));
+                }
                 continue;
             };
 
@@ -76,13 +79,11 @@ impl Plan<'_> {
             if row.appointment.is_none() || waits || known.identity.name == identity.name {
                 unchanged.push((row, identity));
             } else if known.identity.name.is_none() {
-                unchanged.push((
-                    row,
-                    Identity {
-                        name: None,
-                        ..identity
-                    },
-                ));
+                let nameless = Identity {
+                    name: None,
+                    ..identity
+                };
+                unchanged.push((row, nameless));
             } else {
                 numbers.push((*key, Some(row.row)));
             }
@@ -94,6 +95,7 @@ impl Plan<'_> {
         write_each(operator, numbers, |turn, (key, number)| {
             turn.renumber_sheet_row(key, *number)
         })?;
+
         let notes = unchanged.into_iter().map(|(row, identity)| Note {
             identity,
             ..self.note(row)
@@ -101,7 +103,8 @@ impl Plan<'_> {
         write_each(operator, notes, |turn, note| note.store(turn))
     }
 
-    /// Before the update, after which nothing else tells from where an appointment has moved.
+    /// Stores the dropped appointments that have related reminders. Call this before the update,
+    /// after which nothing else tells from where an appointment has moved.
     pub(super) fn store_dropped_appointments(&self, operator: &Operator) -> Result<(), Refusal> {
         let notes = self.claims.dropped.iter().map(|(key, row, time_ms)| Note {
             key: self.composer.dedup_key(*key),
@@ -141,6 +144,7 @@ impl Plan<'_> {
     }
 }
 
+/// Writes the items to the inbox, in turns of [`ROWS_PER_TURN`].
 pub(super) fn write_each<T: Send + Sync + 'static>(
     operator: &Operator,
     items: impl Iterator<Item = T>,
@@ -149,7 +153,12 @@ pub(super) fn write_each<T: Send + Sync + 'static>(
     let mut items = items.peekable();
     while items.peek().is_some() {
         let chunk = Vec::from_iter(items.by_ref().take(ROWS_PER_TURN));
-        operator.write(move |turn| chunk.iter().try_for_each(|item| write(turn, item)))?;
+        operator.write(move |turn| {
+            for item in &chunk {
+                write(turn, item)?;
+            }
+            Ok(())
+        })?;
     }
     Ok(())
 }
@@ -165,17 +174,20 @@ pub(crate) fn erase_sheet_rows(
         let secret = batch.digest_key();
         for number in customer.keys() {
             let prefix = format!("{}:{}", batch.key(), RowKey::new(&secret, number, &[]));
-            prefixes.extend(sheet_rows::has_prefix(&reader, &prefix)?.then_some(prefix));
+            if sheet_rows::has_prefix(&reader, &prefix)? {
+                prefixes.push(prefix);
+            }
         }
     }
     drop(reader);
+
     if prefixes.is_empty() {
         return Ok(());
     }
     operator.write(move |turn| {
-        prefixes
-            .iter()
-            .try_for_each(|prefix| turn.delete_sheet_rows(prefix))
-            .and_then(|()| turn.request_rebuild())
+        for prefix in &prefixes {
+            turn.delete_sheet_rows(prefix)?;
+        }
+        turn.request_rebuild()
     })
 }

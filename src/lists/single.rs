@@ -23,8 +23,8 @@ use crate::store::inbox::{By, Did};
 
 #[derive(Serialize)]
 pub(crate) struct SingleMessage {
-    /// Random, and new each time the empty form is opened. For the text of a listed row, that row's
-    /// key.
+    /// A random id, new each time the empty form is opened. For the text of a listed row, that
+    /// row's key.
     pub(crate) form_id: String,
     pub(crate) number: String,
     pub(crate) template: Option<String>,
@@ -43,7 +43,7 @@ pub(crate) struct SinglePreview {
     pub(crate) is_opted_out: bool,
     #[serde(skip)]
     pub(crate) warnings: Vec<Remark>,
-    /// `TIME.KEY`
+    /// The code that confirms this preview: `TIME.KEY`.
     pub(crate) confirmation: String,
 }
 
@@ -69,47 +69,51 @@ impl SingleMessage {
     pub(crate) fn preview(&self, operator: &Operator) -> Result<SinglePreview, ListError> {
         let settings = &operator.settings;
         let now_ms = clock::wall_ms();
+
         let at = self
             .at
             .as_deref()
             .map(|text| schedule::parse(text, &settings.agent.timezone))
             .transpose()?;
-        schedule::Common {
+        let times = schedule::Common {
             not_before_ms: at,
             expires_at_ms: None,
-        }
-        .require_upcoming(&settings.agent.timezone)?;
+        };
+        times.require_upcoming(&settings.agent.timezone)?;
+
         let (new, number) = self.compose(operator, at)?;
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
         let outgoing = render::predict(settings, &mut input).apply(input);
         let texts = render::final_texts(settings, &outgoing);
+
         let not_before_ms = at.filter(|time_ms| *time_ms > now_ms);
         let is_night =
             schedule::is_at_night(not_before_ms.unwrap_or(now_ms), &settings.agent.timezone);
-        let warnings = [
-            (is_night && !self.at.as_deref().is_some_and(time::names_its_hour)).then(|| {
-                remark!(
-                    "NIGHT",
-                    "the message would go out at night, between 21:00 and 08:00",
-                    "밤(21:00~08:00)에 발송됩니다"
-                )
-            }),
-            number.is_landline().then(|| {
-                remark!(
-                    "LANDLINE",
-                    "the number is a landline, which usually cannot receive text messages",
-                    "문자를 받지 못할 수 있는 일반 전화번호입니다"
-                )
-            }),
-            texts
-                .iter()
-                .find_map(|text| foreign_placeholder(&text.text, |_| false)),
-        ];
+        let mut warnings = Vec::new();
+        if is_night && !self.at.as_deref().is_some_and(time::names_its_hour) {
+            warnings.push(remark!(
+                "NIGHT",
+                "the message would go out at night, between 21:00 and 08:00",
+                "밤(21:00~08:00)에 발송됩니다"
+            ));
+        }
+        if number.is_landline() {
+            warnings.push(remark!(
+                "LANDLINE",
+                "the number is a landline, which usually cannot receive text messages",
+                "문자를 받지 못할 수 있는 일반 전화번호입니다"
+            ));
+        }
+        let placeholder = texts
+            .iter()
+            .find_map(|text| foreign_placeholder(&text.text, |_| false));
+        warnings.extend(placeholder);
+
         Ok(SinglePreview {
             is_opted_out: verdict::opted_out(operator, &[&outgoing]) == [true],
             confirmation: format!("{}.{}", not_before_ms.unwrap_or(0), new.dedup_key),
             recipient: outgoing.recipient,
-            warnings: warnings.into_iter().flatten().collect(),
+            warnings,
             texts,
             not_before_ms,
         })
@@ -123,7 +127,8 @@ impl SingleMessage {
         who: &str,
     ) -> Result<String, ListError> {
         let (time, key) = confirmation.split_once('.').unwrap_or_default();
-        let (new, _) = self.compose(operator, time.parse().ok().filter(|time_ms| *time_ms > 0))?;
+        let not_before_ms = time.parse().ok().filter(|time_ms| *time_ms > 0);
+        let (new, _) = self.compose(operator, not_before_ms)?;
         if new.dedup_key != key {
             return Err(ListError::Conflict(remark!(
                 "PREVIEW_OUTDATED",
@@ -135,13 +140,10 @@ impl SingleMessage {
         let form_id = self.form_id.clone();
         operator.write(move |turn| turn.mark_sent_by_hand(&form_id))?;
 
-        match (Enqueue {
+        let enqueue = Enqueue {
             messages: vec![new],
-        })
-        .answer(operator, who)?
-        .messages
-        .remove(0)
-        {
+        };
+        match enqueue.answer(operator, who)?.messages.remove(0) {
             Put::New { message_id, .. } => {
                 let by = By::new(who, Did::SendOne, None);
                 let target = message_id.clone();
@@ -173,14 +175,10 @@ impl SingleMessage {
                 "올바른 전화번호가 아닙니다. 자릿수를 확인해 주세요"
             )
         })?;
+
         let names = template.variable_names();
-        let missing = Vec::from_iter(
-            names
-                .iter()
-                .filter(|name| !self.values.contains_key(*name))
-                .map(String::as_str),
-        )
-        .join(", ");
+        let missing = names.iter().filter(|name| !self.values.contains_key(*name));
+        let missing = Vec::from_iter(missing.map(String::as_str)).join(", ");
         if !missing.is_empty() {
             return Err(remark!(
                 "MISSING_VALUE",
@@ -189,6 +187,7 @@ impl SingleMessage {
             )
             .into());
         }
+
         let values = names
             .iter()
             .map(|name| (name.clone(), normalize::for_unicode(&self.values[name])))
@@ -200,6 +199,7 @@ impl SingleMessage {
         content.region = number.is_korean().then(|| Region::KOREA.to_string());
         let payload =
             serde_json::value::to_raw_value(&content).expect("the content consists of strings");
+
         let class = if self.advertising {
             Class::Advertising
         } else {
@@ -207,11 +207,10 @@ impl SingleMessage {
         };
         let destination =
             compose::destination(self.destination.as_deref(), Self::KIND, settings)?.to_string();
+
         let identity = serde_json::json!([number.e164(), payload, self.at]).to_string();
-        let digest = hmac::sign(
-            &hmac::Key::new(hmac::HMAC_SHA256, self.form_id.as_bytes()),
-            identity.as_bytes(),
-        );
+        let secret = hmac::Key::new(hmac::HMAC_SHA256, self.form_id.as_bytes());
+        let digest = hmac::sign(&secret, identity.as_bytes());
         let new = NewMessage {
             dedup_key: format!("{}:{:.24}", Self::KIND, hex::encode(digest)),
             kind: Self::KIND.to_owned(),
@@ -225,11 +224,15 @@ impl SingleMessage {
             expires_at_ms: None,
             traceparent: None,
         };
+
         let input = new.to_message(clock::wall_ms()).map_err(Refusal::from)?;
-        render::checked(settings, &input).map_err(|error| {
-            compose::character_in(&error.reason)
-                .map_or_else(|| unfit(&error.reason), compose::unfit_character)
-        })?;
+        if let Err(error) = render::checked(settings, &input) {
+            let remark = match compose::character_in(&error.reason) {
+                Some(character) => compose::unfit_character(character),
+                None => unfit(&error.reason),
+            };
+            return Err(remark.into());
+        }
         Ok((new, number))
     }
 }

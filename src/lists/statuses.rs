@@ -19,7 +19,7 @@ use crate::store::outbox::batches::Definition;
 const COLUMNS_MAX: usize = 12;
 
 type Digest = [u8; 3];
-/// Of a heading, and of a value.
+/// The digests of a column's heading and of a row's value in it.
 type Status = [Digest; 2];
 
 fn digest(secret: &hmac::Key, text: &str) -> Digest {
@@ -68,17 +68,15 @@ impl SeenValues {
 }
 
 impl Plan<'_> {
+    /// The columns that may be an appointment's status, the most likely first.
     fn possible_status_columns(&self) -> Vec<u32> {
         let mailing = &self.composer.mailing;
         let is_free =
             |column: &u32| matches!(self.composer.roles(*column)[..], ["ignored" | "filter"]);
-        let mut columns = Vec::from_iter(
-            mailing
-                .columns()
-                .filter(is_free)
-                .map(|column| (mailing.topic(column), column)),
-        );
+        let free = mailing.columns().filter(is_free);
+        let mut columns = Vec::from_iter(free.map(|column| (mailing.topic(column), column)));
         columns.retain(|(topic, _)| *topic != Topic::Detail && self.composer.has_appointments());
+
         columns.sort_unstable();
         columns
             .into_iter()
@@ -99,6 +97,7 @@ impl Plan<'_> {
                 .iter()
                 .map(|column| digest(secret, &self.composer.mailing.name_of(*column))),
         );
+
         let going = self.going_rows();
         let rows = self
             .in_file
@@ -109,12 +108,8 @@ impl Plan<'_> {
                 let values = columns
                     .iter()
                     .map(|column| digest(secret, cells.text_in(*column).unwrap_or_default()));
-                let stored = Vec::from_iter(
-                    headings
-                        .iter()
-                        .zip(values)
-                        .flat_map(|(heading, value)| [*heading, value]),
-                );
+                let pairs = headings.iter().zip(values);
+                let stored = Vec::from_iter(pairs.flat_map(|(heading, value)| [*heading, value]));
                 (self.composer.dedup_key(row.key), stored)
             });
         write_each(operator, rows, |turn, (key, stored)| {
@@ -133,12 +128,9 @@ impl Plan<'_> {
 
         let going = self.going_rows();
         let seen = SeenValues::read(operator, batch)?;
-        let decided = Vec::from_iter(
-            self.composer
-                .decided_columns()
-                .into_iter()
-                .chain(mailing.ignored_columns()),
-        );
+        let mut decided = self.composer.decided_columns();
+        decided.extend(mailing.ignored_columns());
+
         let mut warnings = Vec::new();
         for (column, values) in statuses::of(mailing, &decided, |row| going.contains(&row.number)) {
             if !columns.contains(&column) {
@@ -147,6 +139,8 @@ impl Plan<'_> {
 
             let heading = &mailing.name_of(column);
             let value_in = |row: u32| self.row(row).text_in(column).unwrap_or_default();
+
+            // The rows whose value is new to the batch.
             // A batch from before 0.5.0 has no digests, so any but the most frequent value may be
             // new.
             let is_known = |value: &str| {
@@ -161,17 +155,16 @@ impl Plan<'_> {
                 rows.extend(going.iter().filter(|row| !is_known(value_in(**row))));
             }
 
+            // The rows whose own value has changed.
             let wanted = digest(&seen.secret, heading);
             sheet_rows::visit_statuses(&*operator.read()?, &batch.key(), |key, stored| {
-                let row = RowKey::parse(key)
-                    .and_then(|key| self.in_file.get(&key))
-                    .filter(|row| going.contains(&row.row));
-                if let Some((row, [_, old])) =
-                    row.zip(parse(stored).iter().find(|[heading, _]| *heading == wanted))
+                if let Some(row) = RowKey::parse(key).and_then(|key| self.in_file.get(&key))
+                    && going.contains(&row.row)
+                    && let Some([_, old]) =
+                        parse(stored).iter().find(|[heading, _]| *heading == wanted)
+                    && *old != digest(&seen.secret, value_in(row.row))
                 {
-                    rows.extend(
-                        (*old != digest(&seen.secret, value_in(row.row))).then_some(row.row),
-                    );
+                    rows.insert(row.row);
                 }
             })?;
 

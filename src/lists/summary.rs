@@ -18,6 +18,7 @@ impl Plan<'_> {
         for row in self.going_rows() {
             self.doubt_marks(&self.row(row));
         }
+
         let blocked = self
             .additions
             .iter()
@@ -28,51 +29,61 @@ impl Plan<'_> {
 
         self.set_returning_rows_apart();
         self.report.left_out.sort_by_key(|remark| remark.row);
+        self.name_reported_rows();
+        self.count_additions();
+        self.choose_samples();
+    }
+
+    /// Adds the customer's name and appointment to each row that the report lists.
+    fn name_reported_rows(&mut self) {
         let composer = self.composer;
         let sheet = self.composer.mailing.sheet();
+
         let is_hidden = |remark: &&RowRemark| remark.remark.code == "HIDDEN";
-        let listed = BTreeSet::from_iter(
-            self.report
-                .left_out
-                .iter()
-                .filter(is_hidden)
-                .map(|remark| remark.row),
-        );
+        let listed = self.report.left_out.iter().filter(is_hidden);
+        let listed = BTreeSet::from_iter(listed.map(|remark| remark.row));
         let mut hidden = BTreeMap::from_iter(
             sheet
                 .hidden_rows()
                 .filter(|row| listed.contains(&row.number))
                 .map(|row| (row.number, row)),
         );
-        for remark in self
+
+        let remarks = self
             .report
             .left_out
             .iter_mut()
             .chain(&mut self.report.problems)
-            .chain(&mut self.report.unreminded)
-        {
+            .chain(&mut self.report.unreminded);
+        for remark in remarks {
             let row = hidden
                 .remove(&remark.row)
                 .or_else(|| sheet.rows_from(remark.row).next());
-            if let Some(row) = row.filter(|_| remark.remark.code != "NOT_A_CUSTOMER") {
+            if let Some(row) = row
+                && remark.remark.code != "NOT_A_CUSTOMER"
+            {
                 let booking = composer.booking(&row);
-                (remark.name, remark.appointment) = (booking.name, booking.appointment);
+                remark.name = booking.name;
+                remark.appointment = booking.appointment;
             }
         }
+    }
 
+    fn count_additions(&mut self) {
         for row in &self.additions {
             if row.is_opted_out {
                 self.report.opted_out += 1;
             } else {
                 self.report.new += 1;
                 self.report.billed_parts += row.billed_parts;
-                *self
-                    .report
-                    .types
-                    .entry(row.message_type.as_str().to_owned())
-                    .or_default() += 1;
+                let message_type = row.message_type.as_str().to_owned();
+                *self.report.types.entry(message_type).or_default() += 1;
             }
         }
+    }
+
+    /// Shows the first changed text, the first new one and the longest.
+    fn choose_samples(&mut self) {
         let new_texts = || self.to_change().chain(self.to_send());
         let longest = new_texts().min_by_key(|row| std::cmp::Reverse(row.bytes));
         let rows: BTreeSet<u32> = new_texts()
@@ -81,6 +92,7 @@ impl Plan<'_> {
             .chain(longest)
             .map(|row| row.row)
             .collect();
+
         self.report.samples = rows.into_iter().map(|row| self.sample(row)).collect();
     }
 
@@ -91,6 +103,7 @@ impl Plan<'_> {
             self.members.get(&row.key).is_some_and(Known::may_still_go)
                 && !stopped.contains(&row.key)
         });
+
         waiting
             .chain(self.to_send())
             .chain(self.to_change())

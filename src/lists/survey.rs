@@ -1,5 +1,5 @@
-//! What a file has, before anybody has said what its columns mean. The page offers it in lists,
-//! with proposals that a person confirms.
+//! Describes a file before anybody has said what its columns mean. The page offers the sheets and
+//! columns as choices, with proposals that a person confirms.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,16 +30,16 @@ const CELL_CHARS_MAX: usize = 60;
 
 #[derive(Serialize)]
 pub(crate) struct Survey {
-    /// Those with phone numbers.
+    /// The names of the sheets that have phone numbers.
     pub(crate) sheets: Vec<String>,
     pub(crate) sheet: String,
     pub(crate) columns: Vec<Column>,
     pub(crate) total: usize,
-    /// The first ones, and those that were asked for.
+    /// The first rows and those that were asked for, each with its row number.
     pub(crate) rows: Vec<(u32, Vec<String>)>,
-    /// The chosen one, or the only one that is certain.
+    /// The chosen phone column, or the only one that is certain.
     pub(crate) phone_column: Option<String>,
-    /// The chosen ones, if the file has them all.
+    /// The chosen time columns, if the file has them all.
     pub(crate) time_columns: Option<Vec<String>>,
     /// A column of upcoming dates, and one of their times.
     pub(crate) proposed_time_columns: Vec<String>,
@@ -47,17 +47,17 @@ pub(crate) struct Survey {
 
 #[derive(Serialize)]
 pub(crate) struct Column {
-    /// What an option calls it.
+    /// Its name in an option.
     pub(crate) name: String,
-    /// What a problem calls it.
+    /// Its name in a problem.
     pub(crate) label: String,
-    /// If it may be a status.
+    /// Its values, if it may be a status.
     pub(crate) values: Vec<ValueCount>,
     pub(crate) is_consent: bool,
     #[serde(skip)]
     pub(crate) topic: Topic,
-    /// Of the upcoming rows: a word for "booked", or else the most frequent value that is no word
-    /// for "cancelled". In a tie, the first one.
+    /// The value to propose, from the upcoming rows: a word for "booked", or else the most frequent
+    /// value that is no word for "cancelled". In a tie, the first one.
     pub(crate) usual_value: Option<String>,
 }
 
@@ -69,39 +69,29 @@ impl ListOptions {
         wanted_rows: &BTreeSet<u32>,
     ) -> Result<Survey, Remark> {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
+
         let agent = &operator.settings.agent;
         let all = read_sheets(file, agent.region)?;
         let (mailing, sheets, is_certain) =
             Mailing::to_survey(&all, &self.choices(), agent.region)?;
         let name = |column: u32| mailing.unique_name(column);
+
         let chosen = RowTimes::columns(self, &mailing)
             .ok()
             .filter(|columns| !columns.is_empty());
         let proposed = RowTimes::propose(&mailing, &agent.timezone);
-        let used = Vec::from_iter(
-            chosen
-                .as_ref()
-                .unwrap_or(&proposed)
-                .iter()
-                .copied()
-                .chain([mailing.phone_column]),
-        );
+        let time_columns = chosen.as_ref().unwrap_or(&proposed);
+
+        let used = Vec::from_iter(time_columns.iter().copied().chain([mailing.phone_column]));
         let mut values = statuses::of(&mailing, &used, |row| {
             row.cell_in(mailing.phone_column).is_some()
         });
         let consent = mailing.consent_columns();
-        let times = RowTimes::of_appointments(
-            chosen.as_ref().unwrap_or(&proposed),
-            &mailing,
-            &agent.timezone,
-        );
+
+        let times = RowTimes::of_appointments(time_columns, &mailing, &agent.timezone);
         let is_upcoming = |row: &Row<'_>| times.as_ref().is_none_or(|times| times.is_upcoming(row));
-        let upcoming = Vec::from_iter(
-            mailing
-                .rows_with_phone()
-                .filter(is_upcoming)
-                .take(SAMPLE_ROWS),
-        );
+        let upcoming = mailing.rows_with_phone().filter(is_upcoming);
+        let upcoming = Vec::from_iter(upcoming.take(SAMPLE_ROWS));
 
         let shown = Vec::from_iter(mailing.columns().take(COLUMNS_MAX));
         let cells = |row: Row<'_>| {
@@ -131,6 +121,7 @@ impl ListOptions {
             topic: mailing.topic(*index),
             usual_value: usual_value(&upcoming, *index),
         };
+
         Ok(Survey {
             sheet: mailing.sheet().name.clone(),
             columns: shown.iter().map(column).collect(),
@@ -147,11 +138,11 @@ impl ListOptions {
 fn usual_value(rows: &[Row<'_>], column: u32) -> Option<String> {
     let mut counts = BTreeMap::new();
     for row in rows {
-        counts
-            .entry(row.text_in(column).unwrap_or_default())
-            .or_insert((0, Reverse(row.number)))
-            .0 += 1;
+        let value = row.text_in(column).unwrap_or_default();
+        let (count, _) = counts.entry(value).or_insert((0, Reverse(row.number)));
+        *count += 1;
     }
+
     counts
         .into_iter()
         .filter(|(value, _)| !is_void(value))
@@ -172,10 +163,11 @@ impl Survey {
         let today = clock::local(clock::wall_ms(), &agent.timezone).date();
 
         let mut best = None;
-        for batch in identity::latest_definitions(operator)?
-            .into_iter()
-            .filter(|batch| batch.source == OWN)
-        {
+        for batch in identity::latest_definitions(operator)? {
+            if batch.source != OWN {
+                continue;
+            }
+
             let mut slots = BTreeSet::new();
             sheet_rows::visit(&*operator.read()?, &batch.key(), |key, row, _| {
                 slots.extend(RowKey::parse(sheet_rows::number_of(key)).zip(row.appointment()));
@@ -211,11 +203,10 @@ impl Survey {
                     others += 1;
                 }
             }
-            best = best.max((matching > others).then_some((
-                matching,
-                batch.created_at_ms,
-                batch.name,
-            )));
+
+            if matching > others {
+                best = best.max(Some((matching, batch.created_at_ms, batch.name)));
+            }
         }
         Ok(best.map(|(.., name)| name))
     }

@@ -1,12 +1,9 @@
 //! What the sender should know before confirming. None of it stops an upload.
 
-use std::collections::BTreeSet;
-
 use rusqlite::Connection;
 
 use super::forecast::Excess;
 use super::plan::{Checked, Plan};
-use super::report::Overlap;
 use super::{members, schedule};
 use crate::base::clock::{self, Now};
 use crate::base::text::pattern::captures;
@@ -27,81 +24,79 @@ impl Plan<'_> {
         inbox: &Connection,
         excess: &Excess,
     ) -> rusqlite::Result<Vec<Remark>> {
-        let mut all = vec![
-            self.hidden_rows(),
-            self.earlier_year(),
-            self.unlisted_rows(),
-        ];
+        let mailing = &self.composer.mailing;
+        let mut all = Vec::new();
+
+        // About the file.
+        all.extend(self.hidden_rows());
+        all.extend(self.earlier_year());
+        all.extend(self.unlisted_rows());
         if self.update.is_none() {
-            all.extend([self.missing_rows(), self.other_time()]);
+            all.extend(self.missing_rows());
+            all.extend(self.other_time());
         }
-        all.extend(
-            self.overlap_warnings()
-                .into_iter()
-                .chain(self.doubts.warnings())
-                .map(Some),
-        );
-        all.extend(
-            self.composer
-                .mailing
-                .filter_warnings(self.options.has_picked_values)
-                .into_iter()
-                .map(Some),
-        );
+        all.extend(self.overlap_warnings());
+        all.extend(self.doubts.warnings());
+        all.extend(mailing.filter_warnings(self.options.has_picked_values));
         if !self.report.samples.is_empty() {
-            all.extend([
-                self.hidden_columns(),
-                self.conditional_strike(),
-                self.unfilled_placeholder(),
-            ]);
+            all.extend(self.hidden_columns());
+            all.extend(self.conditional_strike());
+            all.extend(self.unfilled_placeholder());
         }
+
+        // About the messages that it queues or changes.
         if self.report.new > 0 || self.to_change().next().is_some() {
-            let adds_rows = self.report.new > 0
-                || self
-                    .update
-                    .iter()
-                    .any(|update| !update.returning.is_empty());
-            all.push(if self.may_lack_rows {
-                (adds_rows || self.to_change().any(|row| row.has_moved)).then(held_after_restore)
-            } else {
-                self.on_hold().filter(|_| adds_rows)
-            });
+            all.extend(self.holds());
             all.extend(self.limit_warnings(excess));
-            all.extend([
-                self.unread_time(),
-                self.past_deadline(),
-                self.wrong_day(),
-                self.relative_day(),
-            ]);
-            all.extend([self.policy(), self.postponed_rows()]);
-            all.extend(self.kakao_notes().into_iter().map(Some));
+            all.extend(self.unread_time());
+            all.extend(self.past_deadline());
+            all.extend(self.wrong_day());
+            all.extend(self.relative_day());
+            all.extend(self.policy());
+            all.extend(self.postponed_rows());
+            all.extend(self.kakao_notes());
             if self.members.is_empty() && !self.may_lack_rows {
-                all.push(restored(inbox)?);
+                all.extend(restored(inbox)?);
             }
         }
-        Ok(all.into_iter().flatten().collect())
+        Ok(all)
     }
 
-    /// A forgotten condition would send to everybody whom it left out before.
-    pub(super) fn dropped_condition(&self, earlier: &Written) -> Option<Remark> {
-        let mailing = &self.composer.mailing;
-        let is_dropped = |name: &&String| {
-            mailing
-                .column(name)
-                .map_or(self.update.is_some(), |column| {
-                    mailing.filter.columns().all(|used| used != column)
-                })
-        };
-        let adds_rows = self.report.new > 0
+    /// Whether the upload queues new or returning rows.
+    fn adds_rows(&self) -> bool {
+        self.report.new > 0
             || self
                 .update
                 .iter()
-                .any(|update| !update.returning.is_empty());
-        let name = earlier
-            .filtered
-            .iter()
-            .find(is_dropped)
-            .filter(|_| adds_rows)?;
+                .any(|update| !update.returning.is_empty())
+    }
+
+    /// Warns that a restore holds the new rows, or that the list's holds do not apply to them.
+    fn holds(&self) -> Option<Remark> {
+        if self.may_lack_rows {
+            let holds_rows = self.adds_rows() || self.to_change().any(|row| row.has_moved);
+            holds_rows.then(held_after_restore)
+        } else if self.adds_rows() {
+            self.on_hold()
+        } else {
+            None
+        }
+    }
+
+    /// Warns of a condition that the last upload had and this one lacks. It would send to everybody
+    /// who was left out before.
+    pub(super) fn dropped_condition(&self, earlier: &Written) -> Option<Remark> {
+        if !self.adds_rows() {
+            return None;
+        }
+
+        let mailing = &self.composer.mailing;
+        let is_dropped = |name: &&String| match mailing.column(name) {
+            Ok(column) => mailing.filter.columns().all(|used| used != column),
+            Err(_) => self.update.is_some(),
+        };
+        let name = earlier.filtered.iter().find(is_dropped)?;
+
         Some(remark!(
             "CONDITION_MISSING",
             "the last upload had a condition on the column {name}, and this one has none. Rows that were left out will now be sent",
@@ -110,7 +105,11 @@ impl Plan<'_> {
     }
 
     fn unlisted_rows(&self) -> Option<Remark> {
-        let count = Some(self.report.unlisted).filter(|count| *count > 0)?;
+        let count = self.report.unlisted;
+        if count == 0 {
+            return None;
+        }
+
         Some(remark!(
             "NOT_LISTED",
             "further rows are left out, and are not listed: {count}. To see them, preview the sheet with the listed rows moved to its end",
@@ -132,6 +131,7 @@ impl Plan<'_> {
                 .any(|range| range.contains(column))
         };
         let name = mailing.describe(*self.composer.used.iter().find(is_hidden)?);
+
         Some(remark!(
             "HIDDEN_COLUMN",
             "column {name} is used, although it is hidden",
@@ -142,6 +142,7 @@ impl Plan<'_> {
     fn unread_time(&self) -> Option<Remark> {
         let mailing = &self.composer.mailing;
         let name = mailing.describe(self.composer.row_times.as_ref()?.unread_column(mailing)?);
+
         Some(remark!(
             "UNREAD_TIME",
             "column {name} seems to be part of the appointment's time, but is not read as that. A reminder may go at the wrong time, even after its appointment",
@@ -170,7 +171,8 @@ impl Plan<'_> {
         })
     }
 
-    /// Such a row has a message only to record that a lost upload may have reminded it.
+    /// Warns of rows past their deadline. Such a row has a message only to record that a lost
+    /// upload may have reminded it.
     fn past_deadline(&self) -> Option<Remark> {
         let late = || {
             self.to_send()
@@ -179,6 +181,7 @@ impl Plan<'_> {
         };
         let row = late().map(|row| row.row).min()?;
         let count = late().count();
+
         Some(remark!(
             "PAST_DEADLINE",
             "rows past their deadline: {count}, such as row {row}. They cannot go, and are held because they may have been reminded. Settle or cancel them",
@@ -186,7 +189,8 @@ impl Plan<'_> {
         ))
     }
 
-    /// Excel adds the current year to `1/5`, even in December, and may not show it.
+    /// Warns of dates long ago. Excel adds the current year to `1/5`, even in December, and may not
+    /// show it.
     fn earlier_year(&self) -> Option<Remark> {
         let is_old = |row: &&Checked| {
             self.is_too_late(row)
@@ -194,18 +198,20 @@ impl Plan<'_> {
                 && !self.members.contains_key(&row.key)
         };
         let old = || self.in_file.values().filter(is_old);
+
         let Checked {
             row,
             timing,
             appointment,
             ..
         } = old().min_by_key(|row| row.row)?;
-        let time = appointment.map_or_else(
-            || self.calendar.local(timing.not_before_ms),
-            |appointment| appointment.at,
-        );
+        let time = match appointment {
+            Some(appointment) => appointment.at,
+            None => self.calendar.local(timing.not_before_ms),
+        };
         let count = old().count();
         let time = time.strftime("%Y-%m-%d %H:%M");
+
         Some(remark!(
             "LONG_AGO",
             "rows with a date long ago are left out: {count}. Row {row} has {time}. Check the year, which the sheet may not show",
@@ -228,9 +234,12 @@ impl Plan<'_> {
     }
 
     fn other_time(&self) -> Option<Remark> {
+        if self.composer.row_times.is_some() {
+            return None;
+        }
+
         let upcoming = |time_ms: Option<i64>| time_ms.filter(|time_ms| *time_ms > clock::wall_ms());
-        let usual_ms =
-            members::usual_time(self.members).filter(|_| self.composer.row_times.is_none())?;
+        let usual_ms = members::usual_time(self.members)?;
         (upcoming(Some(usual_ms)) != upcoming(self.report.not_before_ms)).then(|| {
             remark!(
                 "OTHER_TIME",
@@ -255,7 +264,7 @@ impl Plan<'_> {
         })
     }
 
-    /// The words of the text such as `tomorrow`, with the days that they count.
+    /// The words in the sample texts such as `tomorrow`, each with its number of days from today.
     fn relative_days(&self) -> Vec<(String, i32)> {
         let words = self
             .report
@@ -264,11 +273,11 @@ impl Plan<'_> {
             .flat_map(|sample| &sample.texts)
             .flat_map(|text| text.text.split(|c: char| !c.is_alphabetic()));
         let days = |word: &str| {
-            let word = captures!(
+            let found = captures!(
                 "(?i)^(내일모레|내일|모레|오늘|명일|익일|금일|(?:tomorrow|today|tonight)$)",
                 word
-            )?[1]
-                .to_owned();
+            )?;
+            let word = found[1].to_owned();
             let days = match word.to_lowercase().as_str() {
                 "내일모레" | "모레" => 2,
                 "내일" | "명일" | "익일" | "tomorrow" => 1,
@@ -290,23 +299,19 @@ impl Plan<'_> {
                     .all(|(_, days)| (appointment.at.date() - day).get_days() != *days)
             })
         };
-        let rows = Vec::from_iter(
-            self.to_send()
-                .chain(self.to_change())
-                .filter(is_wrong)
-                .map(|row| row.row),
+
+        let wrong = self.to_send().chain(self.to_change()).filter(is_wrong);
+        let rows = Vec::from_iter(wrong.map(|row| row.row));
+        let remark = remark!(
+            "WRONG_DAY",
+            "the text says {word:?}, but on the day of sending that is not the day of the appointment",
+            "내용에 ‘{word}’이(가) 있지만, 보내는 날을 기준으로 하면 예약일과 맞지 않습니다"
         );
-        self.about_rows(
-            &rows,
-            &remark!(
-                "WRONG_DAY",
-                "the text says {word:?}, but on the day of sending that is not the day of the appointment",
-                "내용에 ‘{word}’이(가) 있지만, 보내는 날을 기준으로 하면 예약일과 맞지 않습니다"
-            ),
-        )
+        self.about_rows(&rows, &remark)
     }
 
-    /// After an outage, "tomorrow" would arrive on the day itself.
+    /// Warns of a word such as "tomorrow" in a message that can outlast its sending day. After an
+    /// outage, it would arrive on the day itself.
     fn relative_day(&self) -> Option<Remark> {
         let may_be_late = |row: &Checked| {
             let due_ms = if self.composer.row_times.is_some() {
@@ -319,6 +324,7 @@ impl Plan<'_> {
                 .expires_at_ms
                 .is_none_or(|deadline_ms| deadline_ms > end_ms)
         };
+
         let (word, _) = self.relative_days().into_iter().next()?;
         self.to_send().chain(self.to_change()).any(may_be_late).then(|| {
             remark!(
@@ -329,67 +335,6 @@ impl Plan<'_> {
         })
     }
 
-    fn overlap_warnings(&self) -> Vec<Remark> {
-        let mut all = Vec::new();
-        for Overlap {
-            batch,
-            rows,
-            cancelled_rows,
-            moved_rows,
-            left_out,
-            uncovered,
-            ..
-        } in &self.report.overlaps
-        {
-            all.extend((*left_out > 0).then(|| {
-                remark!(
-                    "IN_OTHER_BATCH",
-                    "rows are left out because the list {batch} has their reminders: {left_out}. If this is its sheet, update that list",
-                    "{left_out}개 행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
-                )
-            }));
-            all.extend(self.about_rows(rows, &remark!(
-                "OVERLAP",
-                "these rows will be sent, although the list {batch} has the same text or appointment for their numbers",
-                "‘{batch}’ 명단에도 있는 고객이지만 또 발송합니다"
-            )));
-            all.extend(self.about_rows(cancelled_rows, &remark!(
-                "OVERLAP",
-                "these rows will be sent, although their messages in the list {batch} were cancelled or ended unsent",
-                "‘{batch}’ 명단에서는 취소했거나 보내지 않은 행이지만 발송합니다"
-            )));
-            all.extend(self.about_rows(moved_rows, &remark!(
-                "OVERLAP",
-                "these rows will be sent, although the list {batch} reminds their customers of another time. One of the sheets may be out of date",
-                "‘{batch}’ 명단에는 다른 시각으로 예약된 고객입니다. 두 알림이 모두 발송되니 어느 쪽이 맞는지 확인해 주세요"
-            )));
-            all.extend((*uncovered > 0).then(|| remark!(
-                "LEFT_TO_THIS_BATCH",
-                "the list {batch} has left some reminders to this one, which no longer has their appointments: {uncovered}. If they stand, upload {batch} again",
-                "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
-            )));
-        }
-        let staying = Vec::from_iter(
-            self.report
-                .related
-                .iter()
-                .filter(|_| !self.options.cancel_related),
-        );
-        let batches = Vec::from_iter(BTreeSet::from_iter(
-            staying.iter().map(|one| one.batch.as_str()),
-        ))
-        .join(", ");
-        let count = staying.len();
-        all.extend((count > 0).then(|| {
-            remark!(
-                "RELATED_REMINDERS",
-                "reminders in {batches} are about appointments that this file no longer has, and will still be sent: {count}",
-                "이 파일에서 빠지거나 바뀐 예약의 알림 {count}건이 ‘{batches}’ 명단에 남아 있습니다. 함께 취소하지 않으면 그대로 발송됩니다"
-            )
-        }));
-        all
-    }
-
     fn on_hold(&self) -> Option<Remark> {
         let mut added = self
             .to_send()
@@ -398,6 +343,7 @@ impl Plan<'_> {
             .members
             .values()
             .any(|known| known.status == Some(Status::Held));
+
         (has_holds && added.any(|row| !self.is_held_afterwards(row))).then(|| {
             remark!(
                 "ON_HOLD",
@@ -407,21 +353,25 @@ impl Plan<'_> {
         })
     }
 
-    /// All rows have the same template and destination.
+    /// The notes on the Kakao template. One row is enough, because all have the same template and
+    /// destination.
     fn kakao_notes(&self) -> Vec<Remark> {
         let Some(row) = self.to_send().chain(self.to_change()).next() else {
             return Vec::new();
         };
+
         let mut message = self.message(row.row);
         route::assign(&mut message, &self.settings.routes);
         render::kakao::notes(self.settings, &message)
     }
 
+    /// Warns if the sending rules would delay or skip a sample row, preferably an advertising one.
     fn policy(&self) -> Option<Remark> {
         let row = self
             .to_send()
             .chain(self.to_change())
             .max_by_key(|row| row.class == Class::Advertising)?;
+
         let not_before_ms = if self.composer.row_times.is_some() {
             row.timing.not_before_ms.max(self.now_ms)
         } else {
@@ -433,11 +383,9 @@ impl Plan<'_> {
             ..self.message(row.row)
         };
         let message = render::predict(self.settings, &mut input).apply(input);
-        match Policy::new(self.settings).judge(
-            &message,
-            Stage::Claim,
-            Now::sure(message.not_before_ms),
-        ) {
+
+        let now = Now::sure(message.not_before_ms);
+        match Policy::new(self.settings).judge(&message, Stage::Claim, now) {
             Verdict::Wait { until_ms, .. } => {
                 let time = schedule::describe(until_ms, &self.settings.agent.timezone);
                 Some(remark!(
@@ -456,7 +404,7 @@ impl Plan<'_> {
     }
 }
 
-/// The name may be mistyped.
+/// The warning for an update of a list that does not exist. Its name may be mistyped.
 pub(super) fn nothing_to_update(name: &str) -> Remark {
     remark!(
         "NO_SUCH_BATCH",
@@ -478,6 +426,7 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
         let open = &found[1];
         let name = &found[2];
         let close = &found[3];
+
         let is_word = name.chars().all(|c| c.is_alphanumeric() || c == '_');
         let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open)
             && !close.is_empty()
@@ -485,6 +434,8 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
                 && ((open, close) == ("{", "}")
                     || (open, close) == ("%", "%") && name.starts_with(char::is_alphabetic))
             || open == "[" && ["이름", "성명", "고객명", "환자명"].contains(&name);
+
+        // `$Name` has no closing delimiter, so it ends with its first word.
         let word = name
             .split(|c: char| !c.is_alphanumeric())
             .next()
@@ -494,6 +445,7 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
         } else {
             (written, name)
         };
+
         if is_unmistakable || is_heading(name) && (open == "$" || open != "(" && !close.is_empty())
         {
             return Some(remark!(
@@ -502,6 +454,7 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
                 "{written} 부분이 그대로 발송됩니다. 열의 값을 넣으려면 #{{{name}}}처럼 적어 주세요"
             ));
         }
+
         rest = &rest[found.get(2)?.end()..];
     }
 }
@@ -514,7 +467,8 @@ fn held_after_restore() -> Remark {
     )
 }
 
-/// On a new machine, a batch that was started after the backup looks new.
+/// Warns of a recent restore. On a new machine, a batch that was started after the backup looks
+/// new.
 fn restored(inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
     let is_recent = inbox::last_adoption_ms(inbox)? > Some(clock::wall_ms() - RESTORE_WARNING_MS);
     Ok((is_recent || inbox::needs_adopt(inbox)?.is_some()).then(|| {

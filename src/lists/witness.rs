@@ -1,5 +1,10 @@
-//! What this machine remembers of a batch, in the directory that backups and restores do not touch.
-//! Without it, the databases cannot show that they have every row that was ever uploaded.
+//! What this machine remembers of a batch, in a directory that backups and restores do not touch.
+//!
+//! The databases alone cannot show that they have every row that was ever uploaded: after a
+//! restore, a lost row looks new. So each upload writes the batch's revision and number of rows to
+//! a *witness* file, before and after its rows. If the databases have less than the witness
+//! records, or the witness is missing, `identity.rs` holds the new rows in doubt or refuses the
+//! upload.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -20,8 +25,8 @@ use crate::store::outbox::batches::Definition;
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Witness {
     revision: u64,
-    /// A backup copies one database after the other, so it can have the latest revision and still
-    /// lack rows.
+    /// The number of rows. A backup copies one database after the other, so it can have the latest
+    /// revision and still lack rows.
     rows: usize,
     /// A digest of the machine's id and the batch's secret.
     origin: Option<String>,
@@ -45,27 +50,38 @@ impl Witness {
             is_new,
             ..
         } = batch;
+
         // A shared outbox keeps its keys when this server is restored.
         if !is_new && definition.source != OWN {
             return Ok(true);
         }
+
         let path = path(operator, definition);
         let witness = Self::read(&path).map_err(|error| failure(&path, &error))?;
         if *is_new {
             return Ok(members.is_empty() && witness.is_none_or(|witness| witness.revision == 0));
         }
+
         // The batch is from another machine, which may have added rows after the backup.
         let Some(witness) = witness else {
             return Ok(false);
         };
+
         let reader = operator.read()?;
         let agent = inbox::agent_id(&reader)?;
         let is_copy = inbox::needs_adopt(&reader)?.is_some();
+
+        // Retention deletes the keys of an old batch.
+        let has_all_rows =
+            witness.rows <= members.len() || super::identity::is_too_old(operator, definition);
         Ok(witness.revision <= definition.revision
-            // Retention deletes the keys of an old batch.
-&& (witness.rows <= members.len() || super::identity::is_too_old(operator, definition))
-            && witness.origin.is_none_or(|known| known == origin(definition))
-            && witness.uploader.is_none_or(|uploader| uploader == agent && !is_copy))
+            && has_all_rows
+            && witness
+                .origin
+                .is_none_or(|known| known == origin(definition))
+            && witness
+                .uploader
+                .is_none_or(|uploader| uploader == agent && !is_copy))
     }
 
     pub(super) fn record(
@@ -83,6 +99,7 @@ impl Witness {
             origin: Some(origin(batch)),
             uploader,
         };
+
         let path = path(operator, batch);
         witness.write(&path).map_err(|error| failure(&path, &error))
     }
@@ -95,19 +112,21 @@ impl Witness {
     }
 
     fn parse(text: &str) -> io::Result<Self> {
-        Ok(match text.trim().parse() {
-            Ok(revision) => Self {
+        // The first format has only the revision.
+        if let Ok(revision) = text.trim().parse() {
+            return Ok(Self {
                 revision,
                 ..Self::default()
-            }, // the first format
-            Err(_) => serde_json::from_str(text)?,
-        })
+            });
+        }
+        Ok(serde_json::from_str(text)?)
     }
 
     fn write(&self, path: &Path) -> io::Result<()> {
         let draft = path.with_extension("new");
         fs::write(&draft, serde_json::to_vec(self)?)?;
         File::open(&draft)?.sync_all()?;
+
         fs::rename(draft, path)?;
         File::open(path.parent().expect("it is in the witness directory"))?.sync_all()
     }
@@ -122,17 +141,16 @@ pub(crate) fn accept_all(operator: &Operator) -> Result<(), Refusal> {
             .filter(|batch| batch.source == OWN)
             .map(|batch| (batch.key(), batch)),
     );
-    latest.iter().try_for_each(|(batch_key, batch)| {
-        let members = super::members::load(
-            operator,
-            OWN,
-            MemberQuery {
-                batch_key,
-                with_payloads: false,
-            },
-        )?;
-        Witness::record(operator, batch, Stage::Finished(members.len()))
-    })
+
+    for (batch_key, batch) in &latest {
+        let query = MemberQuery {
+            batch_key,
+            with_payloads: false,
+        };
+        let members = super::members::load(operator, OWN, query)?;
+        Witness::record(operator, batch, Stage::Finished(members.len()))?;
+    }
+    Ok(())
 }
 
 /// The witnesses of all batches by file name, for a planned move.
@@ -155,21 +173,23 @@ pub(crate) fn export(state_dir: &Path) -> Result<BTreeMap<String, String>, Refus
 /// Makes this machine confirm exactly the batches that the old one confirmed.
 pub(crate) fn import(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
     let definitions = super::identity::local_definitions(operator)?;
-    for (name, text) in mark
-        .batch_witnesses
-        .iter()
-        .filter(|(name, _)| is_witness(name))
-    {
+    for (name, text) in &mark.batch_witnesses {
+        if !is_witness(name) {
+            continue;
+        }
+
         let file = inbox::witness_dir(&operator.settings.agent.state_dir).join(name);
         let mut witness = Witness::parse(text).map_err(|error| failure(&file, &error))?;
+
         let batch = definitions
             .iter()
             .find(|batch| path(operator, batch) == file);
-        if let Some(batch) =
-            batch.filter(|batch| witness.origin == Some(origin_on(&mark.machine, batch)))
+        if let Some(batch) = batch
+            && witness.origin == Some(origin_on(&mark.machine, batch))
         {
             witness.origin = Some(origin(batch));
         }
+
         witness
             .write(&file)
             .map_err(|error| failure(&file, &error))?;
@@ -193,10 +213,8 @@ fn origin(batch: &Definition) -> String {
 }
 
 fn origin_on(machine: &str, batch: &Definition) -> String {
-    hex::encode(digest(
-        &SHA256,
-        format!("{machine} {}", batch.secret).as_bytes(),
-    ))
+    let text = format!("{machine} {}", batch.secret);
+    hex::encode(digest(&SHA256, text.as_bytes()))
 }
 
 fn failure(path: &Path, error: &io::Error) -> Refusal {

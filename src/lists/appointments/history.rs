@@ -1,5 +1,12 @@
-//! Rule 1: the reminders and marks of one number. Marks are stored, or are shown by a reminder's
-//! state.
+//! Rule 1: collects the reminders and marks of one phone number.
+//!
+//! # Invariants
+//!
+//! - **A mark outlasts the row that had it.** A mark records that an appointment was reminded, held
+//!   or cancelled. While the reminder has its row, `shown_marks` derives it from the reminder's
+//!   state, so sending writes none. It is stored in the turn that changes the reminder's time or
+//!   name, or removes its row (`src/store/inbox/lists/marks.rs`). Where the time is lost,
+//!   `src/lists/fallback.rs` marks every slot that fits the deadline.
 
 use std::collections::BTreeMap;
 
@@ -11,12 +18,13 @@ use crate::lists::plan::Plan;
 use crate::lists::reading::Entry;
 use crate::model::mark::{Identity, Mark, MarkKind, Time};
 
+/// A reminder from an earlier upload, with the appointment and name under which it is paired.
 pub(super) struct Earlier<'a> {
     pub(super) key: RowKey,
     pub(super) known: &'a Known,
     pub(super) time: Time,
     pub(super) identity: Identity,
-    /// If it has gone, and its name or time is unknown: a row that it may be about.
+    /// A row that it may be about. Only set if it has gone and its name or time is unknown.
     pub(super) possible_row: Option<u32>,
 }
 
@@ -33,7 +41,7 @@ impl Earlier<'_> {
 #[derive(Default)]
 pub(super) struct History<'a> {
     pub(super) reminders: Vec<Earlier<'a>>,
-    /// Each with the key under which it was left.
+    /// The marks of upcoming appointments, each with the key under which it was left.
     pub(super) marks: BTreeMap<Mark, RowKey>,
 }
 
@@ -44,39 +52,29 @@ impl<'a> History<'a> {
         let mut history = Self::default();
 
         for (key, marks) in plan.marks.range(number.siblings()) {
-            history.marks.extend(
-                marks
-                    .iter()
-                    .flat_map(|mark| fallback.expand(*mark))
-                    .map(|mark| (mark, *key)),
-            );
+            for mark in marks.iter().flat_map(|mark| fallback.expand(*mark)) {
+                history.marks.insert(mark, *key);
+            }
         }
 
         for (key, known) in plan.members.range(number.siblings()) {
             let origin = fallback.origin(*key, known);
-            history.marks.extend(
-                shown_marks(plan, known, &origin)
-                    .into_iter()
-                    .map(|mark| (mark, *key)),
-            );
-            let Origin {
-                time,
-                identity,
-                possible_row,
-                ..
-            } = origin;
+            for mark in shown_marks(plan, known, &origin) {
+                history.marks.insert(mark, *key);
+            }
             history.reminders.push(Earlier {
                 key: *key,
                 known,
-                time,
-                identity,
-                possible_row,
+                time: origin.time,
+                identity: origin.identity,
+                possible_row: origin.possible_row,
             });
         }
 
-        history
-            .marks
-            .extend(fallback.closed_slots().map(|mark| (mark, number)));
+        for mark in fallback.closed_slots() {
+            history.marks.insert(mark, number);
+        }
+
         history
             .marks
             .retain(|mark, _| plan.calendar.is_ahead(mark.time));
@@ -84,6 +82,7 @@ impl<'a> History<'a> {
     }
 }
 
+/// The marks that follow from a reminder's current state.
 fn shown_marks(plan: &Plan<'_>, known: &Known, origin: &Origin) -> Vec<Mark> {
     // A row that is still in the outbox gets its doubt when it is ingested.
     let is_in_doubt = known.was_requested || plan.may_lack_rows && known.changed_at_ms.is_none();
@@ -104,12 +103,12 @@ fn shown_marks(plan: &Plan<'_>, known: &Known, origin: &Origin) -> Vec<Mark> {
     // A reminder stores its stop when it loses its row or its text, so that a release can end it.
     if known.content.is_some() && (known.has_row || known.may_still_go()) {
         let stop = |kind| Mark::new(kind, origin.time, origin.identity);
-        marks.extend(known.is_held_by_hand().then(|| stop(MarkKind::Held)));
-        marks.extend(
-            known
-                .is_cancelled_by_hand()
-                .then(|| stop(MarkKind::Cancelled)),
-        );
+        if known.is_held_by_hand() {
+            marks.push(stop(MarkKind::Held));
+        }
+        if known.is_cancelled_by_hand() {
+            marks.push(stop(MarkKind::Cancelled));
+        }
     }
     marks
 }

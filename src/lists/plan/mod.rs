@@ -1,5 +1,31 @@
-//! Checks every row of a file, and compares it with the batch. Only a few bytes per row stay in
-//! memory.
+//! The plan of an upload: what becomes of each row of the file, and of each earlier message.
+//!
+//! Making a plan writes nothing, so a preview and its confirmation run the same code. Only a few
+//! bytes per row stay in memory (`Checked`), and a message is composed again when it is needed.
+//!
+//! `Plan::new` runs these steps, each of which reads the results of those before it:
+//!
+//! | Step | Code in `src/lists/` | Fills in |
+//! |---|---|---|
+//! | 1. Pair appointments with reminders | `reading.rs`, `appointments/` | `pairing` |
+//! | 2. Decide about each row | `plan/rows.rs`, `update/` | `in_file`, `additions`, `update` |
+//! | 3. Keep the messages of hidden rows | `plan/rows.rs` | `kept` |
+//! | 4. Decide about messages without a row | `update/` | `update` |
+//! | 5. Leave out rows whose key cell was edited | `plan/mod.rs` | `additions` |
+//! | 6. Leave out duplicates of other batches | `overlaps/` | `additions`, `update`, `claims` |
+//! | 7. Count, and note what needs a warning | `summary.rs`, `doubts.rs` | `report`, `doubts` |
+//!
+//! `send.rs` then adds the warnings (`forecast.rs`, `statuses.rs`, `warnings.rs`), and applies a
+//! confirmed plan (`update/apply.rs`, `sheet_rows.rs`, `left_out.rs`). Each of these files has its
+//! own `impl Plan`.
+//!
+//! # Invariants
+//!
+//! - **Only `additions` are inserted, and only `update` changes a member.**
+//! - **A returning row passes the checks of a new one.** It is in `additions` until step 7 moves it
+//!   to `Update::returning`. After that, no addition has the key of a member.
+//! - **An invalid, hidden or kept row is not a deleted row.** `missing` excludes the messages in
+//!   `kept`, and `deleted` also those that may belong to an invalid row.
 
 mod rows;
 
@@ -33,12 +59,16 @@ use crate::spreadsheet::table::Row;
 use crate::store::inbox::queue::limits::RecentTexts;
 
 const ROWS_MAX: usize = 200_000;
+/// Rows per lookup in the opt-outs.
 const OPT_OUT_CHUNK: usize = 1_000;
 
+/// A valid row, without its text.
 #[derive(Clone, Copy)]
 pub(super) struct Checked {
     pub(super) row: u32,
+    /// The key of its message.
     pub(super) key: RowKey,
+    /// A hash of its payload.
     pub(super) content: u64,
     pub(super) class: Class,
     pub(super) timing: Timing,
@@ -50,37 +80,51 @@ pub(super) struct Checked {
     pub(super) has_moved: bool,
     pub(super) message_type: MessageType,
     pub(super) billed_parts: u32,
+    /// The length of its payload.
     pub(super) bytes: usize,
 }
 
+/// An upload's inputs, and the decisions made so far. Each `u32` is a row number.
 pub(super) struct Plan<'a> {
     pub(super) composer: &'a Composer<'a>,
+    /// The batch's messages before this upload.
     pub(super) members: &'a Members,
+    /// The batch's stored marks.
     pub(super) marks: &'a Marks,
-    /// After a restore, which holds every new, moved and returning row.
+    /// A restore may have lost uploads, so every new, moved and returning row is held.
     pub(super) may_lack_rows: bool,
+    /// See [`Batch::restored_at_ms`].
     pub(super) restored_at_ms: Option<i64>,
     pub(super) settings: &'a Settings,
+    /// The response, which every step adds to.
     pub(super) report: ListReport,
+    /// The valid rows by the key of their message, whether or not they are sent. Listed and
+    /// repeated rows are not among them.
     pub(super) in_file: BTreeMap<RowKey, Checked>,
-    /// The rows to queue, in the order of the file.
+    /// The rows to queue, in the order of the file. Includes the opted-out ones.
     pub(super) additions: Vec<Checked>,
-    /// The numbers of the rows that are hidden, or excluded by another condition than the batch's.
-    /// Their earlier messages stay as they are.
+    /// Earlier messages that stay as they are, each with its row. That row is hidden, is excluded
+    /// by another condition than the batch's, or is one that the message may be about.
     pub(super) kept: BTreeMap<RowKey, u32>,
+    /// The invalid and listed rows, which the batch stores.
     pub(super) left_out: LeftOut,
+    /// The changes to earlier messages. `None` without `--update`.
     pub(super) update: Option<Update>,
+    /// The rows that get a warning.
     pub(super) doubts: Doubts,
-    /// Empty unless the rows are appointments.
+    /// The reminder of each row. Empty unless the rows are appointments.
     pub(super) pairing: Pairing,
+    /// What can still be read of the invalid rows.
     pub(super) unreadable: Unreadable,
+    /// The rows whose reminders other batches have.
     pub(super) claims: Claims,
     pub(super) calendar: Calendar<'a>,
-    /// Covers the recipient, the final content and the own times of every row.
+    /// The digest for the confirmation code. It covers the recipient, the final content and the own
+    /// times of every row.
     pub(super) digest: Context,
     pub(super) options: &'a ListOptions,
     pub(super) now_ms: i64,
-    /// Only for a job that runs in the quiet hours: when they end.
+    /// The end of the quiet hours. Only set for a job that runs during them.
     pub(super) quiet_until_ms: Option<i64>,
 }
 
@@ -93,6 +137,7 @@ impl<'a> Plan<'a> {
         update: Option<Update>,
     ) -> Result<Self, ListError> {
         check_size(composer, options)?;
+
         let Message {
             not_before_ms,
             expires_at_ms,
@@ -105,20 +150,22 @@ impl<'a> Plan<'a> {
             cancels_related: options.cancel_related,
             ..ListReport::default()
         };
-        let (in_file, additions, kept, doubts, pairing, unreadable, claims) = Default::default();
+
         let now_ms = clock::wall_ms();
-        let quiet_until_ms = Policy::new(&operator.settings)
-            .quiet_until(now_ms)
-            .filter(|_| options.is_job);
+        let quiet_until_ms = if options.is_job {
+            Policy::new(&operator.settings).quiet_until(now_ms)
+        } else {
+            None
+        };
         let mut plan = Self {
             composer,
             members: &batch.members,
             marks: &batch.marks,
             may_lack_rows: batch.may_lack_rows,
             restored_at_ms: batch.restored_at_ms,
-            pairing,
-            unreadable,
-            claims,
+            pairing: Pairing::default(),
+            unreadable: Unreadable::default(),
+            claims: Claims::default(),
             calendar: Calendar {
                 zone: &operator.settings.agent.timezone,
                 now_ms,
@@ -126,21 +173,23 @@ impl<'a> Plan<'a> {
             },
             settings: &operator.settings,
             report,
-            in_file,
-            additions,
-            kept,
+            in_file: BTreeMap::new(),
+            additions: Vec::new(),
+            kept: BTreeMap::new(),
             left_out: LeftOut::read(operator, &batch.definition)?,
             update,
-            doubts,
+            doubts: Doubts::default(),
             options,
             now_ms,
             quiet_until_ms,
             digest: Context::new(&SHA256),
         };
+
         if composer.has_appointments() {
             plan.pair_appointments();
             plan.kept.clone_from(&plan.pairing.unsure);
         }
+
         for row in composer.mailing.titles() {
             let remark = remark!(
                 "NOT_A_CUSTOMER",
@@ -150,26 +199,28 @@ impl<'a> Plan<'a> {
             plan.report.skip(row.number, remark);
             plan.report.titles += 1;
         }
+
         let mut rows = composer.mailing.rows().peekable();
         while rows.peek().is_some() {
-            let unknown = rows
+            let to_queue = rows
                 .by_ref()
                 .take(OPT_OUT_CHUNK)
                 .filter_map(|row| plan.read(&row))
                 .collect();
-            plan.add(operator, unknown)?;
+            plan.add(operator, to_queue)?;
         }
+
         for row in composer.mailing.sheet().hidden_rows() {
-            plan.keep(
-                &row,
-                remark!("HIDDEN", "the row is hidden", "숨겨진 행입니다"),
-            );
+            let remark = remark!("HIDDEN", "the row is hidden", "숨겨진 행입니다");
+            plan.keep(&row, remark);
         }
+
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
         if !options.is_trial {
             plan.compare_with_other_batches(operator)?;
         }
+
         plan.doubt_last_rows();
         plan.summarize();
         plan.count_notes();
@@ -182,11 +233,14 @@ impl<'a> Plan<'a> {
             && row.appointment.is_none()
             && known.is_changeable()
             && !row.timing.is_like(known.timing, self.now_ms);
+
         known.content.is_some_and(|content| content != row.content)
             || row.has_moved
             || has_other_time
     }
 
+    /// Whether a row with its own time can no longer be sent: its deadline has passed or, without
+    /// an appointment, its send time.
     pub(super) fn is_too_late(&self, row: &Checked) -> bool {
         self.composer.row_times.as_ref().is_some_and(|times| {
             row.timing.is_too_late(self.now_ms)
@@ -219,10 +273,13 @@ impl<'a> Plan<'a> {
             .is_some_and(|appointment| self.calendar.is_ahead(mark::time(appointment.at)))
     }
 
-    /// Counts a row under its message's state.
+    /// Counts a row under its message's state. Names it if its upcoming appointment gets no
+    /// reminder.
     pub(super) fn count_known(&mut self, row: &Checked, known: &Known) {
         self.report.known.add(known);
-        if let Some(remark) = left_out::why_unreminded(known).filter(|_| self.is_upcoming(row)) {
+        if let Some(remark) = left_out::why_unreminded(known)
+            && self.is_upcoming(row)
+        {
             self.report.name_unreminded(row.row, remark);
         }
     }
@@ -231,11 +288,10 @@ impl<'a> Plan<'a> {
         self.report.leave_out_changed(row, remark);
     }
 
+    /// Adds rows to `additions`, with what the opt-outs and `[limits] same_text` say about them.
     fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), ListError> {
-        let opted_out = verdict::opted_out(
-            operator,
-            &Vec::from_iter(rows.iter().map(|(_, message)| message)),
-        );
+        let messages = Vec::from_iter(rows.iter().map(|(_, message)| message));
+        let opted_out = verdict::opted_out(operator, &messages);
         if opted_out.len() != rows.len() {
             return Err(ListError::TryAgain(remark!(
                 "OPT_OUTS",
@@ -243,13 +299,14 @@ impl<'a> Plan<'a> {
                 "수신 거부 목록을 읽을 수 없어 등록하지 않았습니다. 서버 담당자에게 알려 주세요"
             )));
         }
+
         let reader = operator.read()?;
         let recent = RecentTexts::read(&reader, self.settings).map_err(Refusal::from)?;
         for ((row, message), is_opted_out) in rows.into_iter().zip(opted_out) {
-            let repeats_sent_text = recent
-                .as_ref()
-                .map_or(Ok(false), |recent| recent.contains(&message))
-                .map_err(Refusal::from)?;
+            let repeats_sent_text = match &recent {
+                Some(recent) => recent.contains(&message).map_err(Refusal::from)?,
+                None => false,
+            };
             let billed_parts = match row.message_type {
                 MessageType::Sms => render::final_texts(self.settings, &message)
                     .first()
@@ -273,7 +330,7 @@ impl<'a> Plan<'a> {
             .filter(|(key, _)| !self.in_file.contains_key(key) && !self.kept.contains_key(key))
     }
 
-    /// Those of them whose rows are not among the invalid ones either.
+    /// The [`Self::missing`] messages whose rows are not among the invalid ones either.
     pub(super) fn deleted(&self) -> impl Iterator<Item = (&'a RowKey, &'a Known)> {
         self.missing()
             .filter(|(key, known)| !self.may_be_invalid(**key, known))
@@ -284,13 +341,15 @@ impl<'a> Plan<'a> {
             .may_own(key, known, self.calendar.appointment_of(known))
     }
 
-    /// A corrected or reformatted key cell gives an old row a new key. So a customer gets a further
-    /// message only if each of that customer's earlier rows is still in the file, or was certainly
-    /// never sent because an update has removed it.
+    /// Leaves out the rows of a plain list that may be earlier ones under a new key, as after a key
+    /// cell was corrected or reformatted. A customer gets a further message only if each of that
+    /// customer's earlier rows is still in the file, or was certainly never sent because an update
+    /// has removed it.
     fn leave_out_rekeyed_rows(&mut self) {
         if self.composer.has_appointments() {
             return;
         }
+
         let is_removed = |key: RowKey, known: &Known| {
             !known.was_requested
                 && (known.may_return
@@ -303,6 +362,7 @@ impl<'a> Plan<'a> {
                 .filter(|(key, known)| !is_removed(**key, known))
                 .map(|(key, _)| *key),
         );
+
         let is_rekeyed = |row: &mut Checked| missing.range(row.key.siblings()).next().is_some();
         for rekeyed in self.additions.extract_if(.., is_rekeyed) {
             let remark = remark!(
@@ -314,6 +374,7 @@ impl<'a> Plan<'a> {
         }
     }
 
+    /// The additions that are not opted out.
     pub(super) fn to_send(&self) -> impl Iterator<Item = &Checked> {
         self.additions.iter().filter(|row| !row.is_opted_out)
     }
@@ -334,15 +395,16 @@ impl<'a> Plan<'a> {
             .expect("the row was read before")
     }
 
+    /// Composes the message of a valid row again, with the key that the plan gave it.
     pub(super) fn message(&self, row: u32) -> Message {
         let (key, message, _) = self
             .composer
             .compose(&self.row(row))
             .expect("the row was checked before");
+        let key = self.pairing.key_of(row).unwrap_or(key);
+
         Message {
-            dedup_key: self
-                .composer
-                .dedup_key(self.pairing.key_of(row).unwrap_or(key)),
+            dedup_key: self.composer.dedup_key(key),
             ..message
         }
     }
@@ -351,6 +413,7 @@ impl<'a> Plan<'a> {
 fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Remark> {
     let visible = composer.mailing.rows().count();
     let sheet = composer.mailing.sheet();
+
     if visible > ROWS_MAX {
         return Err(remark!(
             "TOO_MANY_ROWS",
@@ -365,16 +428,16 @@ fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Rema
             "{row}행이 너무 길어 읽을 수 없습니다"
         ));
     }
+
     let found = visible + sheet.hidden_rows().count();
-    match options
-        .expect_rows
-        .filter(|expected| *expected as usize != found)
+    if let Some(expected) = options.expect_rows
+        && expected as usize != found
     {
-        None => Ok(()),
-        Some(expected) => Err(remark!(
+        return Err(remark!(
             "ROW_COUNT",
             "rows below the headings: {found}, but {expected} were expected. The file may be cut short. Nothing was changed",
             "{expected}행이 있어야 하는데 {found}행입니다. 파일이 잘렸을 수 있어 아무것도 바꾸지 않았습니다"
-        )),
+        ));
     }
+    Ok(())
 }

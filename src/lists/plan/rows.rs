@@ -13,19 +13,17 @@ use crate::spreadsheet::table::Row;
 use crate::store::outbox::OWN;
 
 impl Plan<'_> {
-    /// Counts a row that is no customer to send to. False for any other.
+    /// Counts the row as skipped if it is no customer to send to. Returns whether it did.
     fn skips(&mut self, row: &Row<'_>) -> bool {
         match self.skip_of(row) {
             Some(Skip::Struck) => {
                 self.doubts.note(Doubt::Struck, row.number);
-                self.skip(
-                    row,
-                    remark!(
-                        "STRUCK",
-                        "the row is struck through",
-                        "취소선이 있는 행입니다"
-                    ),
+                let remark = remark!(
+                    "STRUCK",
+                    "the row is struck through",
+                    "취소선이 있는 행입니다"
                 );
+                self.skip(row, remark);
             }
             Some(Skip::FreeSlot) => {
                 let remark = remark!(
@@ -49,7 +47,7 @@ impl Plan<'_> {
                 keeps_message,
             }) => {
                 let name = self.composer.mailing.describe(column);
-                // A value with digits may be a phone number.
+                // A value with digits is not shown, because it may be a phone number.
                 let value = row
                     .text_in(column)
                     .filter(|value| !value.contains(char::is_numeric));
@@ -61,6 +59,7 @@ impl Plan<'_> {
                     "column {name} does not meet the condition{value}",
                     "{name} 열이 조건에 맞지 않습니다{value}"
                 );
+
                 if keeps_message {
                     self.keep(row, remark)
                 } else {
@@ -72,13 +71,15 @@ impl Plan<'_> {
         true
     }
 
-    /// A sheet's past rows must not crowd an upcoming one out of the report.
+    /// Counts and lists a skipped row. Upcoming appointments have their own limit, so that a
+    /// sheet's past rows cannot crowd them out of the report.
     fn skip(&mut self, row: &Row<'_>, remark: Remark) {
-        if self
+        let is_upcoming = self
             .composer
             .appointment(row)
-            .is_some_and(|(_, own)| self.calendar.is_ahead(mark::time(own.at)))
-        {
+            .is_some_and(|(_, own)| self.calendar.is_ahead(mark::time(own.at)));
+
+        if is_upcoming {
             *self.report.skipped.entry(remark.code.clone()).or_default() += 1;
             self.report.leave_out_upcoming(row.number, remark);
         } else {
@@ -86,8 +87,10 @@ impl Plan<'_> {
         }
     }
 
+    /// Skips a hidden or excluded row, and leaves its earlier message as it is.
     pub(super) fn keep(&mut self, row: &Row<'_>, remark: Remark) {
         self.skip(row, remark);
+
         let key = if self.composer.has_appointments() {
             self.pairing.key_of(row.number)
         } else {
@@ -96,6 +99,7 @@ impl Plan<'_> {
         let Some((key, known)) = key.and_then(|key| Some((key, self.members.get(&key)?))) else {
             return;
         };
+
         self.kept.insert(key, row.number);
         if known.may_still_go() && !self.in_file.contains_key(&key) {
             self.doubts.note(Doubt::StaysQueued, row.number);
@@ -107,40 +111,24 @@ impl Plan<'_> {
         if self.skips(row) {
             return None;
         }
+
         let result = self.check(row);
         if result.is_err() && self.composer.mailing.is_annotation(row) {
             self.report.skip(row.number, not_a_customer());
             return None;
         }
+
         self.report.rows += 1;
         let (mut checked, outgoing) = result.map_err(|problems| self.reject(row, problems)).ok()?;
-        if self.composer.row_times.is_some() {
-            let Timing {
-                not_before_ms,
-                expires_at_ms,
-            } = checked.timing;
-            self.digest.update(
-                format!(
-                    "{not_before_ms} {expires_at_ms:?} {}",
-                    self.is_too_late(&checked)
-                )
-                .as_bytes(),
-            );
-        }
-        let key_cell = &self.composer.key_cells(row).join("\0");
-        for part in [
-            &outgoing.recipient,
-            key_cell,
-            &outgoing.payload,
-            outgoing.class.as_str(),
-            outgoing.destination.as_str(),
-        ] {
-            self.digest.update(part.as_bytes());
-            self.digest.update(&[0]);
-        }
+        self.add_to_digest(row, &checked, &outgoing);
+
+        // An appointment gets its key from the pairing.
         match self.pairing.places.get(&row.number).copied() {
             Some(Place::Own(key)) => checked.key = key,
-            Some(Place::Moved(key)) => (checked.key, checked.has_moved) = (key, true),
+            Some(Place::Moved(key)) => {
+                checked.key = key;
+                checked.has_moved = true;
+            }
             Some(Place::Repeats(first)) => {
                 self.count_repeat(first, row.number);
                 return None;
@@ -155,20 +143,25 @@ impl Plan<'_> {
             }
             None => {}
         }
+
+        // Only the first row with a key counts.
         let first = *self.in_file.entry(checked.key).or_insert(checked);
-        match self.members.get(&checked.key) {
-            _ if first.row != checked.row
-                && (first.content, first.timing) == (checked.content, checked.timing) =>
-            {
-                self.count_repeat(first.row, row.number)
+        if first.row != checked.row {
+            if (first.content, first.timing) == (checked.content, checked.timing) {
+                self.count_repeat(first.row, row.number);
+            } else {
+                self.reject_collision(first.row, row);
             }
-            _ if first.row != checked.row => self.reject_collision(first.row, row),
+            return None;
+        }
+
+        match self.members.get(&checked.key) {
             // A row that a lost upload may have reminded gets a message all the same, to keep that
             // doubt.
             None if self.is_too_late(&checked) && !self.may_have_lost_reminder(&checked) => {
                 self.count_too_late(&checked)
             }
-            // Another server may claim the row, and would not hold it.
+            // In a shared outbox, another server may claim the row, and would not hold it.
             None if self.pairing.to_hold.contains(&row.number)
                 && self.calendar.batch.source != OWN =>
             {
@@ -181,7 +174,9 @@ impl Plan<'_> {
             }
             None => return Some((checked, outgoing)),
             Some(known) if self.update.is_some() => {
-                return self.follow(checked, known).then_some((checked, outgoing));
+                if self.follow(checked, known) {
+                    return Some((checked, outgoing));
+                }
             }
             Some(known) if known.may_return => {
                 let remark = remark!(
@@ -204,6 +199,33 @@ impl Plan<'_> {
         None
     }
 
+    /// Makes the confirmation code depend on a valid row.
+    fn add_to_digest(&mut self, row: &Row<'_>, checked: &Checked, outgoing: &Message) {
+        if self.composer.row_times.is_some() {
+            let Timing {
+                not_before_ms,
+                expires_at_ms,
+            } = checked.timing;
+            let times = format!(
+                "{not_before_ms} {expires_at_ms:?} {}",
+                self.is_too_late(checked)
+            );
+            self.digest.update(times.as_bytes());
+        }
+
+        let key_cell = &self.composer.key_cells(row).join("\0");
+        for part in [
+            &outgoing.recipient,
+            key_cell,
+            &outgoing.payload,
+            outgoing.class.as_str(),
+            outgoing.destination.as_str(),
+        ] {
+            self.digest.update(part.as_bytes());
+            self.digest.update(&[0]);
+        }
+    }
+
     fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
         self.digest
             .update(format!("invalid {}", row.number).as_bytes());
@@ -214,14 +236,12 @@ impl Plan<'_> {
 
     fn count_repeat(&mut self, row: u32, repeat: u32) {
         self.report.repeated += 1;
-        self.report.leave_out(
-            repeat,
-            remark!(
-                "REPEATED",
-                "the row repeats row {row}",
-                "{row}행과 같아 한 번만 보냅니다"
-            ),
+        let remark = remark!(
+            "REPEATED",
+            "the row repeats row {row}",
+            "{row}행과 같아 한 번만 보냅니다"
         );
+        self.report.leave_out(repeat, remark);
     }
 
     fn reject_collision(&mut self, row: u32, repeat: &Row<'_>) {

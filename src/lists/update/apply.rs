@@ -1,4 +1,15 @@
-//! Writes an update's changes to the inbox.
+//! Writes an update's changes to the inbox, as one `Step` for each message.
+//!
+//! The agent keeps sending meanwhile, so a message may be claimed after the plan was made. Its step
+//! is then *missed*, and its customer is called instead.
+//!
+//! # Invariants
+//!
+//! - **The inbox decides an update of a list.** `src/store/inbox/lists/update.rs` changes a message
+//!   in the same turn in which it finds it unclaimed, and the relay copies the change to the outbox
+//!   row. Only such an update can return a CANCELLED message to the queue.
+//! - **A slot that was reminded meanwhile gets no second reminder.** If the removal, move or
+//!   renaming of a message is missed, no row is moved or added to its slot (`Writer::reached`).
 
 use std::collections::BTreeSet;
 
@@ -25,7 +36,7 @@ enum Step {
     Remove,
     Hold,
     Call,
-    /// Like `Call`, for a message that is changed or removed too.
+    /// Like `Call`, but without stopping the message, which another step may change or remove.
     AlsoCall,
     Supersede,
     Restore,
@@ -38,7 +49,7 @@ struct Change {
     rendered: Rendered,
     row: SheetRow,
     identity: Identity,
-    /// Both are `None` if the row keeps its time and name.
+    /// The slots that it leaves and enters. Both are `None` if the row keeps its time and name.
     from: Option<Slot>,
     to: Option<Slot>,
     has_moved: bool,
@@ -62,24 +73,28 @@ impl Step {
         match self {
             Self::Remove => return turn.remove_row(key, by),
             Self::Change(change) if change.to.is_some_and(|slot| reached.contains(&slot)) => {
-                return turn.remove_row(key, by).map(|_| false);
+                turn.remove_row(key, by)?;
+                return Ok(false);
             }
             Self::Change(change) => return change.apply(turn, key, by),
-            Self::Hold => turn.hold_row(key, by),
-            Self::Call => turn
-                .stop_row(key, by)
-                .and_then(|()| turn.set_to_call(key, true)),
-            Self::AlsoCall => turn.set_to_call(key, true),
-            Self::ForgetCall => turn.set_to_call(key, false),
-            Self::Supersede => turn
-                .stop_row(key, by)
-                .and_then(|()| turn.set_to_call(key, false))
-                .and_then(|()| turn.set_superseded(key, true)),
-            Self::Restore => turn
-                .set_to_call(key, false)
-                .and_then(|()| turn.set_superseded(key, false)),
+            Self::Hold => turn.hold_row(key, by)?,
+            Self::Call => {
+                turn.stop_row(key, by)?;
+                turn.set_to_call(key, true)?;
+            }
+            Self::AlsoCall => turn.set_to_call(key, true)?,
+            Self::ForgetCall => turn.set_to_call(key, false)?,
+            Self::Supersede => {
+                turn.stop_row(key, by)?;
+                turn.set_to_call(key, false)?;
+                turn.set_superseded(key, true)?;
+            }
+            Self::Restore => {
+                turn.set_to_call(key, false)?;
+                turn.set_superseded(key, false)?;
+            }
         }
-        .map(|()| true)
+        Ok(true)
     }
 }
 
@@ -88,6 +103,7 @@ impl Change {
         if !turn.update_row(&self.message, &self.rendered, by)? {
             return Ok(false);
         }
+
         turn.store_sheet_row(key, &self.row, self.identity, self.message.not_before_ms)?;
         if self.is_to_hold {
             turn.hold_again(key)?;
@@ -115,6 +131,7 @@ impl Plan<'_> {
         let Some(mut update) = self.update.take() else {
             return Ok(());
         };
+
         let mut writer = Writer {
             operator,
             by: By::new(who, Did::SendList, None),
@@ -123,13 +140,12 @@ impl Plan<'_> {
         let composer = self.composer;
         let own = |key: &RowKey, step| (composer.dedup_key(*key), step);
 
-        let related = Vec::from_iter(
-            self.report
-                .related
-                .iter()
-                .filter(|_| self.options.cancel_related),
-        );
-        let too_late = writer.write(&related, |one| (one.dedup_key.clone(), Step::Remove))?;
+        let related: &[_] = if self.options.cancel_related {
+            &self.report.related
+        } else {
+            &[]
+        };
+        let too_late = writer.write(related, |one| (one.dedup_key.clone(), Step::Remove))?;
         writer.write(&too_late, |one| (one.dedup_key.clone(), Step::AlsoCall))?;
 
         writer.write(&update.to_call_again, |key| own(key, Step::ForgetCall))?;
@@ -137,12 +153,9 @@ impl Plan<'_> {
         writer.write(&update.superseded, |key| own(key, Step::Supersede))?;
         writer.write(&update.restored, |key| own(key, Step::Restore))?;
         writer.write(&update.held, |key| own(key, Step::Hold))?;
-        let mut missed = BTreeSet::from_iter(
-            writer
-                .write(&update.removed, |key| own(key, Step::Remove))?
-                .into_iter()
-                .copied(),
-        );
+
+        let not_removed = writer.write(&update.removed, |key| own(key, Step::Remove))?;
+        let mut missed = BTreeSet::from_iter(not_removed.into_iter().copied());
         writer
             .reached
             .extend(missed.iter().filter_map(|key| self.stored_slot(*key)));
@@ -151,37 +164,33 @@ impl Plan<'_> {
         let numbers: BTreeSet<_> = missed.iter().map(|key| key.recipient).collect();
         let is_rekeyed =
             |row: &Checked| row.appointment.is_none() && numbers.contains(&row.key.recipient);
-        missed.extend(
-            update
-                .returning
-                .extract_if(.., |row| is_rekeyed(row))
-                .map(|row| row.key),
-        );
+        for row in update.returning.extract_if(.., |row| is_rekeyed(row)) {
+            missed.insert(row.key);
+        }
 
+        // In the order of the keys, so that the changes of one number are adjacent.
         let mut changes = Vec::from_iter(update.changed.iter().chain(&update.returning));
         changes.sort_by_key(|row| row.key);
-        missed.extend(
-            writer
-                .write(&changes, |row| own(&row.key, self.change(row)))?
-                .into_iter()
-                .map(|row| row.key),
-        );
+        let not_changed = writer.write(&changes, |row| own(&row.key, self.change(row)))?;
+        missed.extend(not_changed.into_iter().map(|row| row.key));
 
+        // A new row is not queued if a missed message may have reminded its customer.
         let is_reached = |row: &mut Checked| {
             is_rekeyed(row) || slot(row).is_some_and(|slot| writer.reached.contains(&slot))
         };
         for row in self.additions.extract_if(.., is_reached) {
-            let count = if row.is_opted_out {
-                &mut self.report.opted_out
+            if row.is_opted_out {
+                self.report.opted_out -= 1;
             } else {
-                &mut self.report.new
-            };
-            *count -= 1;
+                self.report.new -= 1;
+            }
             missed.insert(row.key);
         }
 
         let to_call = Vec::from_iter(missed.iter().chain(&update.maybe_reached));
         writer.write(&to_call, |key| own(key, Step::AlsoCall))?;
+
+        // Report what was done, instead of what was planned.
         update.removed.retain(|key| !missed.contains(key));
         update.changed.retain(|row| !missed.contains(&row.key));
         update.returning.retain(|row| !missed.contains(&row.key));
@@ -195,10 +204,8 @@ impl Plan<'_> {
     }
 
     fn stored_slot(&self, key: RowKey) -> Option<Slot> {
-        Some((
-            key.number(),
-            self.calendar.appointment_of(self.members.get(&key)?)?,
-        ))
+        let at = self.calendar.appointment_of(self.members.get(&key)?)?;
+        Some((key.number(), at))
     }
 
     fn change(&self, row: &Checked) -> Step {
@@ -218,13 +225,20 @@ impl Plan<'_> {
         let known = &self.members[&row.key];
         let identity = self.identity(row);
         let is_changed = row.has_moved || known.may_return || known.identity.name != identity.name;
+        let from = if is_changed {
+            self.stored_slot(row.key)
+        } else {
+            None
+        };
+        let to = if is_changed { slot(row) } else { None };
+
         Step::Change(Box::new(Change {
             message,
             rendered,
             row: self.composer.booking(&self.row(row.row)),
             identity,
-            from: self.stored_slot(row.key).filter(|_| is_changed),
-            to: slot(row).filter(|_| is_changed),
+            from,
+            to,
             has_moved: row.has_moved,
             returns: known.may_return,
             is_to_hold: self.pairing.to_hold.contains(&row.row),
@@ -256,6 +270,7 @@ impl Writer<'_> {
         let mut results = Vec::new();
         let mut steps = items.iter().map(step).peekable();
         let mut turn = Vec::new();
+
         while let Some((key, step)) = steps.next() {
             // A household's reminders change together, so that none goes from a slot into which
             // another has moved.
@@ -264,16 +279,15 @@ impl Writer<'_> {
                 Some(_) => ROWS_PER_TURN,
                 None => 0,
             };
+
             let found = outbox.run(|outbox| batches::with_key(outbox, &key))?;
-            turn.push((
-                key,
-                found.and_then(|(message, is_waiting)| is_waiting.then_some(message)),
-                step,
-            ));
+            let in_outbox = found.and_then(|(message, is_waiting)| is_waiting.then_some(message));
+            turn.push((key, in_outbox, step));
             if turn.len() >= limit {
                 results.extend(self.commit(std::mem::take(&mut turn))?);
             }
         }
+
         Ok(items
             .iter()
             .zip(results)
@@ -282,7 +296,8 @@ impl Writer<'_> {
             .collect())
     }
 
-    /// Each step has its key, and its message if that is still in the outbox.
+    /// Applies steps in one turn, and returns whether each was possible. Each step comes with its
+    /// key, and with its message if that is still in the outbox.
     fn commit(
         &mut self,
         steps: Vec<(String, Option<Message>, Step)>,
@@ -290,11 +305,12 @@ impl Writer<'_> {
         let by = self.by.clone();
         let known = std::mem::take(&mut self.reached);
         let (results, reached) = self.operator.write(move |turn| {
+            // Find all reached slots before any step moves a message into one.
             let mut reached = known.clone();
             for (key, in_outbox, step) in &steps {
-                in_outbox
-                    .iter()
-                    .try_for_each(|message| turn.ingest_ahead(message))?;
+                if let Some(message) = in_outbox {
+                    turn.ingest_ahead(message)?;
+                }
                 if let Step::Change(change) = step
                     && let Some(slot) = change.from
                     && !turn.is_changeable(key)?

@@ -18,13 +18,14 @@ impl Plan<'_> {
         let Some(update) = &self.update else {
             return Ok(());
         };
+
         let keys = |rows: &[Checked]| Vec::from_iter(rows.iter().map(|row| row.key));
         // In a new batch, every row would be listed.
-        let added = Vec::from_iter(
-            self.to_send()
-                .filter(|_| !self.members.is_empty())
-                .map(|row| row.key),
-        );
+        let added = if self.members.is_empty() {
+            Vec::new()
+        } else {
+            self.to_send().map(|row| row.key).collect()
+        };
         let to_call =
             BTreeSet::from_iter(update.to_call.iter().chain(&update.maybe_reached).copied());
         let groups = [
@@ -38,11 +39,13 @@ impl Plan<'_> {
         let all = groups
             .into_iter()
             .flat_map(|(action, keys)| keys.into_iter().map(move |key| (action, key)));
+
         let mut outbox = OwnOutbox::open(operator)?;
         let mut changes = Vec::new();
         for (action, key) in all.take(UpdateReport::LISTED_MAX) {
             changes.push(self.describe(operator, &mut outbox, action, key)?);
         }
+
         // After the update, only its plan still has the earlier rows.
         let planned = self
             .report
@@ -87,13 +90,12 @@ impl Plan<'_> {
         let dedup_key = self.composer.dedup_key(key);
         let known = self.members.get(&key);
         let in_file = self.in_file.get(&key);
-        let listed = self
-            .left_out
-            .calls
-            .get(&key)
-            .filter(|_| action == RowAction::Call)
-            .map(|call| call.row);
+        let listed = match action {
+            RowAction::Call => self.left_out.calls.get(&key).map(|call| call.row),
+            _ => None,
+        };
         let number = listed.or(in_file.map(|checked| checked.row));
+
         let earlier_key = match action {
             RowAction::Add => {
                 number.and_then(|number| self.pairing.moved_from.get(&number).copied())
@@ -117,12 +119,8 @@ impl Plan<'_> {
                     number: None,
                     ..earlier.take().unwrap_or_default()
                 };
-                (
-                    row,
-                    message
-                        .map(|(message, _)| message.recipient)
-                        .unwrap_or_default(),
-                )
+                let recipient = message.map(|(message, _)| message.recipient);
+                (row, recipient.unwrap_or_default())
             }
         };
 
@@ -133,6 +131,12 @@ impl Plan<'_> {
             .iter()
             .flat_map(|update| &update.changed)
             .find(|row| action == RowAction::Update && row.key == key);
+        let is_queued = matches!(
+            action,
+            RowAction::Update | RowAction::Return | RowAction::Add
+        );
+        let queued_row = if is_queued { changed.or(in_file) } else { None };
+
         Ok(RowChange {
             action,
             row,
@@ -142,18 +146,14 @@ impl Plan<'_> {
             from_ms: known
                 .filter(|known| known.is_changeable())
                 .and_then(|known| upcoming(known.timing)),
-            to_ms: changed
-                .or(in_file)
-                .filter(|_| action > RowAction::Remove)
-                .and_then(|row| upcoming(row.timing)),
+            to_ms: queued_row.and_then(|row| upcoming(row.timing)),
             has_new_text: known
                 .zip(in_file)
                 .is_some_and(|(known, row)| known.content != Some(row.content)),
             is_open_call: action == RowAction::Call
                 && number.is_none()
                 && known.is_some_and(|known| known.facts.is_to_call && !known.has_row),
-            is_held: action > RowAction::Remove
-                && in_file.is_some_and(|row| self.is_held_afterwards(row)),
+            is_held: is_queued && in_file.is_some_and(|row| self.is_held_afterwards(row)),
             dedup_key,
         })
     }

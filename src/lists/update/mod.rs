@@ -1,6 +1,11 @@
-//! `--update`: makes the messages of earlier uploads follow the file. The plan is made from what is
-//! stored, and the inbox decides again for each message when it is changed, because it may have
-//! been claimed meanwhile.
+//! `--update`: makes the messages of earlier uploads follow the file.
+//!
+//! This file plans the update from what is stored. `Plan::follow` decides about each message whose
+//! row is in the file, and `Plan::find_removed_rows` about the others. A waiting message is changed
+//! or removed. One that may have gone cannot be, so if it is out of date, somebody is asked to call
+//! its customer, unless a reminder of the new time goes soon enough to *supersede* it.
+//!
+//! `changes.rs` reports the plan, and `apply.rs` writes it.
 
 mod apply;
 mod changes;
@@ -15,35 +20,40 @@ use super::report::RowRemark;
 use crate::base::text::remark::remark;
 use crate::model::lifecycle::Status;
 
+/// The phone number, text, deadline and key of a message that may have gone.
 type SentText = (RowKey, Option<u64>, Option<i64>, RowKey);
 
 /// For each number and name, when its first reminder goes after this update. `None` stands for any
 /// name.
 type FirstReminders = BTreeMap<RowKey, BTreeMap<Option<u64>, i64>>;
 
+/// The planned changes to a batch's earlier messages.
 #[derive(Default)]
 pub(super) struct Update {
     /// The batch was not advertising until now, so every waiting text needs its marks.
     becomes_advertising: bool,
     /// The conditions are those of every earlier upload, so a row that fails them has changed.
     pub(super) removes_excluded_rows: bool,
+    /// Waiting messages that get a new text or time.
     pub(super) changed: Vec<Checked>,
+    /// Messages that an earlier update removed, and that are queued again.
     pub(super) returning: Vec<Checked>,
+    /// Waiting messages that are cancelled.
     pub(super) removed: Vec<RowKey>,
-    /// Their rows may be among the invalid ones.
+    /// Waiting messages that are held, because their rows may be among the invalid ones.
     held: Vec<RowKey>,
-    /// Beyond changing, and put right by a reminder of the new time.
+    /// Messages that can no longer change, and that a reminder of the new time corrects.
     superseded: Vec<RowKey>,
-    /// Out of date until now.
+    /// Messages that were out of date, and are right again.
     restored: Vec<RowKey>,
-    /// Out of date, and beyond changing.
+    /// Messages that are out of date, and can no longer change.
     to_call: Vec<RowKey>,
-    /// The customer may have another text than the stored one.
+    /// Messages whose customers are called because they may have another text than the stored one.
     maybe_reached: Vec<RowKey>,
-    /// Their customers were called, but not about the row that is now listed at their slot.
+    /// Messages whose customers were called, but not about the row that is now listed at their
+    /// slot.
     to_call_again: Vec<RowKey>,
-    /// In a plain list: the number, text and deadline of each message that may have gone, with its
-    /// key.
+    /// A cache for `was_sent_under_another_key`, which only a plain list needs.
     sent_texts: Option<BTreeSet<SentText>>,
 }
 
@@ -78,6 +88,7 @@ impl Plan<'_> {
         if self.composer.row_times.is_none() && self.options.at.is_none() {
             row.timing.not_before_ms = known.timing.not_before_ms;
         }
+
         let is_outdated = self.is_outdated(&row, known);
         let keeps_doubt =
             (known.may_return || known.waits_in_doubt()) && self.may_have_lost_reminder(&row);
@@ -96,28 +107,31 @@ impl Plan<'_> {
                     .person
                     .is_other_than(self.composer.person(&self.row(row.row))));
         let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
+        let call_is_needless = known.facts.is_to_call
+            && (!is_outdated || row.appointment.is_some() && has_arrived)
+            && !known.may_still_go()
+            && !known.may_have_told_another_time;
+
+        // First, what the customer may have been told.
         if is_misleading {
             self.note_if_reached(row.key, known);
         } else if known.appointment.is_some()
             && known.was_found_early()
             && !self.calendar.is_over(known)
         {
-            self.update()
-                .restored
-                .extend(known.facts.is_superseded.then_some(row.key));
-            self.update()
-                .maybe_reached
-                .extend((!known.facts.was_called).then_some(row.key));
+            if known.facts.is_superseded {
+                self.update().restored.push(row.key);
+            }
+            if !known.facts.was_called {
+                self.update().maybe_reached.push(row.key);
+            }
         } else if self.pairing.replaced.contains(&row.key) {
-            // Its call is about another row.
-        } else if known.facts.is_superseded
-            || known.facts.is_to_call
-                && (!is_outdated || row.appointment.is_some() && has_arrived)
-                && !known.may_still_go()
-                && !known.may_have_told_another_time
-        {
+            // Its call is about another row, and stays.
+        } else if known.facts.is_superseded || call_is_needless {
             self.update().restored.push(row.key);
         }
+
+        // Then, what becomes of the message.
         if known.may_return && is_too_late {
             self.count_too_late(&row);
         } else if known.may_return {
@@ -170,7 +184,8 @@ impl Plan<'_> {
         false
     }
 
-    /// A message in doubt can have been sent only once it was due.
+    /// Asks for a call if a waiting message is in doubt, and so may have reached its customer. It
+    /// can have been sent only once it was due.
     fn note_if_reached(&mut self, key: RowKey, known: &Known) {
         if known.is_changeable()
             && known.was_requested
@@ -181,35 +196,28 @@ impl Plan<'_> {
         }
     }
 
+    /// Whether the row's number may have got the same text, with the same deadline, from another
+    /// row.
     fn was_sent_under_another_key(&mut self, row: &Checked) -> bool {
         let sent = self.members.iter().filter(|(_, known)| known.was_requested);
         let texts = sent.map(|(key, known)| {
-            (
-                key.number(),
-                known.content,
-                known.timing.expires_at_ms,
-                *key,
-            )
+            let deadline_ms = known.timing.expires_at_ms;
+            (key.number(), known.content, deadline_ms, *key)
         });
         let texts = self
             .update()
             .sent_texts
             .get_or_insert_with(|| texts.collect());
 
-        let with_key = |key| {
-            (
-                row.key.number(),
-                Some(row.content),
-                row.timing.expires_at_ms,
-                key,
-            )
-        };
+        let deadline_ms = row.timing.expires_at_ms;
+        let with_key = |key| (row.key.number(), Some(row.content), deadline_ms, key);
         let (first, last) = row.key.siblings().into_inner();
         texts
             .range(with_key(first)..=with_key(last))
             .any(|(.., key)| *key != row.key)
     }
 
+    /// Decides about the earlier messages whose rows the file does not have.
     pub(super) fn find_removed_rows(&mut self) {
         if self.update.is_none() || self.report.is_stopped_by_rows() {
             return;
@@ -218,9 +226,9 @@ impl Plan<'_> {
         let mut outdated = Vec::new();
         for (key, known) in Vec::from_iter(self.missing()) {
             if self.may_be_invalid(*key, known) {
-                self.update()
-                    .held
-                    .extend((known.may_still_go() && !known.is_held_for_its_row()).then_some(*key));
+                if known.may_still_go() && !known.is_held_for_its_row() {
+                    self.update().held.push(*key);
+                }
             } else if known.is_changeable() {
                 self.update().removed.push(*key);
                 self.note_if_reached(*key, known);
@@ -238,7 +246,8 @@ impl Plan<'_> {
         self.update = Some(update);
     }
 
-    /// `outdated` are the messages without a row that may have gone.
+    /// Decides which customers are called. `outdated` are the messages without a row that may have
+    /// gone.
     fn find_calls(&self, outdated: &[(RowKey, &Known)], update: &mut Update) {
         let moved = BTreeSet::from_iter(self.pairing.moved_from.values());
         let first_reminders = LazyCell::new(|| self.first_reminders());
@@ -253,18 +262,20 @@ impl Plan<'_> {
         update.maybe_reached.retain(|key| {
             self.in_file.contains_key(key) || !is_before_the_file(&self.members[key])
         });
-        for (key, known) in outdated
-            .iter()
-            .filter(|(_, known)| known.may_still_go() || !is_before_the_file(known))
-        {
+
+        for (key, known) in outdated {
+            if !known.may_still_go() && is_before_the_file(known) {
+                continue;
+            }
+
             let is_put_right = (known.facts.is_superseded || moved.contains(key))
                 && !known.may_have_told_another_time
                 && !known.was_found_early()
                 && self.is_reminded_in_time(*key, known, &first_reminders);
             if is_put_right {
-                update
-                    .superseded
-                    .extend((!known.facts.is_superseded).then_some(*key));
+                if !known.facts.is_superseded {
+                    update.superseded.push(*key);
+                }
             } else if !known.facts.was_called {
                 update.to_call.push(*key);
             }
@@ -272,17 +283,17 @@ impl Plan<'_> {
 
         for (key, call) in &self.left_out.calls {
             let was_called = self.members[key].facts.was_called;
-            update
-                .to_call_again
-                .extend((was_called && call.is_new).then_some(*key));
-            update
-                .maybe_reached
-                .extend((!was_called || call.is_new).then_some(*key));
+            if was_called && call.is_new {
+                update.to_call_again.push(*key);
+            }
+            if !was_called || call.is_new {
+                update.maybe_reached.push(*key);
+            }
         }
     }
 
-    /// An export of the coming days says nothing about today's appointments. Rows that are left out
-    /// count too.
+    /// Whether the file's first appointment is after today, counting the rows that are left out.
+    /// Such an export of the coming days says nothing about today's appointments.
     fn begins_after_today(&self) -> bool {
         let mailing = &self.composer.mailing;
         let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
@@ -293,24 +304,21 @@ impl Plan<'_> {
     }
 
     fn first_reminders(&self) -> FirstReminders {
-        let opted_out = BTreeSet::from_iter(
-            self.additions
-                .iter()
-                .filter(|row| row.is_opted_out)
-                .map(|row| row.key),
-        );
+        let opted_out = self.additions.iter().filter(|row| row.is_opted_out);
+        let opted_out = BTreeSet::from_iter(opted_out.map(|row| row.key));
+
         let mut all = FirstReminders::new();
         for (key, row) in &self.in_file {
-            let goes = self
-                .members
-                .get(key)
-                .map_or(!self.is_too_late(row), |known| {
+            let goes = match self.members.get(key) {
+                Some(known) => {
                     known.may_return
                         || matches!(
                             known.status,
                             Some(Status::Pending | Status::Sending | Status::Sent)
                         )
-                });
+                }
+                None => !self.is_too_late(row),
+            };
             if goes
                 && self.is_upcoming(row)
                 && !opted_out.contains(key)
@@ -336,6 +344,7 @@ impl Plan<'_> {
         })
     }
 
+    /// Moves the additions that the batch already has to `Update::returning`.
     pub(super) fn set_returning_rows_apart(&mut self) {
         let Some(update) = &mut self.update else {
             return;

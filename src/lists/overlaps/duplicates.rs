@@ -1,0 +1,299 @@
+//! Prevents a second reminder of one appointment from another batch.
+//!
+//! Each row that would be queued or changed is compared with what the other batch has for its phone
+//! number and its *subject*: the appointment if both batches have appointments, or else the text.
+//! The row is a duplicate, and is left out, in two cases:
+//!
+//! 1. The other batch has a reminder of the appointment, with the same sending day and the same or
+//!    a wiped text, which waits, may have gone, or was cancelled for this customer.
+//! 2. The row is due by today, and the other batch had a reminder in doubt at its slot, which it
+//!    has changed or removed since.
+//!
+//! Both need appointments, so a row of a plain list is never left out. Any lesser match is only
+//! recorded in the `Overlap`, for `warnings.rs`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::warnings::{Visits, has_visit_elsewhere};
+use super::{Bookings, Other};
+use crate::base::text::remark::remark;
+use crate::lists::members::Known;
+use crate::lists::plan::{Checked, Plan};
+use crate::lists::report::Overlap;
+use crate::lists::schedule::Timing;
+use crate::model::content::Number;
+use crate::model::lifecycle::Status;
+use crate::model::mark::{self, MarkKind};
+use crate::model::reason::{self, ReasonCode};
+
+/// What a message or a mark of another batch is about.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    Appointment(mark::Time),
+    /// The deadline of a reminder without a stored appointment.
+    Deadline(Option<i64>),
+    /// The text, which is compared unless both batches have appointments.
+    Text(Option<u64>),
+}
+
+/// What another batch has for one number.
+#[derive(Default)]
+struct Household<'a> {
+    messages: BTreeMap<Subject, Vec<&'a Known>>,
+    marks: BTreeSet<(MarkKind, Subject)>,
+    visits: Visits,
+}
+
+/// What another batch has for one number and one subject.
+#[derive(Default)]
+struct Alike {
+    /// It has a message in any state, or the mark of a cancellation.
+    exists: bool,
+    /// A message waits, or may have gone.
+    is_live: bool,
+    /// A reminder has the row's sending day.
+    has_same_day: bool,
+    /// A reminder was in doubt, and has been changed or removed since.
+    may_have_gone: bool,
+    /// The texts that make an equal reminder needless. `None` is a wiped one.
+    texts: BTreeSet<Option<u64>>,
+}
+
+impl Other<'_> {
+    fn household(&self, number: &Number, has_appointments: bool) -> Household<'_> {
+        let keys = self.key_of(number).siblings();
+        let mut household = Household::default();
+
+        for (_, known) in self.members.range(keys.clone()) {
+            let subject = match known.appointment {
+                _ if !has_appointments => Subject::Text(known.content),
+                Some(at) => Subject::Appointment(mark::time(at)),
+                None => Subject::Deadline(known.timing.expires_at_ms),
+            };
+            household.messages.entry(subject).or_default().push(known);
+            if has_appointments && is_live(known) && !self.calendar.is_over(known) {
+                household
+                    .visits
+                    .entry(known.person.name)
+                    .or_default()
+                    .extend(known.appointment);
+            }
+        }
+
+        for mark in self.marks.range(keys).flat_map(|(_, marks)| marks) {
+            let subject = if mark.is_deadline {
+                Subject::Deadline(Some(mark.time))
+            } else {
+                Subject::Appointment(mark.time)
+            };
+            household.marks.insert((mark.kind, subject));
+        }
+
+        household
+    }
+}
+
+fn is_live(known: &Known) -> bool {
+    known.was_requested || known.may_still_go()
+}
+
+impl Plan<'_> {
+    /// Compares the rows to queue or change with another batch. Adds each duplicate to
+    /// `duplicates`, with that batch's name.
+    pub(super) fn find_overlap(
+        &self,
+        other: &Other<'_>,
+        bookings: &Bookings,
+        duplicates: &mut BTreeMap<u32, String>,
+    ) -> Overlap {
+        let batch = other.calendar.batch;
+        let has_appointments = batch.written.before.is_some() && self.composer.has_appointments();
+
+        let texts = BTreeSet::from_iter(other.members.values().filter_map(|known| known.content));
+        let mut rows = Vec::from_iter(self.to_send().chain(self.to_change()));
+        rows.retain(|row| has_appointments || texts.contains(&row.content));
+        rows.sort_by_key(|row| row.key);
+
+        let mut overlap = Overlap {
+            batch: batch.name.clone(),
+            ..Overlap::default()
+        };
+        for rows in rows.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
+            let Ok(number) = self.composer.number(&self.row(rows[0].row)) else {
+                continue;
+            };
+            let household = other.household(&number, has_appointments);
+            if household.messages.is_empty() {
+                continue;
+            }
+
+            // One number can have a whole list, so each slot and each name is compared once.
+            let mut by_subject = BTreeMap::new();
+            let mut by_name = BTreeMap::new();
+            for row in rows {
+                let subject = match row.appointment {
+                    Some(own) if has_appointments => Subject::Appointment(mark::time(own.at)),
+                    _ => Subject::Text(Some(row.content)),
+                };
+                let alike = by_subject
+                    .entry(subject)
+                    .or_insert_with(|| self.alike(other, &household, subject, row));
+                overlap.is_twin |= alike.has_same_day;
+
+                // The text of a reminder in doubt is lost, so only a later sending day can tell a
+                // second reminder from a copy.
+                let is_due_by_today =
+                    self.calendar.day(row.timing.not_before_ms) <= self.calendar.day(self.now_ms);
+                let has_its_text =
+                    alike.texts.contains(&Some(row.content)) || alike.texts.contains(&None);
+                if has_its_text || alike.may_have_gone && is_due_by_today {
+                    duplicates
+                        .entry(row.row)
+                        .or_insert_with(|| batch.name.clone());
+                    overlap.left_out += 1;
+                } else if alike.may_have_gone || alike.is_live {
+                    overlap.rows.push(row.row);
+                } else if alike.exists {
+                    overlap.cancelled_rows.push(row.row);
+                } else {
+                    let name = self.composer.person(&self.row(row.row)).name;
+                    let is_elsewhere = *by_name.entry(name).or_insert_with(|| {
+                        has_visit_elsewhere(&household.visits, bookings, row.key, name)
+                    });
+                    if is_elsewhere {
+                        overlap.moved_rows.push(row.row);
+                    }
+                }
+            }
+        }
+
+        overlap.rows.sort_unstable();
+        overlap.cancelled_rows.sort_unstable();
+        overlap.moved_rows.sort_unstable();
+        overlap
+    }
+
+    fn alike(
+        &self,
+        other: &Other<'_>,
+        household: &Household<'_>,
+        subject: Subject,
+        row: &Checked,
+    ) -> Alike {
+        let appointment = match subject {
+            Subject::Appointment(_) => row.appointment,
+            Subject::Deadline(_) | Subject::Text(_) => None,
+        };
+
+        // A reminder without a stored appointment counts if its deadline fits the row's slot.
+        let mut subjects = vec![subject];
+        if let Some(appointment) = appointment {
+            let deadlines = other
+                .calendar
+                .deadlines_ms(appointment, row.timing)
+                .into_iter()
+                .map(Some);
+            subjects.extend(deadlines.chain([None]).map(Subject::Deadline));
+        }
+
+        let has_mark = |kind| {
+            subjects
+                .iter()
+                .any(|subject| household.marks.contains(&(kind, *subject)))
+        };
+        let mut alike = Alike {
+            may_have_gone: has_mark(MarkKind::InDoubt),
+            exists: has_mark(MarkKind::Cancelled),
+            ..Alike::default()
+        };
+
+        let messages = subjects
+            .iter()
+            .filter_map(|subject| household.messages.get(subject));
+        for known in messages.flatten() {
+            alike.exists = true;
+            alike.is_live |= is_live(known);
+            // Release 0.4.0 removed a reminder in doubt without a mark.
+            alike.may_have_gone |= appointment.is_some()
+                && known.was_removed()
+                && known.was_requested
+                && known.timing.not_before_ms <= self.now_ms;
+            if appointment.is_some() && self.has_same_day(row, known) {
+                alike.has_same_day = true;
+                if Self::makes_a_copy_needless(known) {
+                    alike.texts.insert(known.content);
+                }
+            }
+        }
+        alike
+    }
+
+    /// Whether a reminder waits, may have gone, or was cancelled for this customer, which shows
+    /// that a copy is unwanted too.
+    fn makes_a_copy_needless(known: &Known) -> bool {
+        let is_unwanted = known.status == Some(Status::Cancelled)
+            && (reason::code(known.reason.as_deref()) == Some(ReasonCode::Cancel)
+                || known.content.is_none())
+            && !known.facts.is_cancelled_in_bulk;
+        let may_have_gone = known.was_requested && known.status != Some(Status::Failed);
+
+        known.may_still_go() || may_have_gone || is_unwanted
+    }
+
+    /// Whether a row and a reminder have a sending day in common. An overdue reminder has every day
+    /// from that for which it was meant to that on which it goes.
+    fn has_same_day(&self, row: &Checked, known: &Known) -> bool {
+        let days = |timing: Timing, goes_ms: i64| {
+            (
+                self.calendar.day(timing.not_before_ms),
+                self.calendar.day(timing.not_before_ms.max(goes_ms)),
+            )
+        };
+        let went_ms = if known.was_requested && !known.may_still_go() {
+            known.changed_at_ms
+        } else {
+            Some(self.now_ms)
+        };
+
+        let ours = days(row.timing, self.now_ms);
+        let theirs = days(known.timing, went_ms.unwrap_or(0));
+        ours.0 <= theirs.1 && theirs.0 <= ours.1
+    }
+
+    /// Takes the duplicates out of the plan. A new row becomes a claim, and the waiting message of
+    /// a changed row is removed.
+    pub(super) fn leave_out_duplicates(&mut self, duplicates: &BTreeMap<u32, String>) {
+        self.claims.in_file = self
+            .additions
+            .extract_if(.., |row| duplicates.contains_key(&row.row))
+            .collect();
+        self.claims
+            .in_file
+            .retain(|row| !self.members.contains_key(&row.key));
+        if let Some(update) = &mut self.update {
+            let needless = update
+                .changed
+                .extract_if(.., |row| duplicates.contains_key(&row.row));
+            update.removed.extend(needless.map(|row| row.key));
+        }
+
+        for (row, batch) in duplicates {
+            self.digest.update(format!("without {row}").as_bytes());
+            self.report.duplicates += 1;
+            let remark = remark!(
+                "IN_OTHER_BATCH",
+                "the list {batch} has the same reminder, which waits, may have gone, or was cancelled for this customer",
+                "‘{batch}’ 명단에 같은 알림이 있습니다. 대기 중이거나, 이미 보냈거나, 담당자가 취소한 알림입니다"
+            );
+            self.report.leave_out(*row, remark);
+        }
+
+        // A row that is left out needs no warning that it will be sent.
+        let is_sent = |row: &u32| !duplicates.contains_key(row);
+        for overlap in &mut self.report.overlaps {
+            overlap.moved_rows.retain(is_sent);
+            overlap.rows.retain(is_sent);
+            overlap.cancelled_rows.retain(is_sent);
+        }
+    }
+}
