@@ -1,4 +1,14 @@
 //! `enqueue --job`: queues the new lines of a program's output.
+//!
+//! A job's query selects the same events run after run, and only their keys keep them from being
+//! sent again. So the messages of a *new* job are held. A job also counts as new if its keys may no
+//! longer be recognised: its time zone has changed, or retention may have deleted them.
+//!
+//! # Invariants
+//!
+//! - **A job's message commits with its holds.** It is written into the inbox first, and its row in
+//!   `outbox.db` only shows the result. A job stops being new only in the last turn of a run, so
+//!   after an interrupted first run, the next one holds its messages too.
 
 use serde::{Deserialize, Serialize};
 
@@ -23,14 +33,14 @@ use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{adopt, own_path, put};
 
 const MESSAGES_PER_TURN: usize = 256;
-/// Of the texts, and of the invalid lines.
+/// Maximum number of texts, and of invalid lines, in a report.
 const SHOWN_MAX: usize = 1_000;
 const DAMAGED_SHOWN_MAX: usize = 20;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct EnqueueJob(pub(crate) JobRun);
 
-/// Is no run, and stores nothing.
+/// A dry run. It stores nothing, and does not count as a run.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PreviewJob {
@@ -48,7 +58,7 @@ pub(crate) struct LinesReport {
     pub(crate) invalid: u32,
     /// The new messages are held, because the job is new.
     pub(crate) is_new_job: bool,
-    /// They are held, because a period is missing.
+    /// The new messages are held, because a period is missing.
     pub(crate) is_in_doubt: bool,
     /// The invalid lines. A run omits those that it has reported before.
     pub(crate) errors: Vec<Refusal>,
@@ -64,7 +74,7 @@ pub(crate) struct LinesReport {
 pub(crate) struct LinePreview {
     pub(crate) key: String,
     pub(crate) preview: Preview,
-    /// For a destination that takes any JSON, and so has no texts.
+    /// The payload, for a destination that takes any JSON and so has no texts.
     pub(crate) payload: Option<String>,
 }
 
@@ -100,11 +110,12 @@ impl Request for PreviewJob {
         }
 
         let mut report = report(operator, &review, is_new_job, |_| true)?;
-        // A run's output goes to a journal, and a key may have a number in it.
+        // Only a dry run shows keys. A run's output goes to a journal, and a key may contain a
+        // phone number.
         for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
-            error
-                .text
-                .extend(line.key.iter().map(|key| format!(" (key {key})")));
+            if let Some(key) = &line.key {
+                error.text += &format!(" (key {key})");
+            }
         }
 
         for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
@@ -114,6 +125,7 @@ impl Request for PreviewJob {
             let Some(outgoing) = rendered.map(|rendered| rendered.apply(message.clone())) else {
                 continue;
             };
+
             let preview = Preview::of(&message, &outgoing, settings);
             let payload = preview.texts.is_empty().then_some(outgoing.payload);
             report.previews.push(LinePreview {
@@ -122,6 +134,7 @@ impl Request for PreviewJob {
                 payload,
             });
         }
+
         Ok(findings.preview(job.as_ref(), report))
     }
 }
@@ -153,6 +166,7 @@ fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesR
         insert(run, messages)?;
     }
 
+    // `Run::watch` stores this in the run's last turn.
     run.job.is_new &= review.new.is_empty();
     run.job.oldest_key_ms = review.oldest_key_ms;
     run.findings = review.findings();
@@ -160,19 +174,16 @@ fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesR
         .warn_if(has_other_zone, job_warning::ZONE_CHANGED);
 
     let origin = run.origin();
-    for InvalidLine {
-        digest, key, error, ..
-    } in review.invalid_lines
-    {
-        run.invalid.insert(
-            digest,
-            UnusedInput::new(&origin, key.as_deref(), &error.field, &error.problem),
-        );
+    for line in review.invalid_lines {
+        let error = &line.error;
+        let unused = UnusedInput::new(&origin, line.key.as_deref(), &error.field, &error.problem);
+        run.invalid.insert(line.digest, unused);
     }
     Ok(report)
 }
 
-/// No run sees a key in the last tenth of its retention if the timer has stopped meanwhile, or if
+/// Whether retention may have deleted keys that the query still selects. A run normally sees a key
+/// in the last tenth of its retention and fails, but not if the timer was stopped meanwhile, or if
 /// retention was shortened.
 fn may_have_lost_keys(job: &Job, operator: &Operator) -> Result<bool, Refusal> {
     let retention_ms = clock::ms(operator.settings.retention.keys);
@@ -192,6 +203,8 @@ fn report(
         line: Some(line.number),
         ..line.error.clone().into()
     };
+    let shown_lines = review.invalid_lines.iter().filter(is_shown);
+
     Ok(LinesReport {
         new: review.new.len() as u32,
         known: review.known,
@@ -199,13 +212,7 @@ fn report(
         invalid: review.invalid,
         is_new_job,
         is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
-        errors: review
-            .invalid_lines
-            .iter()
-            .filter(is_shown)
-            .take(SHOWN_MAX)
-            .map(error)
-            .collect(),
+        errors: shown_lines.take(SHOWN_MAX).map(error).collect(),
         damaged_lines: review
             .damaged
             .iter()
@@ -216,35 +223,36 @@ fn report(
     })
 }
 
-/// Stores the record too, so that a job with messages is always watched.
+/// Writes messages into the inbox, in one turn with the job's record, so that a job with messages
+/// is always watched.
 fn insert(run: &Run<'_>, messages: &[Message]) -> Result<(), Refusal> {
     check_can_queue(run.operator)?;
-    let lines = Vec::from_iter(
-        messages
-            .iter()
-            .map(|message| prepare(message, &run.operator.settings)),
-    );
+
+    let settings = &run.operator.settings;
+    let lines = Vec::from_iter(messages.iter().map(|message| prepare(message, settings)));
     let job = run.job.clone();
 
     run.operator.write(move |turn| {
         turn.store_job(&job)?;
         let doubted = jobs::doubted(turn, &job.name)?;
-        lines.iter().try_for_each(|line| {
+        for line in &lines {
             let is_doubted = doubted.contains(&digest_of(&line.message.dedup_key));
-            turn.take_job_line(line, job.is_new.then_some(&job.name), is_doubted)
-        })
+            turn.take_job_line(line, job.is_new.then_some(&job.name), is_doubted)?;
+        }
+        Ok(())
     })
 }
 
+/// Records the keys of the invalid lines while a period is missing, so that their messages are in
+/// doubt even if the lines become valid only later.
 fn doubt_invalid_keys(run: &Run<'_>, review: &Review) -> Result<(), Refusal> {
-    let keys = Vec::from_iter(
-        review
-            .invalid_lines
-            .iter()
-            .filter_map(|line| line.key.as_deref())
-            .map(digest_of),
-    );
+    let keys = review
+        .invalid_lines
+        .iter()
+        .filter_map(|line| line.key.as_deref());
+    let keys = Vec::from_iter(keys.map(digest_of));
     let job = run.job.clone();
+
     run.operator.write(move |turn| {
         turn.store_job(&job)?;
         turn.doubt_keys(&job.name, &keys)
@@ -270,13 +278,16 @@ fn check_can_queue(operator: &Operator) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// Routes and renders a message for the inbox.
 fn prepare(line: &Message, settings: &Settings) -> JobLine {
     let named_destination = Some(line.destination.clone()).filter(|name| !name.as_str().is_empty());
+
     let mut message = line.clone();
     route::assign(&mut message, &settings.routes);
     if message.not_before_ms <= 0 {
         message.not_before_ms = message.created_at_ms; // as an outbox row without a time has
     }
+
     JobLine {
         rendered: render::render(settings, &message).ok(),
         message,

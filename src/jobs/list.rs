@@ -26,7 +26,7 @@ pub(crate) struct SendJob {
     pub(crate) options: ListOptions,
 }
 
-/// Is no run, and stores nothing.
+/// A dry run. It stores nothing, and does not count as a run.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PreviewListJob {
@@ -38,8 +38,8 @@ pub(crate) struct PreviewListJob {
 impl Request for SendJob {
     const NAME: &'static str = "send_job";
     const ACTS: bool = true;
-    /// `None` if a later run has overtaken this one. Its older list would bring back cancelled
-    /// appointments.
+    /// The report is `None` if a later run has overtaken this one, whose older list would bring
+    /// back cancelled appointments.
     type Answer = Succeeded<Option<ListReport>>;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
@@ -71,9 +71,10 @@ impl Request for PreviewListJob {
 }
 
 impl SendJob {
+    /// Previews the list, and confirms that preview if it has any work.
     fn send(&self, run: &mut Run<'_>, file: &[u8], who: &str) -> Result<ListReport, Refusal> {
-        // If the agent stops during the update, an older list must still find that this one has
-        // come first.
+        // Store the start time first. If the agent stops during the update, a run with an older
+        // list must still find that it was overtaken.
         run.store()?;
 
         let mut report = self.options.upload(run.operator, file, None, who)?;
@@ -82,21 +83,18 @@ impl SendJob {
             report = self.options.upload(run.operator, file, None, who)?;
         }
 
-        // Before the update, so that a crash in it cannot lose the alert.
+        // Stored before the update, so that a crash in the update cannot lose the alert.
         if self.options.cancel_most
-            && report
-                .update
-                .as_ref()
-                .is_some_and(|update| update.cancels_most)
+            && let Some(update) = &report.update
+            && update.cancels_most
         {
             run.job.cancelled_at_ms = Some(clock::wall_ms());
             run.store()?;
         }
 
         if report.has_work() {
-            report =
-                self.options
-                    .upload(run.operator, file, report.confirmation.as_deref(), who)?;
+            let confirmation = report.confirmation.as_deref();
+            report = self.options.upload(run.operator, file, confirmation, who)?;
         }
         if *report.queued.get_or_insert(0) > 0 {
             run.job.last_new_ms = Some(clock::wall_ms());
@@ -110,7 +108,8 @@ impl SendJob {
         Ok(report)
     }
 
-    /// A row has no key, and its number changes from run to run. So its cells identify it.
+    /// Records the invalid and missed rows as unused input. A row has no key, and its number
+    /// changes from run to run, so its cells identify it.
     fn note_invalid_rows(
         &self,
         run: &mut Run<'_>,
@@ -124,39 +123,33 @@ impl SendJob {
             .left_out
             .iter()
             .filter(|row| row.remark.code == "TOO_LATE" && self.options.before.is_none());
-        let problems = BTreeMap::from_iter(
-            report
-                .problems
-                .iter()
-                .chain(late)
-                .rev()
-                .map(|problem| (problem.row, problem)),
-        );
+        // In reverse, so that the map keeps the first problem of each row.
+        let problems = report.problems.iter().chain(late).rev();
+        let problems = BTreeMap::from_iter(problems.map(|problem| (problem.row, problem)));
+        if problems.is_empty() {
+            return Ok(());
+        }
 
-        if !problems.is_empty() {
-            let sheets = self
-                .options
-                .sheets(file, run.operator.settings.agent.region)?;
-            let sheet = sheets
-                .iter()
-                .find(|sheet| sheet.name == report.sheet.as_deref().unwrap_or_default());
-            for row in sheet.iter().flat_map(|sheet| sheet.rows()) {
-                let Some(problem) = problems.get(&row.number) else {
-                    continue;
-                };
-                let digest = digest_of_row(&row);
-                // A missed message stays missed when its row is gone, so its key is one that no run
-                // ends.
-                let suffix = if problem.remark.code == "TOO_LATE" {
-                    unused::MISSED
-                } else {
-                    ""
-                };
-                run.invalid.insert(
-                    digest,
-                    problem.as_unused(&run.origin(), &(key(&digest) + suffix)),
-                );
-            }
+        let region = run.operator.settings.agent.region;
+        let sheets = self.options.sheets(file, region)?;
+        let sheet = sheets
+            .iter()
+            .find(|sheet| sheet.name == report.sheet.as_deref().unwrap_or_default());
+        for row in sheet.iter().flat_map(|sheet| sheet.rows()) {
+            let Some(problem) = problems.get(&row.number) else {
+                continue;
+            };
+
+            // A missed message stays missed when its row is gone, so its key gets a suffix that
+            // keeps later runs from ending the record.
+            let suffix = if problem.remark.code == "TOO_LATE" {
+                unused::MISSED
+            } else {
+                ""
+            };
+            let digest = digest_of_row(&row);
+            let input = problem.as_unused(&run.origin(), &(key(&digest) + suffix));
+            run.invalid.insert(digest, input);
         }
         Ok(())
     }
@@ -209,7 +202,8 @@ fn is_misread(file: &[u8], sheets: &[Sheet]) -> bool {
     has_bare_cr(text) || sheet.rows().flat_map(|row| row.cells).any(spans_rows)
 }
 
-/// `adopt --accounted` waits for the jobs that the backup has, and cannot know a newer one.
+/// Whether this first run may repeat one that a recent restore has lost. `adopt --accounted` waits
+/// for the jobs that the backup has, and cannot know a newer one.
 fn may_repeat_lost_run(run: &Run<'_>, report: &ListReport) -> Result<bool, Refusal> {
     if run.job.last_success_ms().is_some() || report.source != OWN || !report.changes_messages() {
         return Ok(false);

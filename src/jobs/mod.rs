@@ -1,4 +1,6 @@
-//! Watched jobs. A command runs the program, and hands its whole output to the agent in one
+//! Watched jobs: programs, usually database queries, that a timer runs and whose output is sent.
+//!
+//! The command runs the program (`src/cli/job/`), and passes its whole output to the agent in one
 //! request. `lines.rs` queues the messages of `enqueue --job`, `list.rs` uploads the list of
 //! `send --job`, and `run.rs` keeps the job's record for both.
 
@@ -21,7 +23,7 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::{By, Did};
 
-/// A run, as its command has seen it.
+/// A run, as the command reports it to the agent.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct JobRun {
@@ -33,7 +35,7 @@ pub(crate) struct JobRun {
     pub(crate) session: Session,
     #[serde(default)]
     pub(crate) has_error_output: bool,
-    /// Or why the program has failed, without its arguments or its own words.
+    /// The program's output, or else why it failed, without its arguments or its error output.
     pub(crate) output: Result<FileBytes, String>,
 }
 
@@ -42,7 +44,8 @@ pub(crate) struct JobRun {
 pub(crate) struct Session {
     /// The wall clock when the program started, by which its query has selected a period.
     pub(crate) wall_ms: Option<i64>,
-    /// Only for the messages of a job's file, whose keys may show a time in it.
+    /// The query's time zone. Only set for the messages of a job's file, whose keys may contain a
+    /// local time.
     pub(crate) time_zone: Option<String>,
 }
 
@@ -52,7 +55,7 @@ pub(crate) struct Succeeded<T> {
     pub(crate) report: T,
     /// The time since the success before it, if that is more than `overdue_ms`.
     pub(crate) gap_ms: Option<i64>,
-    /// Codes, which [`crate::model::job_warning`] explains.
+    /// The codes of the warnings, which [`crate::model::job_warning`] explains.
     #[serde(default)]
     pub(crate) warnings: BTreeSet<String>,
 }

@@ -23,19 +23,20 @@ use crate::store::inbox::jobs::Digest;
 use crate::store::inbox::jobs::lines::{self, KnownKey, LastTenth};
 use crate::store::inbox::queue::keep_first;
 
-/// Further ones are only counted.
+/// Maximum number of invalid lines that are kept. Further ones are only counted.
 const INVALID_MAX: usize = 10_000;
 
 #[derive(Default)]
 pub(super) struct Review {
     pub(super) new: Vec<Message>,
-    /// Their keys have other content.
+    /// Messages whose keys are known with other content.
     pub(super) conflicts: Vec<Message>,
     pub(super) known: u32,
     pub(super) invalid: u32,
     pub(super) invalid_lines: Vec<InvalidLine>,
     /// The earliest time from which the retention of a selected key counts, or may count.
     pub(super) oldest_key_ms: Option<i64>,
+    /// A selected key is in the last tenth of its retention.
     pub(super) has_expiring_key: bool,
     /// The numbers of the lines whose text seems damaged.
     pub(super) damaged: Vec<u64>,
@@ -112,17 +113,19 @@ impl Review {
         findings
     }
 
+    /// Refuses a query that still selects a key that will soon be deleted.
     pub(super) fn require_period(&self) -> Result<(), Refusal> {
         if !self.has_expiring_key {
             return Ok(());
         }
+
         let text = "the query selects keys that will soon expire and be sent again, so narrow the query to a recent period. \
                     Nothing was queued";
         Err(Refusal::new(Kind::Conflict, text))
     }
 }
 
-/// Whether a line is a message that is merely invalid, and not a program's own words.
+/// Whether a line is meant as a message, even an invalid one, and is not the program's own output.
 fn is_json(line: &Line) -> bool {
     match &line.text {
         Ok(text) | Err(LineError::Encoding { lossy: text }) => {
@@ -138,10 +141,10 @@ impl Reviewer<'_> {
         let Some(parsed) = ingest::json::line(line) else {
             return Ok(());
         };
+
         self.review.has_json = self.review.has_json || parsed.is_ok() || is_json(line);
-        if parsed
-            .as_ref()
-            .is_ok_and(|message| damage::is_in_payload(message.payload.get()))
+        if let Ok(message) = &parsed
+            && damage::is_in_payload(message.payload.get())
         {
             self.review.damaged.push(line.number);
         }
@@ -173,6 +176,7 @@ impl Reviewer<'_> {
         Ok(())
     }
 
+    /// Looks up a key in the inbox, and notes how close it is to the end of its retention.
     fn look_up(&mut self, key: &str) -> rusqlite::Result<Option<KnownKey>> {
         let known = lines::look_up(self.inbox, key)?;
         if let Some(known) = &known {
@@ -188,7 +192,8 @@ impl Reviewer<'_> {
         Ok(known)
     }
 
-    /// `None` for a repeat. A line that could not be sent, as after its deadline, is one too.
+    /// The message of a line whose key is known with other content. `None` for a repeat, which
+    /// includes a line that could not be sent, as after its deadline.
     fn conflict(&self, line: &NewMessage, known: &KnownKey) -> rusqlite::Result<Option<Message>> {
         let Some(stored) = &known.fingerprint else {
             return Ok(None);
@@ -198,12 +203,10 @@ impl Reviewer<'_> {
         }
 
         // The stored number has the destination's spelling.
-        let Ok(message) = line
-            .accept(self.settings, self.now_ms)
-            .map(|accepted| accepted.message)
-        else {
+        let Ok(accepted) = line.accept(self.settings, self.now_ms) else {
             return Ok(None);
         };
+        let message = accepted.message;
         if *stored == fingerprint::of(&message) || lines::has_conflict(self.inbox, &message)? {
             return Ok(None);
         }
@@ -213,6 +216,7 @@ impl Reviewer<'_> {
         Ok((!is_recomputed).then_some(message))
     }
 
+    /// Sorts a message whose key the inbox lacks. The output itself may have that key twice.
     fn new_key(&mut self, message: Message) {
         let digest = if route::keeps_first(self.settings, &message.kind) {
             first::identity
@@ -236,23 +240,28 @@ impl Reviewer<'_> {
 
     fn invalid(&mut self, line: &Line, key: Option<String>, error: FieldError) {
         self.review.invalid += 1;
-        if self.review.invalid_lines.len() < INVALID_MAX {
-            let key = key.filter(|key| !key.is_empty());
-            let digest = match &key {
-                Some(key) => digest_of(&format!("{} {key}", error.field)),
-                None => {
-                    let text = line.text.as_deref().unwrap_or_default();
-                    let count = self.keyless.entry(digest_of(text)).or_default();
-                    *count += 1;
-                    digest_of(&format!("{count} {text}"))
-                }
-            };
-            self.review.invalid_lines.push(InvalidLine {
-                number: line.number,
-                digest,
-                key,
-                error,
-            });
+
+        if self.review.invalid_lines.len() >= INVALID_MAX {
+            return;
         }
+
+        // The digest identifies the line from run to run, although its number changes.
+        let key = key.filter(|key| !key.is_empty());
+        let digest = match &key {
+            Some(key) => digest_of(&format!("{} {key}", error.field)),
+            None => {
+                let text = line.text.as_deref().unwrap_or_default();
+                let count = self.keyless.entry(digest_of(text)).or_default();
+                *count += 1;
+                digest_of(&format!("{count} {text}"))
+            }
+        };
+
+        self.review.invalid_lines.push(InvalidLine {
+            number: line.number,
+            digest,
+            key,
+            error,
+        });
     }
 }

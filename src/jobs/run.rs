@@ -26,7 +26,9 @@ pub(super) struct Findings {
 
 impl Findings {
     pub(super) fn warn_if(&mut self, is_found: bool, code: &str) {
-        self.warnings.extend(is_found.then(|| code.to_owned()));
+        if is_found {
+            self.warnings.insert(code.to_owned());
+        }
     }
 
     /// The response to a dry run.
@@ -46,7 +48,7 @@ pub(super) struct Run<'a> {
     pub(super) job: Job,
     /// The invalid lines of the last success.
     pub(super) reported: BTreeSet<Digest>,
-    /// Those of this run.
+    /// The invalid lines of this run.
     pub(super) invalid: BTreeMap<Digest, UnusedInput>,
     pub(super) findings: Findings,
     /// A run that started later has finished already.
@@ -83,7 +85,7 @@ impl<'a> Run<'a> {
             }
             Err(refusal) => {
                 run.job.failure = Some(refusal.cause());
-                // Without this record, the job becomes overdue.
+                // A failed write is ignored: without this record, the job becomes overdue.
                 let _ = run.store();
                 Err(refusal)
             }
@@ -101,7 +103,7 @@ impl<'a> Run<'a> {
 
         let mut job =
             jobs::named(&reader, &request.name)?.unwrap_or_else(|| Job::new(&request.name));
-        // A run whose file is unreadable does not know these.
+        // A run whose job file is unreadable knows neither the command nor the overdue time.
         if request.output.is_ok() || job.command.is_empty() {
             job.command = command.to_owned();
             job.overdue_ms = request.overdue_ms;
@@ -119,7 +121,7 @@ impl<'a> Run<'a> {
         })
     }
 
-    /// Of unused input.
+    /// The origin under which the job's unused input is recorded.
     pub(super) fn origin(&self) -> String {
         format!("job {}", self.job.name)
     }
@@ -139,9 +141,10 @@ impl<'a> Run<'a> {
             mut findings,
             is_overtaken,
         } = self;
+
         job.has_printed |= findings.has_lines;
         if is_overtaken {
-            // The later run has left the outcome that counts.
+            // The later run has already stored the outcome that counts.
             operator.write(move |turn| turn.store_job(&job))?;
             return Ok(Succeeded {
                 report,
@@ -179,7 +182,8 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Returns the time since the last success, if that is more than the job's `--overdue`.
+/// Returns the time since the last success if that is more than the job's `--overdue`, and records
+/// it as a gap unless an earlier one is still shown.
 fn end_gap(job: &mut Job) -> Option<i64> {
     job.last_success_ms()?;
     let gap_ms = Some(job.age_ms()).filter(|age_ms| *age_ms > job.overdue_ms)?;

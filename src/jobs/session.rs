@@ -6,17 +6,20 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::store::inbox::jobs::Job;
 
-/// A clock that is further behind makes a query select a period from long ago.
+/// How far the clock may be behind the last success. Beyond it, a query selects a period from long
+/// ago.
 const BEHIND_MAX_MS: i64 = 86_400_000;
 /// More than a program and its wait for other runs can take.
 const RUN_MAX_MS: i64 = 3_600_000;
 
 impl Session {
-    /// Under a clock that is far behind, a query for recent events selects all old ones.
+    /// Refuses a run under a clock that is far behind, when a query for recent events selects all
+    /// old ones.
     pub(super) fn check_clock(&self, job: &Job) -> Result<(), Refusal> {
         let Some(success_ms) = job.last_success_ms() else {
             return Ok(());
         };
+
         let now_ms = clock::wall_ms();
         let queried_ms = self
             .wall_ms
@@ -37,7 +40,7 @@ impl Session {
         Err(Refusal::new(Kind::Conflict, text))
     }
 
-    /// If so, the job's events may all have new keys.
+    /// Whether the time zone has changed, so that the job's events may all have new keys.
     pub(super) fn has_other_zone_than(&self, job: &Job) -> bool {
         self.time_zone.is_some() && job.time_zone.is_some() && self.time_zone != job.time_zone
     }
