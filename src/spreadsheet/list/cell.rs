@@ -7,7 +7,8 @@ use crate::model::recipient::{self, Confidence, Phone, Recipient, RecipientError
 
 pub(super) enum Content {
     Phones {
-        /// As written if the cell holds nothing else, since one spelling can have several readings.
+        /// The numbers. One is kept as written if the cell holds nothing else, since a spelling can
+        /// have several readings.
         numbers: Vec<String>,
         confidence: Confidence,
         /// The cell has further digits, as in `010-0000-0001/0002`.
@@ -28,6 +29,8 @@ impl Content {
         {
             return Self::Text;
         }
+
+        // The common case: the whole cell is one recipient.
         let parsed = Recipient::parse(text, region);
         let as_written = |phone: &Phone| Self::Phones {
             numbers: vec![text.to_owned()],
@@ -40,6 +43,8 @@ impl Content {
             Ok(Recipient::Email(_)) if !text.contains(' ') => return Self::Email,
             _ => {}
         }
+
+        // Otherwise, search the text for numbers.
         let found = recipient::find_phones(text, region);
         let has_leftover = !found.is_empty() && has_leftover(text, &found);
         match (parsed, found.iter().map(|phone| phone.confidence).max()) {

@@ -39,6 +39,7 @@ impl<'a> Condition<'a> {
                 "조건 {text:?}을(를) ‘열=값’이나 ‘열!=값’처럼 적어 주세요"
             )
         })?;
+
         Ok(Self {
             column: column.trim_end_matches('!').trim(),
             value,
@@ -50,12 +51,12 @@ impl<'a> Condition<'a> {
 impl RowFilter {
     pub(super) fn add(&mut self, column: u32, condition: &Condition<'_>) {
         let values = self.0.entry(column).or_default();
+        let value = fold(condition.value);
         if condition.is_wanted {
-            &mut values.wanted
+            values.wanted.insert(value);
         } else {
-            &mut values.unwanted
+            values.unwanted.insert(value);
         }
-        .insert(fold(condition.value));
     }
 
     pub(crate) fn columns(&self) -> impl Iterator<Item = u32> {
@@ -79,14 +80,16 @@ impl RowFilter {
         self.0.iter().find(fails).map(|(column, _)| *column)
     }
 
-    /// A mistyped value, or a column that says the same in several ways, selects other rows than
-    /// were meant. Whoever `has_seen_values` is only warned that an empty cell counts as consent.
+    /// Warns of conditions that may select other rows than were meant: a value is mistyped, or the
+    /// column says the same in several ways. A user who `has_seen_values` is only warned that an
+    /// empty cell counts as consent.
     pub(super) fn warnings(&self, layout: &Layout<'_>, has_seen_values: bool) -> Vec<Remark> {
         let warning = |(column, values): (&u32, &Values)| {
             let rows = layout.sheet.rows_from(layout.heading_row + 1);
             let found: BTreeSet<String> = rows
                 .map(|row| fold(row.text_in(*column).unwrap_or_default()))
                 .collect();
+
             let is_absent = values
                 .wanted
                 .iter()
@@ -95,40 +98,36 @@ impl RowFilter {
             let is_named = |value: &&String| {
                 values.wanted.contains(*value) || values.unwanted.contains(*value)
             };
-            let others = Vec::from_iter(
-                found
-                    .iter()
-                    .filter(|value| !value.is_empty() && !is_named(value)),
-            );
+            let others = found
+                .iter()
+                .filter(|value| !value.is_empty() && !is_named(value));
             // With `!=`, an empty cell passes too, so one further value may be another way to say
             // no.
             let passing =
-                others.len() + usize::from(values.wanted.is_empty() && found.contains(""));
-            let listed = Vec::from_iter(
-                found
-                    .iter()
-                    .take(VALUES_SHOWN)
-                    .map(|value| format!("\"{value:.20}\"")),
-            )
-            .join(", ");
+                others.count() + usize::from(values.wanted.is_empty() && found.contains(""));
             let is_silent_consent = layout.columns[column].title.is_some_and(is_consent)
                 && found.contains("")
                 && !values.unwanted.contains("")
                 && (values.wanted.is_empty() || values.wanted.contains(""));
-            let column = layout.describe(*column);
-            if has_seen_values {
+            let is_suspect = if has_seen_values {
                 is_silent_consent
             } else {
                 is_absent || passing > 1
+            };
+            if !is_suspect {
+                return None;
             }
-            .then(|| {
-                remark!(
-                    "CHECK_CONDITION",
-                    "check the condition on column {column}, which has the values {listed}",
-                    "{column} 열의 조건을 확인해 주세요. 이 열에 있는 값: {listed}"
-                )
-            })
+
+            let column = layout.describe(*column);
+            let shown = found.iter().take(VALUES_SHOWN);
+            let listed = Vec::from_iter(shown.map(|value| format!("\"{value:.20}\""))).join(", ");
+            Some(remark!(
+                "CHECK_CONDITION",
+                "check the condition on column {column}, which has the values {listed}",
+                "{column} 열의 조건을 확인해 주세요. 이 열에 있는 값: {listed}"
+            ))
         };
+
         self.0.iter().filter_map(warning).collect()
     }
 
@@ -141,19 +140,21 @@ impl RowFilter {
             .rows()
             .take_while(|row| row.number < layout.heading_row)
             .last();
+
         let is_about_consent = |index: &u32| {
             let column = &layout.columns[index];
             let has_numbers = column.heading == Some(Heading::Phone) && column.cells == 0
                 || 2 * column.phones_without_words > column.cells;
             // The upper of two rows of headings. Its first cell may be the title of the list.
-            let group = above
-                .as_ref()
-                .filter(|_| *index > 0)
-                .and_then(|row| row.text_in(*index));
+            let group = match &above {
+                Some(row) if *index > 0 => row.text_in(*index),
+                _ => None,
+            };
             !has_numbers
                 && (column.title.into_iter().chain(group).any(is_consent)
                     || column.title.is_some_and(is_about_contact) && has_only_flags(layout, *index))
         };
+
         layout
             .columns
             .keys()
@@ -164,6 +165,7 @@ impl RowFilter {
     }
 }
 
+/// Whether a column's first values are all words or signs for yes and no.
 fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
     let rows = layout
         .sheet
@@ -172,6 +174,7 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
     let values: BTreeSet<String> = rows
         .filter_map(|row| row.text_in(column).map(fold))
         .collect();
+
     !values.is_empty()
         && values.iter().all(|value| {
             is_match!(
@@ -181,7 +184,7 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
         })
 }
 
-/// Conditions compare values in this form.
+/// Normalizes a value for comparison with a condition.
 pub(crate) fn fold(text: &str) -> String {
     normalize::for_parsing(text).trim().to_lowercase()
 }

@@ -1,7 +1,7 @@
 //! Recognises Korean and English column headings.
 
 use crate::base::text::normalize;
-use crate::base::text::pattern::{captures, is_match};
+use crate::base::text::pattern::is_match;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Heading {
@@ -31,12 +31,13 @@ impl Heading {
             Some(Self::OtherNumber)
         } else if is_match!(r"^((country|calling|dial)(code)?|국가(번호|코드)?)$", &text) {
             Some(Self::CountryCode)
+        } else if is_match!(
+            r"^((full|first|last|customer)?name|이름|성명|성함|고객명|환자명|회원명)$",
+            &text
+        ) {
+            Some(Self::Name)
         } else {
-            captures!(
-                r"^((full|first|last|customer)?name|이름|성명|성함|고객명|환자명|회원명)$",
-                &text
-            )
-            .map(|_| Self::Name)
+            None
         }
     }
 }

@@ -27,11 +27,13 @@ pub(super) struct Column<'a> {
     pub(super) title: Option<&'a str>,
     pub(super) heading: Option<Heading>,
     pub(super) cells: usize,
-    /// Anything that may be meant as a phone number.
+    /// Cells with anything that may be meant as a phone number.
     pub(super) numbers: usize,
+    /// Cells with a number that `is_phone` accepts.
     pub(super) phones: usize,
+    /// Those that have no words, and do not look like an amount or a time.
     pub(super) phones_without_words: usize,
-    /// Written as phone numbers, and not as bare digits that could be ids.
+    /// Those that are written as phone numbers, and not as bare digits that could be ids.
     pub(super) certain_phones: usize,
     emails: usize,
     identifiers: usize,
@@ -48,19 +50,18 @@ enum Evidence {
 impl Column<'_> {
     /// Whether a number in this column is a phone number rather than an id.
     pub(super) fn is_phone(&self, confidence: Confidence) -> bool {
-        let is_other = self.heading == Some(Heading::OtherNumber);
-        confidence
-            >= if is_other {
-                Confidence::Certain
-            } else {
-                Confidence::Likely
-            }
+        let required = match self.heading {
+            Some(Heading::OtherNumber) => Confidence::Certain,
+            _ => Confidence::Likely,
+        };
+        confidence >= required
     }
 
     fn count(&mut self, text: &str, region: Region) {
         let content = Content::of(text, region);
         self.cells += 1;
         self.numbers += usize::from(content.is_number());
+
         match content {
             Content::Phones { confidence, .. } if self.is_phone(confidence) => {
                 self.phones += 1;
@@ -75,10 +76,12 @@ impl Column<'_> {
         }
     }
 
-    /// Release 0.1.0 read the first column, so recipients of other kinds count for more there.
+    /// The evidence that this column holds the recipients. Email addresses count for more in the
+    /// first column, because release 0.1.0 read that one.
     fn evidence(&self, is_first: bool, accepts_ids: bool) -> Option<Evidence> {
         let is_majority = |count: usize| count > 0 && 2 * count >= self.cells;
         let has_emails = accepts_ids && is_majority(self.emails);
+
         match self.heading {
             Some(Heading::Phone | Heading::Recipient) if self.numbers > 0 => Some(Evidence::Strong),
             _ if is_majority(self.phones_without_words) || (is_first && has_emails) => {
@@ -97,14 +100,11 @@ impl<'a> Layout<'a> {
     }
 
     pub(super) fn of_first_rows(sheet: &'a Sheet, region: Region, count: usize) -> Self {
-        Self::with_headings(
-            sheet,
-            heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region)),
-            region,
-            count,
-        )
+        let headings = heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region));
+        Self::with_headings(sheet, headings, region, count)
     }
 
+    /// The layout under the given heading row, from the sheet's first `count` rows.
     pub(super) fn with_headings(
         sheet: &'a Sheet,
         headings: Option<Row<'a>>,
@@ -117,6 +117,7 @@ impl<'a> Layout<'a> {
             columns: BTreeMap::new(),
             ignored: BTreeSet::new(),
         };
+
         if let Some(row) = headings {
             layout.heading_row = row.number;
             for cell in row.cells {
@@ -128,6 +129,7 @@ impl<'a> Layout<'a> {
                 layout.columns.insert(cell.column, column);
             }
         }
+
         for row in sheet.rows().take(count) {
             for cell in row.cells {
                 let column = layout.columns.entry(cell.column).or_default();
@@ -142,13 +144,15 @@ impl<'a> Layout<'a> {
     /// The columns with the best evidence. More than one means that the sheet is ambiguous.
     pub(super) fn candidates(&self, accepts_ids: bool) -> Vec<u32> {
         let evidence = |index: &u32| {
-            self.columns[index]
-                .evidence(*index == 0, accepts_ids)
-                .filter(|_| !self.ignored.contains(index))
+            if self.ignored.contains(index) {
+                return None;
+            }
+            self.columns[index].evidence(*index == 0, accepts_ids)
         };
         let Some(best) = self.columns.keys().filter_map(evidence).max() else {
             return Vec::new();
         };
+
         let starts_with_ids = accepts_ids
             && !self.ignored.contains(&0)
             && self
@@ -170,17 +174,21 @@ impl<'a> Layout<'a> {
                 .filter(|index| wanted(*index, &self.columns[index]))
                 .collect()
         };
-        match select(&|_, column| column.title.is_some_and(|title| comparable(title) == name)) {
-            by_title if !by_title.is_empty() => by_title,
-            _ if name == "all" => {
-                select(&|_, column| column.evidence(false, false) > Some(Evidence::Weak))
-            }
-            _ => select(&|index, _| {
+
+        let by_title =
+            select(&|_, column| column.title.is_some_and(|title| comparable(title) == name));
+        if !by_title.is_empty() {
+            by_title
+        } else if name == "all" {
+            select(&|_, column| column.evidence(false, false) > Some(Evidence::Weak))
+        } else {
+            select(&|index, _| {
                 column_name(index).eq_ignore_ascii_case(&name) || name.parse() == Ok(index + 1)
-            }),
+            })
         }
     }
 
+    /// The one column that `name` has `found`. None or several are an error.
     pub(super) fn only_column(&self, name: &str, found: &[u32]) -> Result<u32, Remark> {
         match found {
             [only] => Ok(*only),
@@ -218,7 +226,7 @@ impl<'a> Layout<'a> {
         }
     }
 
-    /// `sheet "May", row 3`, or `row 3` in a text file.
+    /// Adds the sheet's name to a place: `sheet "May", row 3`, or just `row 3` in a text file.
     pub(super) fn locate(&self, place: &str) -> String {
         match self.sheet.name.as_str() {
             "" => place.to_owned(),
@@ -244,14 +252,12 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
             .map(|cell| cell.text)
             .filter(is_data)
             .collect();
+
         if !data.is_empty() {
             // A title may mention the shop's own number, so a number among words does not end the
             // search.
-            if known.is_some()
-                || data
-                    .iter()
-                    .any(|text| text.contains('@') || !has_words(text))
-            {
+            let is_bare = |text: &&str| text.contains('@') || !has_words(text);
+            if known.is_some() || data.iter().any(is_bare) {
                 return known;
             }
             has_data_above = true;
@@ -263,7 +269,8 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
             known = Some(row);
         }
     }
-    known.filter(|_| !has_data_above)
+
+    if has_data_above { None } else { known }
 }
 
 fn heading_columns(row: &Row<'_>) -> impl Iterator<Item = u32> {
@@ -280,8 +287,8 @@ fn is_entry_below(row: &Row<'_>, above: &Row<'_>) -> bool {
         && heading_columns(above).all(|column| row.text_in(column).is_some())
 }
 
-/// Without a known heading: the last of the rows of plain words or dates that precede the first
-/// phone number.
+/// Guesses the heading row of a sheet without a known heading: the last of the rows of plain words
+/// or dates that precede the first phone number.
 fn guess_heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
     let has_number = |row: &Row<'_>| {
         row.cells
@@ -292,6 +299,7 @@ fn guess_heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
         .rows()
         .take(TOP_ROWS)
         .position(|row| has_number(&row))?;
+
     let is_label = |text| {
         matches!(Content::of(text, region), Content::Text)
             && (has_words(text) || is_date(text) || !text.contains(char::is_numeric))

@@ -22,8 +22,9 @@ pub(crate) struct Choices<'a> {
     pub(crate) column: Option<&'a str>,
     pub(crate) conditions: &'a [String],
     pub(crate) ignored: &'a [String],
+    /// The file may have headings and no rows.
     pub(crate) allows_only_headings: bool,
-    /// Many programs print no headings for an empty result.
+    /// The file may be empty, because many programs print no headings for an empty result.
     pub(crate) allows_nothing: bool,
 }
 
@@ -35,13 +36,13 @@ pub(crate) struct Mailing<'a> {
     customers: OnceCell<Customers>,
 }
 
-/// What the rows with a phone number are like. It tells a footer from a customer whose number is
-/// missing.
+/// What the rows with a phone number are like. This distinguishes a footer from a customer whose
+/// number is missing.
 #[derive(Default)]
 struct Customers {
-    /// Of those that begin like a footer or a comment, such as `contact` or `#`.
+    /// The first words of those that begin like a footer or a comment, such as `contact` or `#`.
     first_words: BTreeSet<String>,
-    /// The last one that does not begin like a footer.
+    /// The number of the last one that does not begin like a footer.
     last_row: u32,
 }
 
@@ -51,13 +52,11 @@ impl<'a> Mailing<'a> {
         choices: &Choices<'_>,
         region: Region,
     ) -> Result<Self, Remark> {
-        let blank = sheets.first().filter(|_| {
-            choices.allows_nothing
-                && sheets
-                    .iter()
-                    .all(|sheet| sheet.rows().chain(sheet.hidden_rows()).next().is_none())
-        });
-        if let Some(sheet) = blank {
+        let is_blank = |sheet: &Sheet| sheet.rows().chain(sheet.hidden_rows()).next().is_none();
+        if choices.allows_nothing
+            && let Some(sheet) = sheets.first()
+            && sheets.iter().all(is_blank)
+        {
             let layout = Layout::of(sheet, region);
             return Ok(Self {
                 layout,
@@ -72,15 +71,15 @@ impl<'a> Mailing<'a> {
         let (mut layout, only_heading) = match chosen {
             Ok(layout) => (layout, None),
             Err(remark) => {
-                let is_empty = choices.allows_only_headings
+                let may_be_empty = choices.allows_only_headings
                     && (remark.code == "NO_NUMBERS" || choices.sheet.is_some());
-                let found =
-                    phone_column::only_headings(sheets, choices, region).filter(|_| is_empty);
-                found
-                    .map(|(layout, column)| (layout, Some(column)))
-                    .ok_or(remark)?
+                match phone_column::only_headings(sheets, choices, region) {
+                    Some((layout, column)) if may_be_empty => (layout, Some(column)),
+                    _ => return Err(remark),
+                }
             }
         };
+
         let named =
             |layout: &Layout<'_>, name: &str| layout.only_column(name, &layout.resolve(name));
         layout.ignored = choices
@@ -88,11 +87,13 @@ impl<'a> Mailing<'a> {
             .iter()
             .map(|name| named(&layout, name))
             .collect::<Result<_, _>>()?;
+
         let mut filter = RowFilter::default();
         for condition in choices.conditions {
             let condition = Condition::parse(condition)?;
             filter.add(named(&layout, condition.column)?, &condition);
         }
+
         let phone_column = match (only_heading, choices.column) {
             (Some(column), _) => column,
             (None, Some(name)) => named(&layout, name)?,
@@ -107,9 +108,9 @@ impl<'a> Mailing<'a> {
         })
     }
 
-    /// For a person who has yet to choose, so that a choice which does not fit the file is no
-    /// error. Also returns the sheets with phone numbers, and whether the phone column is chosen or
-    /// certain.
+    /// Reads a file for a person who has yet to choose, so a choice that does not fit the file is
+    /// no error. Also returns the sheets with phone numbers, and whether the phone column is chosen
+    /// or certain.
     pub(crate) fn to_survey(
         sheets: &'a [Sheet],
         choices: &Choices<'_>,
@@ -121,6 +122,7 @@ impl<'a> Mailing<'a> {
             .iter()
             .position(|name| choices.sheet.map(comparable) == Some(comparable(name)));
         let layout = layouts.swap_remove(chosen.unwrap_or(0));
+
         let named = choices
             .column
             .and_then(|name| layout.only_column(name, &layout.resolve(name)).ok());
@@ -128,20 +130,18 @@ impl<'a> Mailing<'a> {
         let phone_column = certain
             .or_else(|| layout.candidates(false).first().copied())
             .unwrap_or(0);
-        Ok((
-            Self {
-                layout,
-                phone_column,
-                filter: RowFilter::default(),
-                region,
-                customers: OnceCell::new(),
-            },
-            names,
-            certain.is_some(),
-        ))
+
+        let mailing = Self {
+            layout,
+            phone_column,
+            filter: RowFilter::default(),
+            region,
+            customers: OnceCell::new(),
+        };
+        Ok((mailing, names, certain.is_some()))
     }
 
-    /// Those that look like consent, and that are neither in a condition nor dismissed.
+    /// The columns that look like consent, and that are neither in a condition nor dismissed.
     pub(crate) fn consent_columns(&self) -> Vec<u32> {
         self.filter.unused_consent(&self.layout)
     }
@@ -163,6 +163,7 @@ impl<'a> Mailing<'a> {
                 "{name} 열은 발송에 쓰이므로 무시할 수 없습니다"
             ));
         }
+
         let Some(column) = self
             .consent_columns()
             .into_iter()
@@ -170,6 +171,7 @@ impl<'a> Mailing<'a> {
         else {
             return Ok(());
         };
+
         let name = self.describe(column);
         let title = self.name_of(column);
         Err(remark!(
@@ -188,7 +190,7 @@ impl<'a> Mailing<'a> {
         self.layout.columns.keys().copied()
     }
 
-    /// More than one if first and last names are apart.
+    /// The columns with the recipient's name: two if first and last names are separate.
     pub(crate) fn name_columns(&self) -> Vec<u32> {
         let is_name = |column: &u32| {
             self.title(*column).is_some_and(heading::is_name)
@@ -209,7 +211,8 @@ impl<'a> Mailing<'a> {
             .any(|cell| is_open(&cell.column) && heading::is_void(cell.text))
     }
 
-    /// Only a guess, because `Contact` can also be a type of customer.
+    /// Whether a row's first cell is like a footer's. Only a guess, because `Contact` can also be a
+    /// type of customer.
     pub(crate) fn begins_like_footer(&self, row: &Row<'_>) -> bool {
         row.cells
             .iter()
@@ -303,11 +306,13 @@ impl<'a> Mailing<'a> {
 
     /// A name that finds the column again in a later version of the file.
     pub(crate) fn name_of(&self, column: u32) -> String {
-        self.title(column)
-            .map_or_else(|| column_name(column), str::to_owned)
+        match self.title(column) {
+            Some(title) => title.to_owned(),
+            None => column_name(column),
+        }
     }
 
-    /// Its letter, if its heading would also find another column or none.
+    /// A name that finds only this column: its heading, or else its letter.
     pub(crate) fn unique_name(&self, column: u32) -> String {
         let name = self.name_of(column).replace(['\r', '\n'], " ");
         if self.column(&name).is_ok_and(|found| found == column) {
@@ -321,11 +326,12 @@ impl<'a> Mailing<'a> {
         self.layout.describe(column)
     }
 
+    /// The visible rows below the headings.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'a>> {
         self.sheet().rows_from(self.layout.heading_row + 1)
     }
 
-    /// Without the free slots of an appointment book.
+    /// The rows that have a phone cell, which omits the free slots of an appointment book.
     pub(crate) fn rows_with_phone(&self) -> impl Iterator<Item = Row<'a>> {
         self.rows()
             .filter(|row| row.cell_in(self.phone_column).is_some())
@@ -365,6 +371,7 @@ impl<'a> Mailing<'a> {
                 "따옴표 때문에 다음 행들이 한 칸으로 합쳐졌습니다. 따옴표를 지우거나, 내용이 맞다면 xlsx로 저장해 주세요"
             ));
         }
+
         if self
             .title(self.phone_column)
             .is_some_and(|title| row.text_in(self.phone_column) == Some(title))
@@ -378,8 +385,9 @@ impl<'a> Mailing<'a> {
         Ok(())
     }
 
-    /// An unquoted separator, as in `12,000`, or a missing one moves the rest of a CSV row into the
-    /// wrong columns. The columns up to the phone column are in place if the number is valid.
+    /// Refuses a CSV row whose used cells may be in the wrong columns. An unquoted separator, as in
+    /// `12,000`, or a missing one shifts the rest of the row. The columns up to the phone column
+    /// are in place if the number is valid.
     pub(crate) fn check_width(&self, row: &Row<'_>, used: &[u32]) -> Result<(), Remark> {
         if self.is_short(row) && used.iter().any(|column| *column > self.phone_column) {
             return Err(remark!(
@@ -388,6 +396,7 @@ impl<'a> Mailing<'a> {
                 "열 제목보다 칸이 적어 값이 다른 열로 밀렸을 수 있습니다. 빠진 칸을 채워 주세요"
             ));
         }
+
         let has_more_fields =
             self.sheet().width(row.number) > self.sheet().width(self.layout.heading_row);
         let is_wider = self
@@ -408,12 +417,14 @@ impl<'a> Mailing<'a> {
 
     pub(crate) fn number(&self, row: &Row<'_>, region: Region) -> Result<Number, Remark> {
         let text = match value(row, self.phone_column) {
+            // `explain_number` has its own words for this.
             Err(remark) if remark.code == "DIGITS_LOST" => {
                 row.text_in(self.phone_column).unwrap_or_default()
             }
             text => text?,
         };
         let number = Number::parse(text, region).map_err(|_| explain_number(text, region))?;
+
         let columns = self
             .layout
             .columns

@@ -1,5 +1,10 @@
-//! Finds the recipients in a table. Every cell is examined, and every phone number is either
-//! returned or reported.
+//! Finds the recipients in a table. `layout.rs` finds the headings, and counts what each column
+//! holds. Two readers build on it, because their mistakes have opposite costs:
+//!
+//! - `List`, in this file, reads opt-outs. Every cell is examined, and every phone number is either
+//!   returned or reported. `select.rs` chooses its columns.
+//! - `Mailing`, in `mailing.rs`, reads a list to send to, from one column that must be certain.
+//!   `phone_column.rs` chooses that column.
 
 mod cell;
 pub(crate) mod filter;
@@ -24,7 +29,7 @@ use crate::model::recipient::{self, Confidence, RecipientError};
 
 pub(crate) struct List<'a> {
     sheets: Vec<SelectedSheet<'a>>,
-    /// Which columns are read and which are not.
+    /// Notes that say which columns are read and which are not.
     pub(crate) notes: Vec<String>,
 }
 
@@ -41,7 +46,7 @@ pub(crate) enum Finding {
     Skipped,
     /// The row does not meet the user's conditions.
     Excluded,
-    /// The reason never repeats the cell.
+    /// Why the cell or row is unusable. The reason never quotes the cell.
     Rejected(String),
 }
 
@@ -60,6 +65,7 @@ impl<'a> List<'a> {
         if let (Some(name), []) = (options.sheet, &layouts[..]) {
             return Err(ListError::NoSuchSheet(name.to_owned()));
         }
+
         let filters = select::filters(&mut layouts, options)?;
         let selections = match select::select(&layouts, options) {
             // The numbers may be in the overlong rows, which are reported as entries.
@@ -70,6 +76,7 @@ impl<'a> List<'a> {
             }
             selections => selections?,
         };
+
         let sheets: Vec<_> = layouts
             .into_iter()
             .zip(selections)
@@ -85,6 +92,7 @@ impl<'a> List<'a> {
             notes: sheets.iter().flat_map(SelectedSheet::notes).collect(),
             sheets,
         };
+
         if list
             .entries()
             .all(|entry| entry.finding == Finding::Skipped)
@@ -97,44 +105,15 @@ impl<'a> List<'a> {
     /// Reasons to think that the file also has customers who have not opted out, or that the
     /// conditions miss some who have.
     pub(crate) fn warnings(&self) -> Vec<Remark> {
-        let of_sheet = |SelectedSheet {
-                            layout,
-                            selection,
-                            filter,
-                            ..
-                        }: &SelectedSheet<'_>| {
-            let consent = filter
-                .unused_consent(layout)
-                .into_iter()
-                .filter(|column| !selection.columns.contains(column));
-            let consent = consent.filter(|_| !selection.columns.is_empty()).map(|column| {
-                let name = layout.locate(&layout.describe(column));
-                remark!(
-                    "CONSENT_COLUMN",
-                    "column {name} seems to say who has opted out, but every row is imported. Select rows with a condition, or ignore the column",
-                    "{name} 열은 수신 거부 여부로 보이지만 모든 행을 등록합니다. 등록할 행의 조건을 적어 다시 올릴 수 있습니다"
-                )
-            });
-            consent
-                .chain(filter.warnings(layout, false))
-                .collect::<Vec<_>>()
-        };
-        self.sheets.iter().flat_map(of_sheet).collect()
+        self.sheets
+            .iter()
+            .flat_map(SelectedSheet::warnings)
+            .collect()
     }
 
     /// Whether a column that is not read may hold phone numbers.
     pub(crate) fn has_unread_numbers(&self) -> bool {
-        self.sheets.iter().any(
-            |SelectedSheet {
-                 layout, selection, ..
-             }| {
-                layout.columns.iter().any(|(index, column)| {
-                    column.numbers > 0
-                        && !selection.columns.contains(index)
-                        && !layout.ignored.contains(index)
-                })
-            },
-        )
+        self.sheets.iter().any(SelectedSheet::has_unread_numbers)
     }
 
     pub(crate) fn entries(&self) -> impl Iterator<Item = Entry> {
@@ -145,11 +124,10 @@ impl<'a> List<'a> {
                 .iter()
                 .map(|row| selected.row_entry(*row, rejected(LineError::TooLong)));
             let joined = sheet.joined_rows.iter().map(|row| {
-                selected.row_entry(
-                    *row,
-                    rejected("has a quotation mark that joins the following rows. Remove it"),
-                )
+                let reason = "has a quotation mark that joins the following rows. Remove it";
+                selected.row_entry(*row, rejected(reason))
             });
+
             overlong
                 .chain(joined)
                 .chain(sheet.rows().flat_map(|row| selected.read_row(&row)))
@@ -165,29 +143,58 @@ struct SelectedSheet<'a> {
 }
 
 impl SelectedSheet<'_> {
+    fn warnings(&self) -> Vec<Remark> {
+        let Self {
+            layout, selection, ..
+        } = self;
+
+        let mut warnings = Vec::new();
+        for column in self.filter.unused_consent(layout) {
+            if !selection.columns.is_empty() && !selection.columns.contains(&column) {
+                let name = layout.locate(&layout.describe(column));
+                warnings.push(remark!(
+                    "CONSENT_COLUMN",
+                    "column {name} seems to say who has opted out, but every row is imported. Select rows with a condition, or ignore the column",
+                    "{name} 열은 수신 거부 여부로 보이지만 모든 행을 등록합니다. 등록할 행의 조건을 적어 다시 올릴 수 있습니다"
+                ));
+            }
+        }
+
+        warnings.extend(self.filter.warnings(layout, false));
+        warnings
+    }
+
+    fn has_unread_numbers(&self) -> bool {
+        self.layout.columns.iter().any(|(index, column)| {
+            column.numbers > 0
+                && !self.selection.columns.contains(index)
+                && !self.layout.ignored.contains(index)
+        })
+    }
+
     fn notes(&self) -> Vec<String> {
         let Self {
             layout, selection, ..
         } = self;
+
         let mut notes = Vec::new();
         if selection.columns.is_empty() && !layout.columns.is_empty() {
             notes.push(layout.locate("all rows: skipped, no phone column found"));
         }
+
         for (index, column) in &layout.columns {
-            let note = match (selection.columns.contains(index), column.numbers) {
-                (true, _) if selection.holds_ids => {
-                    "read as ids, which block no phone number".to_owned()
-                }
-                (true, 1..) if column.phones == 0 => {
-                    "read, but has no recognised phone number; check the column".to_owned()
-                }
-                (true, _) if layout.columns.len() > 1 || !layout.sheet.name.is_empty() => {
-                    "read as recipients".to_owned()
-                }
-                (false, count @ 1..) if !layout.ignored.contains(index) => {
-                    format!("not read; cells that may hold phone numbers: {count}")
-                }
-                _ => continue,
+            let is_read = selection.columns.contains(index);
+            let count = column.numbers;
+            let note = if is_read && selection.holds_ids {
+                "read as ids, which block no phone number".to_owned()
+            } else if is_read && count > 0 && column.phones == 0 {
+                "read, but has no recognised phone number; check the column".to_owned()
+            } else if is_read && (layout.columns.len() > 1 || !layout.sheet.name.is_empty()) {
+                "read as recipients".to_owned()
+            } else if !is_read && count > 0 && !layout.ignored.contains(index) {
+                format!("not read; cells that may hold phone numbers: {count}")
+            } else {
+                continue;
             };
             notes.push(layout.locate(&format!("column {}: {note}", layout.describe(*index))));
         }
@@ -203,7 +210,8 @@ impl SelectedSheet<'_> {
 
     fn read_row(&self, row: &Row<'_>) -> Vec<Entry> {
         let is_title = row.number <= self.layout.heading_row;
-        // A cell that is not known, such as a formula without a result, must not excuse its row.
+        // A cell whose value is unknown, such as a formula without a result, must not exclude its
+        // row.
         let is_known = |column: &u32| {
             row.text_in(*column).is_none_or(|text| {
                 !text.starts_with('=') && !text.contains(char::REPLACEMENT_CHARACTER)
@@ -212,39 +220,41 @@ impl SelectedSheet<'_> {
         if !is_title && self.filter.excludes(row).filter(is_known).is_some() {
             return vec![self.row_entry(row.number, Finding::Excluded)];
         }
+
         let mut entries = Vec::new();
         let mut has_number = false;
         for cell in &row.cells {
             let content = Content::of(cell.text, self.options.region);
             has_number |= content.is_number();
-            let findings = match self.selection.columns.contains(&cell.column) {
-                true if is_title && content.is_number() => {
-                    vec![rejected("has a phone number above the headings")]
-                }
-                true if is_title => continue,
-                true if content.is_number() && self.needs_country_code(row, cell) => {
-                    vec![rejected(
-                        "has its country code in another cell. Join both in one column",
-                    )]
-                }
-                true => self.read_recipients(cell.text, content),
-                false => Vec::from_iter(self.report_stray(cell, &content)),
+
+            let findings = if !self.selection.columns.contains(&cell.column) {
+                Vec::from_iter(self.report_stray(cell, &content))
+            } else if is_title && content.is_number() {
+                vec![rejected("has a phone number above the headings")]
+            } else if is_title {
+                continue;
+            } else if content.is_number() && self.needs_country_code(row, cell) {
+                vec![rejected(
+                    "has its country code in another cell. Join both in one column",
+                )]
+            } else {
+                self.read_recipients(cell.text, content)
             };
-            let place = || {
-                self.layout.locate(&format!(
-                    "row {}, column {}",
-                    row.number,
-                    column_name(cell.column)
-                ))
-            };
-            entries.extend(findings.into_iter().map(|finding| Entry {
-                place: place(),
-                finding,
-            }));
+
+            for finding in findings {
+                let place = format!("row {}, column {}", row.number, column_name(cell.column));
+                entries.push(Entry {
+                    place: self.layout.locate(&place),
+                    finding,
+                });
+            }
         }
+
         if self.selection.columns.is_empty() {
             return entries;
         }
+
+        // A row without a recipient is either a label or an error.
         let repeats_heading = |cell: &Cell<'_>| {
             self.selection.columns.contains(&cell.column)
                 && Heading::of(cell.text) == Some(Heading::Phone)
@@ -274,6 +284,7 @@ impl SelectedSheet<'_> {
             .iter()
             .filter(is_code)
             .find(|cell| matches!(cell.text.parse(), Ok(1..1_000_u16)));
+
         code.is_some_and(|code| {
             !recipient::keys(number.text, region)
                 .contains(&recipient::keys_in_country(number.text, region, Some(code.text))[0])
@@ -287,13 +298,13 @@ impl SelectedSheet<'_> {
                 has_leftover,
                 ..
             } => {
-                let leftover = has_leftover
-                    .then(|| rejected("also has digits that are not a complete phone number"));
-                numbers
-                    .into_iter()
-                    .map(Finding::Recipient)
-                    .chain(leftover)
-                    .collect()
+                let mut findings = Vec::from_iter(numbers.into_iter().map(Finding::Recipient));
+                if has_leftover {
+                    findings.push(rejected(
+                        "also has digits that are not a complete phone number",
+                    ));
+                }
+                findings
             }
             Content::Broken(error) => vec![rejected(error)],
             _ if text.contains(char::REPLACEMENT_CHARACTER) => {
@@ -316,16 +327,22 @@ impl SelectedSheet<'_> {
         }
     }
 
+    /// Reports a phone number in a column that is not read, unless the user has chosen the columns.
     fn report_stray(&self, cell: &Cell<'_>, content: &Content) -> Option<Finding> {
         let Content::Phones { confidence, .. } = *content else {
             return None;
         };
+
         // Bare digits in a remark are usually an order number. The column's note counts them.
         let is_phone = self.layout.columns[&cell.column].is_phone(confidence)
             && (confidence == Confidence::Certain || !has_words(cell.text));
-        (is_phone && !self.selection.is_explicit && !self.layout.ignored.contains(&cell.column)).then(|| {
-            rejected("has a phone number outside the phone column. Choose the columns to read with --column")
-        })
+        if !is_phone || self.selection.is_explicit || self.layout.ignored.contains(&cell.column) {
+            return None;
+        }
+
+        Some(rejected(
+            "has a phone number outside the phone column. Choose the columns to read with --column",
+        ))
     }
 }
 

@@ -12,7 +12,7 @@ use crate::spreadsheet::table::Sheet;
 /// The phone column is detected from this many rows.
 const SAMPLE_ROWS: usize = 200;
 
-/// At least one.
+/// The layouts of the sheets that have phone numbers. Fails if there is none.
 pub(super) fn sheets_with_recipients(
     sheets: &[Sheet],
     region: Region,
@@ -23,12 +23,16 @@ pub(super) fn sheets_with_recipients(
             || columns().any(|column| column.heading == Some(Heading::Phone))
                 && columns().any(|column| column.cells > 0)
     };
+
     let layouts = sheets
         .iter()
         .map(|sheet| Layout::of_first_rows(sheet, region, SAMPLE_ROWS));
-    Some(Vec::from_iter(layouts.filter(has_recipients)))
-        .filter(|layouts| !layouts.is_empty())
-        .ok_or_else(no_numbers)
+    let layouts = Vec::from_iter(layouts.filter(has_recipients));
+
+    if layouts.is_empty() {
+        return Err(no_numbers());
+    }
+    Ok(layouts)
 }
 
 pub(super) fn choose_sheet<'a>(
@@ -42,18 +46,21 @@ pub(super) fn choose_sheet<'a>(
         .map(|layout| layout.sheet.name.as_str())
         .collect::<Vec<_>>()
         .join(", ");
+
     // A CSV file has one sheet without a name.
     layouts.retain(|layout| {
         names.is_empty()
             || name.is_none_or(|name| comparable(name) == comparable(&layout.sheet.name))
     });
-    layouts.pop().filter(|_| layouts.is_empty()).ok_or_else(|| {
-        remark!(
+
+    if layouts.len() != 1 {
+        return Err(remark!(
             "CHOOSE_SHEET",
             "choose one of the sheets that have phone numbers: {names}",
             "전화번호가 있는 시트 중 하나를 지정해 주세요: {names}"
-        )
-    })
+        ));
+    }
+    Ok(layouts.remove(0))
 }
 
 /// A sheet whose last row has the headings, and its phone column. Without that column, the row
@@ -107,14 +114,12 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
             .filter(|(index, _)| !layout.ignored.contains(index))
     };
     let having = |test: fn(&Column<'_>) -> bool| {
-        Vec::from_iter(
-            columns()
-                .filter(|(_, one)| test(one))
-                .map(|(index, _)| *index),
-        )
+        let found = columns().filter(|(_, column)| test(column));
+        Vec::from_iter(found.map(|(index, _)| *index))
     };
     let filled = having(competes);
     let empty = having(|column| column.heading == Some(Heading::Phone) && !competes(column));
+
     let is_hidden = |index: &u32| {
         layout
             .sheet
@@ -130,6 +135,7 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
             && !is_hidden(index)
             && (empty.is_empty() || column.title.is_some_and(is_plain_phone_heading))
     };
+
     match (&filled[..], &empty[..]) {
         ([only], _) if is_certain(only) => Ok(*only),
         ([_, _, ..], _) => {
@@ -155,11 +161,12 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
             ))
         }
         (_, []) => {
-            let names = layout.describe_all(&if filled.is_empty() {
+            let possible = if filled.is_empty() {
                 layout.candidates(false)
             } else {
                 filled
-            });
+            };
+            let names = layout.describe_all(&possible);
             Err(if names.is_empty() {
                 no_numbers()
             } else {
@@ -186,6 +193,7 @@ fn competes(column: &Column<'_>) -> bool {
     }
 }
 
+/// Whether a column's heading and its content both say that it has the recipients' numbers.
 fn agrees(column: &Column<'_>) -> bool {
     let is_written_as_phones = column.certain_phones > 0 && column.certain_phones == column.phones;
     match (column.title, column.heading) {

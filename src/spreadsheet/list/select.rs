@@ -1,4 +1,4 @@
-//! Decides which columns of which sheets are read.
+//! Decides which columns of which sheets are read from a list of opt-outs.
 
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
@@ -9,9 +9,9 @@ use crate::model::recipient::{Confidence, Region};
 #[derive(Default)]
 pub(crate) struct Options<'a> {
     pub(crate) region: Region,
-    /// Headings, letters or positions. Empty: detect the column.
+    /// The columns to read, as headings, letters or positions. If empty, the column is detected.
     pub(crate) columns: &'a [String],
-    /// `None`: all sheets.
+    /// The sheet to read. `None` reads all sheets.
     pub(crate) sheet: Option<&'a str>,
     /// Recipients need not be phone numbers.
     pub(crate) accepts_ids: bool,
@@ -62,6 +62,7 @@ pub(super) fn filters(
         .map(String::as_str)
         .map(parse)
         .collect::<Result<_, _>>()?;
+
     let mut names = conditions
         .iter()
         .map(|condition| condition.column)
@@ -71,6 +72,7 @@ pub(super) fn filters(
     {
         return Err(ListError::NoSuchColumn(name.to_owned()));
     }
+
     let filter_of = |layout: &mut Layout<'_>| {
         layout.ignored = options
             .ignored
@@ -79,16 +81,17 @@ pub(super) fn filters(
             .collect();
         let mut filter = RowFilter::default();
         for condition in &conditions {
-            layout
-                .resolve(condition.column)
-                .into_iter()
-                .for_each(|column| filter.add(column, condition));
+            for column in layout.resolve(condition.column) {
+                filter.add(column, condition);
+            }
         }
         filter
     };
     Ok(layouts.iter_mut().map(filter_of).collect())
 }
 
+/// Selects the columns of each sheet: the chosen ones if they have numbers, or else the detected
+/// one.
 pub(super) fn select(
     layouts: &[Layout<'_>],
     options: &Options<'_>,
@@ -97,6 +100,7 @@ pub(super) fn select(
     if let Some(name) = options.columns.iter().find(is_unknown) {
         return Err(ListError::NoSuchColumn(name.clone()));
     }
+
     let is_explicit = !options.columns.is_empty();
     let chosen = |layout: &Layout<'_>| -> Vec<u32> {
         let mut columns: Vec<u32> = options
@@ -113,6 +117,7 @@ pub(super) fn select(
             .iter()
             .any(|index| layout.columns[index].numbers > 0)
     };
+
     let has_recipients = |layout| {
         if is_explicit {
             chose_numbers(layout)
@@ -121,6 +126,7 @@ pub(super) fn select(
         }
     };
     let is_id_list = !layouts.iter().any(has_recipients);
+
     let select_in = |layout| {
         if is_id_list {
             return select_ids(layout, is_explicit.then(|| chosen(layout)), options);
@@ -145,10 +151,10 @@ fn detect(layout: &Layout<'_>, options: &Options<'_>) -> Result<Selection, ListE
             .take(10)
             .map(|index| layout.describe(*index))
             .collect();
-        return Err(ListError::Ambiguous(
-            layout.locate(&format!("columns {}", names.join(", "))),
-        ));
+        let place = layout.locate(&format!("columns {}", names.join(", ")));
+        return Err(ListError::Ambiguous(place));
     }
+
     if columns
         .iter()
         .all(|index| layout.columns[index].phones == 0)
@@ -161,7 +167,8 @@ fn detect(layout: &Layout<'_>, options: &Options<'_>) -> Result<Selection, ListE
     })
 }
 
-/// A list without phone numbers is a list of ids, unless its headings say otherwise.
+/// Selects the columns of a list without phone numbers, which is a list of ids unless its headings
+/// say otherwise.
 fn select_ids(
     layout: &Layout<'_>,
     chosen: Option<Vec<u32>>,
@@ -171,6 +178,7 @@ fn select_ids(
     if !is_explicit {
         refuse_split_numbers(layout, options.region)?;
     }
+
     let with_heading = |wanted| {
         layout
             .columns
@@ -181,6 +189,7 @@ fn select_ids(
         .or(with_heading(Heading::Recipient))
         .or(layout.columns.keys().next());
     let columns = chosen.unwrap_or_else(|| Vec::from_iter(default.copied()));
+
     let contradicts = |index| {
         matches!(
             layout.columns[index].heading,
@@ -201,6 +210,7 @@ fn select_ids(
     })
 }
 
+/// Refuses a sheet in which adjacent cells together form a phone number.
 fn refuse_split_numbers(layout: &Layout<'_>, region: Region) -> Result<(), ListError> {
     for row in layout.sheet.rows() {
         let texts: Vec<&str> = row.cells.iter().map(|cell| cell.text).collect();
@@ -219,14 +229,14 @@ fn refuse_split_numbers(layout: &Layout<'_>, region: Region) -> Result<(), ListE
         let is_thousands = |parts: &[&str]| {
             parts[1..].iter().all(|part| part.len() == 3) && parts.concat().parse::<u64>().is_ok()
         };
+
         if texts.windows(2).chain(texts.windows(3)).any(is_number)
             || texts
                 .first_chunk::<4>()
                 .is_some_and(|parts| is_thousands(parts))
         {
-            return Err(ListError::SplitNumber(
-                layout.locate(&format!("row {}", row.number)),
-            ));
+            let place = layout.locate(&format!("row {}", row.number));
+            return Err(ListError::SplitNumber(place));
         }
     }
     Ok(())

@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::mailing::{Mailing, Topic};
 use crate::spreadsheet::table::Row;
 
+/// Maximum number of different values in such a column.
 const VALUES_MAX: usize = 12;
-/// Under a heading such as `Status`.
+/// The same maximum under a heading such as `Status`.
 const STATUS_VALUES_MAX: usize = 40;
 
 /// For each such column that is not `used`, its values in the selected rows with their counts, the
@@ -20,30 +21,27 @@ pub(crate) fn of(
 ) -> BTreeMap<u32, Vec<(String, u32)>> {
     let names = mailing.name_columns();
     let is_open = |column: &u32| !used.contains(column) && !names.contains(column);
-    let mut columns = BTreeMap::from_iter(
-        mailing
-            .columns()
-            .filter(is_open)
-            .map(|column| (column, BTreeMap::<&str, u32>::new())),
-    );
-    let headed = BTreeSet::from_iter(
-        mailing
-            .columns()
-            .filter(|column| mailing.topic(*column) == Topic::Status),
-    );
+    let open = mailing.columns().filter(is_open);
+    let mut columns =
+        BTreeMap::from_iter(open.map(|column| (column, BTreeMap::<&str, u32>::new())));
+    let has_status_heading = |column: &u32| mailing.topic(*column) == Topic::Status;
+    let headed = BTreeSet::from_iter(mailing.columns().filter(has_status_heading));
+
+    // Count the values, and drop a column as soon as it has too many.
     for row in mailing.rows().filter(is_selected) {
         columns.retain(|column, values| {
-            *values
-                .entry(row.text_in(*column).unwrap_or_default())
-                .or_default() += 1;
-            values.len()
-                <= if headed.contains(column) {
-                    STATUS_VALUES_MAX
-                } else {
-                    VALUES_MAX
-                }
+            let value = row.text_in(*column).unwrap_or_default();
+            *values.entry(value).or_default() += 1;
+
+            let limit = if headed.contains(column) {
+                STATUS_VALUES_MAX
+            } else {
+                VALUES_MAX
+            };
+            values.len() <= limit
         });
     }
+
     // Dates, ids and addresses also have few values in a short list. A code such as `90` or `C1`
     // may be a status.
     let is_data = |value: &str| {
@@ -63,12 +61,12 @@ pub(crate) fn of(
             || !is_numbering
                 && 2 * filled.iter().filter(|(value, _)| is_data(value)).count() < filled.len()
     });
+
     let sorted = |values: BTreeMap<&str, u32>| {
-        let mut values = Vec::from_iter(
-            values
-                .into_iter()
-                .map(|(value, count)| (value.to_owned(), count)),
-        );
+        let owned = values
+            .into_iter()
+            .map(|(value, count)| (value.to_owned(), count));
+        let mut values = Vec::from_iter(owned);
         values.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         values
     };

@@ -44,8 +44,8 @@ pub(crate) fn value<'a>(row: &Row<'a>, column: u32) -> Result<&'a str, Remark> {
     Ok(cell.text)
 }
 
-/// Without the apostrophe that keeps a spreadsheet from reading the cell as a number. A key keeps
-/// it, because stored keys depend on it.
+/// Removes the apostrophe that keeps a spreadsheet from reading the cell as a number. A key cell
+/// keeps it, because stored keys depend on it.
 pub(crate) fn without_text_mark(text: &str) -> &str {
     // `'24` is a year.
     text.strip_prefix('\'')
@@ -53,6 +53,7 @@ pub(crate) fn without_text_mark(text: &str) -> &str {
         .unwrap_or(text)
 }
 
+/// Refuses a cell whose text may not be what the person sees, or that shows a formula's error.
 pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
     let text = cell.text;
     if let Some(character) = text.chars().find(|c| c.is_control() && !c.is_whitespace()) {
@@ -63,6 +64,7 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
             "보이지 않는 글자(U+{code:04X})가 있습니다. 다시 입력해 주세요"
         ));
     }
+
     Err(match cell.flaw {
         _ if text.contains(char::REPLACEMENT_CHARACTER) || is_garbled(text) => remark!(
             "UNREADABLE_CELL",
@@ -115,6 +117,8 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
     })
 }
 
+/// Refuses what an export leaves in place of a value: a placeholder, or a number in scientific
+/// notation.
 fn check_not_debris(text: &str) -> Result<(), Remark> {
     let is_numeric = text.starts_with(|first: char| first.is_ascii_digit() || first == '-');
     let is_zero_date = || {
@@ -125,6 +129,7 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
     };
     // Such as a first and a last name that were both missing.
     let is_joined = || text.split(' ').all(|word| PLACEHOLDERS.contains(&word));
+
     if PLACEHOLDERS.contains(&text) || is_joined() || is_numeric && is_zero_date() {
         return Err(remark!(
             "EMPTY_CELL",
@@ -132,6 +137,7 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
             "칸에 값 대신 {text}이(가) 들어 있습니다. 값을 채워 주세요"
         ));
     }
+
     if is_numeric
         && is_match!(
             r"^-?\d([.,]\d+[Ee][-+]?|[Ee][-+])\d{1,3}( ?[^ -~]{1,2})?$",

@@ -1,4 +1,7 @@
-//! CSV and its relatives.
+//! Reads CSV and other delimited text, and detects its separator.
+//!
+//! In standard CSV, one unclosed quote swallows all following rows. So the parser stops before such
+//! a line, splits it without regard to quotes, and starts again after it.
 
 use std::borrow::Cow;
 use std::io::{self, Read};
@@ -10,11 +13,12 @@ use crate::base::text::limits::{self, invalid};
 use crate::base::text::lines::{Line, LineError, Lines};
 use crate::base::text::pattern::captures;
 
-/// In a tie the later one wins, because it is less likely to be part of a cell.
+/// The possible separators. In a tie the later one wins, because it is less likely to be part of a
+/// cell.
 const SEPARATORS: [u8; 4] = *b",|;\t";
 /// Stands in for an overlong line. A NUL in the file itself becomes U+FFFD.
 const OVERLONG: char = '\0';
-/// Each unclosed quote restarts the parser.
+/// Maximum number of unclosed quotes, each of which restarts the parser.
 const UNCLOSED_QUOTES_MAX: usize = 100;
 
 pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
@@ -27,6 +31,7 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
     {
         return Err(not_a_table());
     }
+
     let (separator, body) = match text.as_bytes() {
         // Excel does not show this line as a row.
         [b's', b'e', b'p', b'=', separator, b'\n', ..] if separator.is_ascii() => {
@@ -35,6 +40,7 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
         _ => (detect_separator(&text), &text[..]),
     };
     let body = without_spaces_before_quotes(body, separator);
+
     let mut rest = &*body;
     let mut parser = Parser {
         separator,
@@ -50,13 +56,14 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
         parser.push_row(line.split(char::from(separator)))?;
         rest = after;
     }
+
     Err(invalid(format!(
         "row {} and many rows before it have an unclosed quote",
         parser.row
     )))
 }
 
-/// The text with LF after each line.
+/// Decodes the text, with LF after each line. Refuses a file that seems to be binary.
 fn decode(input: impl Read) -> io::Result<String> {
     let mut all = String::new();
     let mut overlong = None;
@@ -84,6 +91,7 @@ fn decode(input: impl Read) -> io::Result<String> {
         all.push('\n');
         limits::TABLE_FILE.check("the file", all.len() as u64)?;
     }
+
     if 2 * binary_lines > text_lines {
         Err(not_a_table())
     } else {
@@ -106,12 +114,14 @@ fn detect_separator(text: &str) -> u8 {
                 .step_by(2)
                 .any(|part| part.as_bytes().contains(separator))
         };
+
         text.lines()
             .filter(|line| !line.is_empty())
             .take(1_000)
             .filter(has_it)
             .count()
     };
+
     SEPARATORS
         .into_iter()
         .filter(|separator| lines_with(separator) > 0)
@@ -119,12 +129,13 @@ fn detect_separator(text: &str) -> u8 {
         .unwrap_or(b',')
 }
 
-/// In `"a", "b"` the library would take the second pair of quotes for text, and split the field at
-/// any separator inside.
+/// Removes the spaces before a quoted field. In `"a", "b"` the library would take the second pair
+/// of quotes for text, and split the field at any separator inside.
 fn without_spaces_before_quotes(text: &str, separator: u8) -> Cow<'_, str> {
     if !text.contains(" \"") {
         return text.into();
     }
+
     let is_end = |c: char| c == char::from(separator) || c == '\n';
     let mut result = String::with_capacity(text.len());
     let mut rest = text;
@@ -139,6 +150,7 @@ fn without_spaces_before_quotes(text: &str, separator: u8) -> Cow<'_, str> {
         let quoted = quoted_length(trimmed)
             .filter(|length| trimmed.len() == rest.len() || is_whole_field(length));
         let (field, start) = quoted.map_or((rest, 0), |length| (trimmed, length));
+
         let end = field[start..]
             .find(is_end)
             .map_or(field.len(), |at| start + at + 1);
@@ -160,8 +172,9 @@ fn quoted_length(text: &str) -> Option<usize> {
     }
 }
 
-/// Two ditto marks make valid CSV: one cell that holds the rows between them. Unlike a multi-line
-/// note, such a record has a long number in the same column of its first line and of a later one.
+/// Whether a record is really several rows. Two ditto marks make valid CSV: one cell that holds the
+/// rows between them. Unlike a multi-line note, such a record has a long number in the same column
+/// of its first line and of a later one.
 fn joins_rows(record: &StringRecord, raw: &str, separator: char) -> bool {
     if !record
         .iter()
@@ -169,6 +182,7 @@ fn joins_rows(record: &StringRecord, raw: &str, separator: char) -> bool {
     {
         return false;
     }
+
     let is_number = |field: &str| captures!(r"^[+(']*\d[-\d ().]{7,}$", field.trim()).is_some();
     let mut lines = raw.lines().map(|line| line.split(separator).map(is_number));
     let first: Vec<bool> = lines.next().into_iter().flatten().collect();
@@ -183,8 +197,8 @@ struct Parser {
 }
 
 impl Parser {
-    /// Stops before a line whose unclosed quote would swallow the following rows, and returns the
-    /// unread text.
+    /// Reads records, and returns the unread text. Stops before a line whose unclosed quote would
+    /// swallow the following rows.
     fn read_records<'t>(&mut self, text: &'t str) -> io::Result<&'t str> {
         let mut reader = ReaderBuilder::new()
             .has_headers(false)
@@ -193,6 +207,7 @@ impl Parser {
             .from_reader(text.as_bytes());
         let mut record = StringRecord::new();
         let mut start = 0;
+
         while reader.read_record(&mut record)? {
             let end = reader.position().byte() as usize;
             let raw = text[start..end].trim_start_matches('\n');
@@ -201,6 +216,7 @@ impl Parser {
             if record.as_slice().contains('\n') && raw.matches('"').count() % 2 == 1 {
                 return Ok(&text[end - raw.len()..]);
             }
+
             self.push_row(record.iter())?;
             if joins_rows(&record, raw, char::from(self.separator)) {
                 self.sheet.joined_rows.push(self.row);
@@ -219,6 +235,7 @@ impl Parser {
                 self.sheet.overlong_rows.push(self.row);
                 continue;
             }
+
             // Exporters write ="010…" to keep leading zeros.
             let text = text
                 .strip_prefix("=\"")

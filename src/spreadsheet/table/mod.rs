@@ -1,5 +1,8 @@
 //! Reads any list into sheets of text cells: CSV with any separator, xlsx or xls. The content
 //! decides the format, because file extensions are often wrong.
+//!
+//! `read` returns the stored values of all cells. `shown` returns what a person sees in a
+//! spreadsheet, and `exact` reads the output of a database client.
 
 mod delimited;
 pub(crate) mod exact;
@@ -21,7 +24,7 @@ pub(crate) fn read(input: impl Read) -> io::Result<Vec<Sheet>> {
     read_within(input, Usage::default())
 }
 
-/// The same within the agent's memory.
+/// Like [`read`], with the lower limits that fit the agent's memory.
 pub(crate) fn read_upload(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
     limits::UPLOAD.check("the file", bytes.len() as u64)?;
     if bytes.starts_with(XLSX) {
@@ -34,6 +37,7 @@ fn read_within(mut input: impl Read, usage: Usage) -> io::Result<Vec<Sheet>> {
     let mut signature = Vec::new();
     input.by_ref().take(4).read_to_end(&mut signature)?;
     let input = signature.chain(input);
+
     match &signature[..] {
         XLSX => workbook::read_xlsx(&limits::TABLE_FILE.read(input)?, usage),
         XLS => workbook::read_xls(&limits::TABLE_FILE.read(input)?, usage),

@@ -18,8 +18,8 @@ pub(crate) struct Sheet {
     /// Rows of a text file in which a pair of stray quotes seems to enclose further rows, in
     /// ascending order.
     pub(crate) joined_rows: Vec<u32>,
-    /// It comes straight from a database, so no export has put words such as `None` for missing
-    /// values.
+    /// The sheet comes straight from a database, so no export has written words such as `None` for
+    /// missing values.
     pub(super) is_exact: bool,
     /// Each row of a text file at which the number of fields changes, with the new number.
     widths: Vec<(u32, u32)>,
@@ -68,9 +68,9 @@ pub(super) struct Shown {
     pub(super) is_hidden: bool,
 }
 
-/// Has at least one cell. They are in the order of their columns.
+/// A row with at least one cell. The cells are in the order of their columns.
 pub(crate) struct Row<'a> {
-    /// As a spreadsheet shows it: from 1, counting empty rows.
+    /// The row number as a spreadsheet shows it: from 1, counting empty rows.
     pub(crate) number: u32,
     pub(crate) cells: Vec<Cell<'a>>,
     /// Its cells are a database's own values.
@@ -92,10 +92,10 @@ impl<'a> Row<'a> {
 
 #[derive(Clone, Copy)]
 pub(crate) struct Cell<'a> {
-    /// From 0.
+    /// The column index, from 0.
     pub(crate) column: u32,
-    /// Trimmed and not empty. U+FFFD stands for undecodable bytes, so check for it before using the
-    /// text.
+    /// The text, trimmed and not empty. U+FFFD stands for undecodable bytes, so check for it before
+    /// using the text.
     pub(crate) text: &'a str,
     /// For a workbook's date or time: the parts that its format shows, in ISO order and with the
     /// year.
@@ -106,6 +106,7 @@ pub(crate) struct Cell<'a> {
     pub(crate) is_from_above: bool,
 }
 
+/// The cells and bytes of text that a file has used so far, with their limits.
 #[derive(Clone)]
 pub(super) struct Usage {
     cells: usize,
@@ -126,7 +127,7 @@ impl Default for Usage {
 }
 
 impl Usage {
-    /// For a workbook that the agent reads within its own memory limit.
+    /// The limits for a workbook that the agent reads within its own memory limit.
     pub(super) fn in_agent() -> Self {
         Self {
             cell_limit: limits::UPLOADED_CELLS,
@@ -138,6 +139,7 @@ impl Usage {
     pub(super) fn add(&mut self, cells: usize, bytes: usize) -> io::Result<()> {
         self.cells = self.cells.saturating_add(cells);
         self.bytes += bytes as u64;
+
         if self.cells > self.cell_limit {
             return Err(invalid(format!(
                 "the table is too large: the limit is {} cells",
@@ -175,6 +177,7 @@ impl Sheet {
             )));
         }
         usage.add(1, text.len())?;
+
         let start = self.text.len() as u32;
         self.text.push_str(text);
         let text = start..self.text.len() as u32;
@@ -204,26 +207,29 @@ impl Sheet {
         } else {
             &shown.text
         };
+
         self.push(row, column, text, usage)?;
         let Some(cell) = self.cells.get_mut(count) else {
             return Ok(());
         };
+
         let time = shown.time.as_deref().unwrap_or_default();
         self.text.push_str(time);
-        (cell.time_len, cell.flaw, cell.is_struck) =
-            (time.len() as u8, shown.flaw, shown.is_struck);
+        cell.time_len = time.len() as u8;
+        cell.flaw = shown.flaw;
+        cell.is_struck = shown.is_struck;
         if shown.is_hidden {
             self.hidden_cells.extend(self.cells.pop());
         }
         Ok(())
     }
 
-    /// A workbook may store a row's cells in any order.
+    /// Sorts each row's cells by column, because a workbook may store them in any order.
     pub(super) fn sort_columns(&mut self) {
         for cells in [&mut self.cells, &mut self.hidden_cells] {
-            cells
-                .chunk_by_mut(|a, b| a.row == b.row)
-                .for_each(|row| row.sort_by_key(|cell| cell.column));
+            for row in cells.chunk_by_mut(|a, b| a.row == b.row) {
+                row.sort_by_key(|cell| cell.column);
+            }
         }
     }
 
@@ -233,6 +239,7 @@ impl Sheet {
         self.sort_columns();
         let place = |cell: &StoredCell| (cell.row, cell.column);
         let text = |cell: &StoredCell| &self.text[cell.text.start as usize..cell.text.end as usize];
+        // The visible and the hidden cells, each with the copies to add.
         let mut parts = [
             (&mut self.cells, Vec::new()),
             (&mut self.hidden_cells, Vec::new()),
@@ -240,12 +247,10 @@ impl Sheet {
 
         for (rows, column) in merges {
             let find_top = |cells: &[StoredCell]| {
-                Some(
-                    cells[cells
-                        .binary_search_by_key(&(*rows.start(), *column), place)
-                        .ok()?]
-                    .clone(),
-                )
+                let index = cells
+                    .binary_search_by_key(&(*rows.start(), *column), place)
+                    .ok()?;
+                Some(cells[index].clone())
             };
             let Some(top) = parts.iter().find_map(|(cells, _)| find_top(cells)) else {
                 continue;
@@ -289,7 +294,7 @@ impl Sheet {
         self.rows_from(0)
     }
 
-    /// In memory.
+    /// The approximate size in memory.
     pub(crate) fn bytes(&self) -> usize {
         self.text.len() + (self.cells.len() + self.hidden_cells.len()) * size_of::<StoredCell>()
     }
@@ -333,6 +338,7 @@ impl Sheet {
                 is_from_above: stored.is_from_above,
             }
         };
+
         let rows = cells.chunk_by(|a, b| a.row == b.row);
         rows.map(move |cells| Row {
             number: cells[0].row,

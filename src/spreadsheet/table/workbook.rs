@@ -15,12 +15,13 @@ pub(super) fn read_xlsx(bytes: &[u8], usage: Usage) -> io::Result<Vec<Sheet>> {
 
 pub(super) fn read_xls(bytes: &[u8], usage: Usage) -> io::Result<Vec<Sheet>> {
     catch_unwind(|| {
-        check_xls_area(&xls_records(bytes)?, usage.clone()).and_then(|()| xls_sheets(bytes, usage))
+        check_xls_area(&xls_records(bytes)?, usage.clone())?;
+        xls_sheets(bytes, usage)
     })
     .map_err(unreadable)?
 }
 
-/// The library's errors name its internals and may quote cells.
+/// Replaces any error of the library, which names its internals and may quote cells.
 pub(super) fn unreadable<E>(_: E) -> io::Error {
     invalid(
         "the file is damaged, password-protected or not an Excel workbook. Save it as xlsx or CSV, without a password",
@@ -43,6 +44,7 @@ fn xlsx_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
             };
             sheet.push(row.saturating_add(1), column, &text, &mut usage)?;
         }
+
         sheet.sort_columns();
         sheets.push(sheet);
     }
@@ -57,12 +59,9 @@ fn xls_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
         let (top, left) = range.start().unwrap_or_default();
         let mut sheet = Sheet::named(name);
         for (row, column, value) in range.used_cells() {
-            sheet.push(
-                top + row as u32 + 1,
-                left + column as u32,
-                &display(value),
-                &mut usage,
-            )?;
+            let row = top + row as u32 + 1;
+            let column = left + column as u32;
+            sheet.push(row, column, &display(value), &mut usage)?;
         }
         sheets.push(sheet);
     }
@@ -73,6 +72,7 @@ fn worksheet_names(sheets: &[calamine::Sheet]) -> io::Result<Vec<String>> {
     if sheets.is_empty() {
         return Err(unreadable(()));
     }
+
     Ok(sheets
         .iter()
         .filter(|sheet| sheet.typ == SheetType::WorkSheet)
@@ -80,16 +80,18 @@ fn worksheet_names(sheets: &[calamine::Sheet]) -> io::Result<Vec<String>> {
         .collect())
 }
 
-/// Numbers keep all their digits, and dates use ISO order.
+/// A value as text. Numbers keep all their digits, and dates use ISO order.
 fn display(value: &Data) -> String {
     /// The serial number of 1 January 10000. A larger value has a date format by mistake.
     const END_OF_DATES: f64 = 2_958_466.0;
+
     let Data::DateTime(time) = value else {
         return value.to_string();
     };
     if !(0.0..END_OF_DATES).contains(&time.as_f64()) {
         return time.as_f64().to_string();
     }
+
     let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();
     let date = format!("{year}-{month:02}-{day:02}");
     let clock = format!("{hour:02}:{minute:02}:{second:02}");
@@ -115,6 +117,7 @@ pub(super) fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
         if !name.contains("worksheets") {
             limits::WORKBOOK_PART.check("a part of the unpacked workbook", remaining)?;
         }
+
         while part
             .by_ref()
             .take(limits::LINE.0)
@@ -143,8 +146,8 @@ pub(super) fn xls_records(bytes: &[u8]) -> io::Result<Vec<u8>> {
     limits::TABLE_FILE.read(stream).map_err(unreadable)
 }
 
-/// The library allocates the whole rectangle around the cells of each xls sheet, however few they
-/// are.
+/// Limits the area of the xls sheets. The library allocates the whole rectangle around the cells of
+/// each, however few they are.
 pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()> {
     const END_OF_SHEET: usize = 0x000a;
     const ROW_OF_NUMBERS: usize = 0x00bd;
@@ -157,6 +160,7 @@ pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()>
             usize::from(u16::from_le_bytes([word[0], word[1]]))
         })
     };
+
     let mut at = 0;
     let mut rows = 0_usize;
     let mut columns = 0;
@@ -164,25 +168,27 @@ pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()>
         let kind = word(at);
         let end = at + 4 + word(at + 2);
         if kind == ROW_OF_NUMBERS || CELLS.contains(&kind) {
+            // A row of numbers ends with its last column.
+            let column_at = if kind == ROW_OF_NUMBERS {
+                end - 2
+            } else {
+                at + 6
+            };
             rows = rows.max(word(at + 4) + 1);
-            columns = columns.max(
-                word(if kind == ROW_OF_NUMBERS {
-                    end - 2
-                } else {
-                    at + 6
-                }) + 1,
-            );
+            columns = columns.max(word(column_at) + 1);
         }
         if kind == END_OF_SHEET || end >= records.len() {
             usage.add(rows.saturating_mul(columns), 0)?;
-            (rows, columns) = (0, 0);
+            rows = 0;
+            columns = 0;
         }
         at = end;
     }
     Ok(())
 }
 
-/// The library keeps these parts in memory, at several times their size.
+/// Limits the styles and shared strings, which the library keeps in memory at several times their
+/// size.
 pub(super) fn check_loaded_parts(bytes: &[u8]) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
     for index in 0..archive.len() {

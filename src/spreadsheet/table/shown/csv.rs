@@ -1,5 +1,5 @@
-//! The cells of a text file that a spreadsheet would show differently, or whose encoding is
-//! uncertain.
+//! Reads a text file, and flags the cells that a spreadsheet would show differently, or whose
+//! encoding is uncertain.
 
 use std::io;
 
@@ -25,18 +25,20 @@ const COMMON_SYLLABLES: &str = "\
 pub(super) fn read(bytes: &[u8]) -> io::Result<Sheet> {
     let mut sheet = delimited::read(bytes)?;
     let is_guess = guess_of(bytes, &sheet);
-    sheet.find_flaws(|text| match text {
-        _ if !text.is_ascii() && is_guess(text) => Some(Flaw::GuessedEncoding),
-        _ if text.starts_with('=') && is_match!(r"[A-Za-z]\(|[A-Z]\$?\d", text) => {
+    sheet.find_flaws(|text| {
+        if !text.is_ascii() && is_guess(text) {
+            Some(Flaw::GuessedEncoding)
+        } else if text.starts_with('=') && is_match!(r"[A-Za-z]\(|[A-Z]\$?\d", text) {
             Some(Flaw::Uncalculated)
+        } else {
+            None
         }
-        _ => None,
     });
     Ok(sheet)
 }
 
-/// Which texts of the file may have been written in another encoding than the one in which they
-/// were read.
+/// Returns a test for the texts of this file that may have been written in another encoding than
+/// the one in which they were read.
 fn guess_of(bytes: &[u8], sheet: &Sheet) -> fn(&str) -> bool {
     let is_unicode = Encoding::for_bom(bytes).is_some() || bytes.contains(&0);
     match str::from_utf8(bytes) {
@@ -55,33 +57,36 @@ fn guess_of(bytes: &[u8], sheet: &Sheet) -> fn(&str) -> bool {
     }
 }
 
-/// Chinese, Japanese and Cyrillic encodings often decode as CP949 without an error, to meaningless
-/// Hangul.
+/// Whether a file that was decoded as CP949 is really Korean. Chinese, Japanese and Cyrillic
+/// encodings often decode as CP949 without an error, to meaningless Hangul.
 fn is_korean(bytes: &[u8], sheet: &Sheet) -> bool {
     let mut top = sheet.rows().take(TOP_ROWS).flat_map(|row| row.cells);
-    top.any(|cell| {
+    let has_korean_heading = top.any(|cell| {
         is_match!(
             "이름|성명|번호|전화|휴대|핸드폰|연락처|고객|환자|예약|수신",
             cell.text
         )
-    }) || {
-        let start = bytes
-            .iter()
-            .position(|byte| !byte.is_ascii())
-            .unwrap_or(0)
-            .saturating_sub(2);
-        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-        detector.feed(&bytes[start..bytes.len().min(start + SAMPLE_BYTES)], false);
-        let syllables = sheet
-            .rows()
-            .flat_map(|row| row.cells)
-            .flat_map(|cell| cell.text.chars())
-            .filter(|c| !c.is_ascii());
-        let few = Vec::from_iter(syllables.take(DETECTOR_NEEDS));
-        detector.guess(None, Utf8Detection::Deny) == EUC_KR
-            && (few.len() == DETECTOR_NEEDS
-                || few
-                    .iter()
-                    .all(|c| !('가'..='힣').contains(c) || COMMON_SYLLABLES.contains(*c)))
+    });
+    if has_korean_heading {
+        return true;
     }
+
+    let start = bytes
+        .iter()
+        .position(|byte| !byte.is_ascii())
+        .unwrap_or(0)
+        .saturating_sub(2);
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(&bytes[start..bytes.len().min(start + SAMPLE_BYTES)], false);
+
+    let syllables = sheet
+        .rows()
+        .flat_map(|row| row.cells)
+        .flat_map(|cell| cell.text.chars())
+        .filter(|c| !c.is_ascii());
+    let first = Vec::from_iter(syllables.take(DETECTOR_NEEDS));
+    let is_common = |c: &char| !('가'..='힣').contains(c) || COMMON_SYLLABLES.contains(*c);
+
+    detector.guess(None, Utf8Detection::Deny) == EUC_KR
+        && (first.len() == DETECTOR_NEEDS || first.iter().all(is_common))
 }

@@ -36,9 +36,11 @@ pub(super) struct CellFormat {
 impl CellFormat {
     pub(super) fn new(id: u32, code: Option<&str>, region: Region, is_1904: bool) -> Self {
         let stored = code.or(ssfmt::format_code_from_id(id));
-        let id = Some(id).filter(|_| code.is_none_or(|code| STANDARD_CODES.contains(&code)));
-        let known = regional(id, stored.unwrap_or_default(), region).or(stored);
+        let is_built_in = code.is_none_or(|code| STANDARD_CODES.contains(&code));
+        let built_in_id = is_built_in.then_some(id);
+        let known = regional(built_in_id, stored.unwrap_or_default(), region).or(stored);
         let code = known.unwrap_or("General");
+
         let supported = known.and_then(supported::check);
         let quoted = supported.as_ref().map_or(code, |supported| &supported.code);
         let date_system = if is_1904 {
@@ -46,6 +48,7 @@ impl CellFormat {
         } else {
             DateSystem::Date1900
         };
+
         Self {
             parsed: NumberFormat::parse(&with_standard_weekdays(quoted))
                 .ok()
@@ -79,6 +82,7 @@ impl CellFormat {
             }
             other => return plain(other.to_string()),
         };
+
         let is_inexact = !self.is_general && number.is_some_and(|number| number.abs() >= EXACT_MAX);
         // A formula that refers to an empty cell has the value 0.
         let is_empty_date = self
@@ -86,38 +90,41 @@ impl CellFormat {
             .as_ref()
             .is_some_and(|format| format.shows_date)
             && number.is_some_and(|number| (0.0..1.0).contains(&number));
+        let flaw = if self.supported.is_none() || is_inexact {
+            Some(Flaw::UnsupportedFormat)
+        } else if is_empty_date {
+            Some(Flaw::EmptyDate)
+        } else {
+            None
+        };
+
+        let time = number.and_then(|number| self.shown_time(number));
+        let text = number
+            .and_then(|number| self.show_number(number))
+            .unwrap_or_else(|| UNPRINTABLE.to_owned());
         Shown {
-            time: number.and_then(|number| self.shown_time(number)),
-            flaw: (self.supported.is_none() || is_inexact)
-                .then_some(Flaw::UnsupportedFormat)
-                .or(is_empty_date.then_some(Flaw::EmptyDate)),
-            ..plain(
-                number
-                    .and_then(|number| self.show_number(number))
-                    .unwrap_or_else(|| UNPRINTABLE.to_owned()),
-            )
+            time,
+            flaw,
+            ..plain(text)
         }
     }
 
     fn shown_time(&self, number: f64) -> Option<String> {
-        let format = self
-            .supported
-            .as_ref()
-            .filter(|_| DATES.contains(&number))?;
+        if !DATES.contains(&number) {
+            return None;
+        }
+
+        let format = self.supported.as_ref()?;
         let pattern = match (format.shows_date, format.shows_time) {
             (true, true) => "%F %T",
             (true, false) => "%F",
             (false, true) => "%T",
             (false, false) => return None,
         };
+
         let since_epoch = SignedDuration::from_secs((number * 86_400.0).round() as i64);
-        Some(
-            self.epoch()
-                .checked_add(since_epoch)
-                .ok()?
-                .strftime(pattern)
-                .to_string(),
-        )
+        let time = self.epoch().checked_add(since_epoch).ok()?;
+        Some(time.strftime(pattern).to_string())
     }
 
     fn epoch(&self) -> DateTime {
@@ -148,11 +155,13 @@ impl CellFormat {
                 format!("{number:E}")
             });
         }
+
         let format = self.parsed.as_ref()?;
         if format.is_date_format() {
-            number = DATES
-                .contains(&number)
-                .then_some(number + ROUNDING_MARGIN)?;
+            if !DATES.contains(&number) {
+                return None;
+            }
+            number += ROUNDING_MARGIN;
         } else if !self.is_general
             && number.fract() != 0.0
             && format
@@ -163,6 +172,7 @@ impl CellFormat {
             // Excel rounds the decimal value, but 1.005 is stored as 1.00499999999999989.
             number *= 1.0 + f64::EPSILON;
         }
+
         let text = format.try_format(number, &self.options).ok()?;
         let is_negative_zero = number < 0.0
             && format.sections().len() == 1
@@ -174,7 +184,7 @@ impl CellFormat {
         }
     }
 
-    /// Strict Open XML stores dates and times as ISO text.
+    /// The serial number of a date or time in ISO text, as Strict Open XML stores them.
     fn serial_number(&self, text: &str) -> Option<f64> {
         let text = text.trim_end_matches('Z');
         let epoch = self.epoch();
@@ -209,10 +219,11 @@ fn regional(id: Option<u32>, code: &str, region: Region) -> Option<&'static str>
     })
 }
 
-/// The library takes every `m` after an hour for minutes. In Excel they are minutes only next to
-/// the hour or the seconds.
+/// Corrects the library, which takes every `m` after an hour for minutes. In Excel it means minutes
+/// only next to the hour or the seconds.
 fn with_months_after_hours(format: NumberFormat) -> NumberFormat {
     use DatePart::{Hour, Hour2, Minute, Minute2, Month, Month2, Second, Second2};
+
     let mut sections = format.sections().to_vec();
     for section in &mut sections {
         let mut parts = Vec::from_iter(section.parts.iter_mut().filter_map(|part| match part {
@@ -232,7 +243,7 @@ fn with_months_after_hours(format: NumberFormat) -> NumberFormat {
     NumberFormat::from_sections(sections)
 }
 
-/// Korean Excel writes the weekday as `aaa` or `aaaa`.
+/// Replaces `aaa` and `aaaa`, Korean Excel's weekday, with `ddd` and `dddd` outside quotes.
 fn with_standard_weekdays(code: &str) -> String {
     let convert = |(index, part): (usize, &str)| match index % 2 {
         0 => ["aaaa", "AAAA", "aaa", "AAA"]
@@ -253,8 +264,10 @@ fn locale(code: &str) -> Locale {
     let mut locale = Locale::en_us();
     let code = code.to_lowercase();
     let is_korean = code.contains("412]") || code.contains("-ko-kr");
+
     if is_korean {
-        (locale.am_string, locale.pm_string) = ("오전", "오후");
+        locale.am_string = "오전";
+        locale.pm_string = "오후";
         locale.month_names_short = [
             "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12",
         ];

@@ -18,8 +18,8 @@ use super::{Sheet, XLS, XLSX};
 use crate::base::text::limits;
 use crate::model::recipient::Region;
 
-/// `region` decides the formats that Excel takes from the computer's settings, such as the short
-/// date.
+/// Reads the visible sheets. `region` decides the formats that Excel takes from the computer's
+/// settings, such as the short date.
 pub(crate) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     limits::UPLOAD.check("the file", bytes.len() as u64)?;
     match bytes.get(..4) {

@@ -1,5 +1,8 @@
 //! The number formats that are known to come out as in a spreadsheet. `docs/reference/lists.md`
 //! states the set, and `tests/operator/lists/formats.rs` compares it with LibreOffice.
+//!
+//! Each section of a format code is reduced to its *shape*: its symbols, with `§` for literal text.
+//! The format is supported if every shape matches a known pattern for a number, a date or a time.
 
 use crate::base::text::pattern::is_match;
 
@@ -22,17 +25,21 @@ enum Token {
     Symbol(char),
 }
 
-/// `None` if the format is not supported.
+/// Parses a format code. `None` if the format is not supported.
 pub(super) fn check(code: &str) -> Option<Supported> {
     let tokens = tokens(code)?;
     let mut format = Supported::default();
     let sections: Vec<&[Token]> = tokens
         .split(|token| matches!(token, Token::Symbol(';')))
         .collect();
+
     for (index, section) in sections.iter().enumerate() {
-        format.code += if index > 0 { ";" } else { "" };
+        if index > 0 {
+            format.code += ";";
+        }
         format.add_section(section, index)?;
     }
+
     (sections.len() <= 4 && (sections.len() == 1 || !sections[0].is_empty())).then_some(format)
 }
 
@@ -69,7 +76,9 @@ impl Supported {
         if !is_time && !is_number(&shape) {
             return None;
         }
+
         for (at, token) in section.iter().enumerate() {
+            // The slash in `AM/PM` is not literal text.
             let follows_am = at > 0
                 && matches!(section[at - 1], Token::Symbol('M' | 'm'))
                 && at > 1
@@ -85,6 +94,7 @@ impl Supported {
                 Token::Symbol(symbol) => self.code.push(*symbol),
             }
         }
+
         if is_time {
             self.shows_time = shape.contains('h');
             self.shows_date = is_match!("(^|[^d])dd?([^d]|$)", &shape);
@@ -126,19 +136,18 @@ fn is_known_tag(tag: &str, is_time: bool) -> bool {
         r"(?i)^(black|blue|cyan|green|magenta|red|white|yellow|color ?\d+)$",
         tag
     );
-    is_colour
-        || match is_time {
-            true => {
-                is_match!(
-                    r"(?i)^\$-(0?412|0?[48]09|ko-kr|en-us|en-gb|f800|f400|x-sysdate|x-systime)$",
-                    tag
-                )
-            }
-            false => {
-                is_match!(
-                    r"^(\$[^-]*(-[0-9A-Fa-f]{1,4}|-[a-z]{2}-[A-Z]{2})?|(<=?|>=?|=)\d+(\.\d+)?)$",
-                    tag
-                )
-            }
-        }
+
+    if is_colour {
+        true
+    } else if is_time {
+        is_match!(
+            r"(?i)^\$-(0?412|0?[48]09|ko-kr|en-us|en-gb|f800|f400|x-sysdate|x-systime)$",
+            tag
+        )
+    } else {
+        is_match!(
+            r"^(\$[^-]*(-[0-9A-Fa-f]{1,4}|-[a-z]{2}-[A-Z]{2})?|(<=?|>=?|=)\d+(\.\d+)?)$",
+            tag
+        )
+    }
 }

@@ -41,6 +41,8 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     }
     check_xls_area(&stream, Usage::in_agent())?;
     let mut workbook = Xls::new(Cursor::new(bytes)).map_err(unreadable)?;
+
+    // What all sheets share: format codes, fonts, styles and where each sheet begins.
     let globals = |wanted| {
         records(&stream, 0)
             .filter(move |(kind, _)| *kind == wanted)
@@ -61,18 +63,20 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
         globals(SHEET).map(|data| usize::from(word(data, 0)) | usize::from(word(data, 2)) << 16);
     let is_1904 = workbook.has_1904_epoch();
     let listed = workbook.sheets_metadata().to_vec();
+
     let mut sheets = Vec::new();
     let mut usage = Usage::in_agent();
     let mut formats = HashMap::new();
-    for (listed, offset) in listed
-        .into_iter()
-        .zip(offsets)
-        .filter(|(listed, _)| is_visible(listed))
-    {
+    for (listed, offset) in listed.into_iter().zip(offsets) {
+        if !is_visible(&listed) {
+            continue;
+        }
+
         let appearance = Appearance::read(&stream, offset);
         let range = workbook.worksheet_range(&listed.name).map_err(unreadable)?;
         let (top, left) = range.start().unwrap_or_default();
         let mut sheet = Sheet::named(listed.name);
+
         for (row, column, value) in range.used_cells() {
             let row = top + row as u32;
             let column = left + column as u32;
@@ -86,16 +90,16 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
             let format = formats
                 .entry(id)
                 .or_insert_with(|| CellFormat::new(id.into(), code, region, is_1904));
+
             let mut shown = format.show(value);
-            (shown.is_struck, shown.is_hidden) =
-                (is_struck, appearance.hidden_rows.contains(&place.0));
-            shown.flaw = appearance
-                .uncalculated
-                .contains(&place)
-                .then_some(Flaw::Uncalculated)
-                .or(shown.flaw);
+            shown.is_struck = is_struck;
+            shown.is_hidden = appearance.hidden_rows.contains(&place.0);
+            if appearance.uncalculated.contains(&place) {
+                shown.flaw = Some(Flaw::Uncalculated);
+            }
             sheet.push_shown(row + 1, column, &shown, &mut usage)?;
         }
+
         sheet.fill_merges(&appearance.merges, &mut usage)?;
         sheet.hidden_columns = appearance.hidden_columns;
         sheets.push(sheet);
@@ -103,7 +107,8 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     Ok(sheets)
 }
 
-/// Rows and columns count from 0.
+/// What the library does not report about a sheet. Rows and columns count from 0, except the rows
+/// of `merges`.
 #[derive(Default)]
 struct Appearance {
     styles: BTreeMap<(u16, u16), u16>,
@@ -119,6 +124,7 @@ impl Appearance {
         for (kind, data) in records(stream, offset) {
             let row = word(data, 0);
             let column = word(data, 2);
+
             if kind == ROW && word(data, 12) & ROW_IS_HIDDEN != 0 {
                 sheet.hidden_rows.insert(row);
             } else if kind == COLUMNS && word(data, 8) & COLUMNS_ARE_HIDDEN != 0 {
@@ -127,19 +133,21 @@ impl Appearance {
                     .push(word(data, 0).into()..=word(data, 2).into());
             } else if kind == MERGED_CELLS {
                 for range in data.get(2..).unwrap_or_default().as_chunks::<8>().0 {
-                    let [top, bottom, left] =
-                        [0, 2, 4].map(|offset| u32::from(word(range, offset)));
+                    let top = u32::from(word(range, 0));
+                    let bottom = u32::from(word(range, 2));
+                    let left = u32::from(word(range, 4));
                     sheet.merges.push((top + 1..=bottom + 1, left));
                 }
             } else if kind == ROW_OF_NUMBERS {
                 let cells =
                     (column..=u16::MAX).zip(data.get(4..).unwrap_or_default().as_chunks::<6>().0);
-                sheet
-                    .styles
-                    .extend(cells.map(|(column, cell)| ((row, column), word(cell, 0))));
+                for (column, cell) in cells {
+                    sheet.styles.insert((row, column), word(cell, 0));
+                }
             } else if CELLS.contains(&kind) {
                 sheet.styles.insert((row, column), word(data, 4));
             }
+
             if kind == FORMULA
                 && word(data, 14) & CALCULATE_ON_LOAD != 0
                 && data.get(6..14) == Some(&[0; 8])
@@ -171,6 +179,7 @@ fn format_code(record: &[u8]) -> String {
     }
 }
 
+/// The little-endian 16-bit word at an offset, or 0 beyond the end.
 fn word(bytes: &[u8], offset: usize) -> u16 {
     bytes
         .get(offset..)

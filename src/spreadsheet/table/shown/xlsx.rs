@@ -16,6 +16,7 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     let mut archive = Archive::new(Cursor::new(bytes)).map_err(unreadable)?;
     check_loaded_parts(bytes)?;
     check_unpacked_size(bytes)?;
+
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
     let mut sheets = Vec::new();
     let mut usage = Usage::in_agent();
@@ -23,10 +24,12 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     let is_1904 = workbook.has_1904_epoch();
     let listed = workbook.sheets_metadata().to_vec();
     let book = BookMarks::read(&mut archive)?;
+
     for calamine::Sheet { name, .. } in listed.into_iter().filter(is_visible) {
         let marks = book.of_sheet(&mut archive, &name)?;
         let mut cells = workbook.worksheet_cells_reader(&name).map_err(unreadable)?;
         let mut sheet = Sheet::named(name);
+
         while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(unreadable)? {
             let style = cells.styles().get(style);
             let stored = style.and_then(|style| style.number_format.as_ref());
@@ -35,6 +38,7 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
             let format = formats
                 .entry(id)
                 .or_insert_with(|| CellFormat::new(id, code, region, is_1904));
+
             let mut shown = format.show(&Data::from(cell.get_value().clone()));
             let (index, column) = cell.get_position();
             let row = index.saturating_add(1);
@@ -47,12 +51,13 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
                 sheet.push_shown(row, column, &shown, &mut usage)?;
             }
         }
+
         if !sheet.is_sorted() {
             return Err(unreadable(()));
         }
         sheet.fill_merges(&marks.merges, &mut usage)?;
-        (sheet.hidden_columns, sheet.strikes_conditionally) =
-            (marks.hidden_columns, marks.strikes_conditionally);
+        sheet.hidden_columns = marks.hidden_columns;
+        sheet.strikes_conditionally = marks.strikes_conditionally;
         sheets.push(sheet);
     }
     Ok(sheets)

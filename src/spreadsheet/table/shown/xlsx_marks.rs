@@ -16,10 +16,10 @@ pub(super) type Archive<'a> = zip::ZipArchive<Cursor<&'a [u8]>>;
 
 #[derive(Default)]
 pub(super) struct BookMarks {
-    /// Libraries store 0 as the result of every formula, and ask the spreadsheet to calculate when
-    /// it opens the file.
+    /// A formula's result of 0 is not real. Libraries store it for every formula, and ask the
+    /// spreadsheet to calculate when it opens the file.
     zeros_are_placeholders: bool,
-    /// Saved without finishing the calculation.
+    /// The file was saved before the calculation had finished.
     results_are_stale: bool,
     /// Shared strings with a struck part, by index.
     struck_strings: BTreeSet<u32>,
@@ -29,10 +29,10 @@ pub(super) struct BookMarks {
 
 #[derive(Default)]
 pub(super) struct SheetMarks {
-    /// Hidden by hand, by a filter or by a height of zero.
+    /// The rows that are hidden by hand, by a filter or by a height of zero.
     pub(super) hidden_rows: BTreeSet<u32>,
     pub(super) hidden_columns: Vec<RangeInclusive<u32>>,
-    /// By row from 1 and column from 0.
+    /// The flaws of cells, by row from 1 and column from 0.
     pub(super) flaws: BTreeMap<(u32, u32), Flaw>,
     pub(super) merges: Vec<Merge>,
     pub(super) strikes_conditionally: bool,
@@ -69,10 +69,12 @@ impl BookMarks {
         let mut row = 0_u32;
         let mut next_column = 0_u32;
         let mut merged_cells = 0;
+
         for_each_event(archive, &path, |event| match event {
             Event::Start(element) | Event::Empty(element) => match element.local_name().as_ref() {
                 "row" => {
-                    (row, next_column) = (number(element, "r").unwrap_or(row.saturating_add(1)), 0);
+                    row = number(element, "r").unwrap_or(row.saturating_add(1));
+                    next_column = 0;
                     if flag(element, "hidden") == Some(true) || number(element, "ht") == Some(0.0) {
                         sheet.hidden_rows.insert(row);
                     }
@@ -105,9 +107,9 @@ impl BookMarks {
                         bottom = covered.0;
                         sheet.flaws.insert(covered, Flaw::Covered);
                     }
-                    sheet
-                        .merges
-                        .extend((bottom > top).then_some((top..=bottom, column)));
+                    if bottom > top {
+                        sheet.merges.push((top..=bottom, column));
+                    }
                 }
                 "cfRule" => {
                     let style = number(element, "dxfId");
@@ -122,10 +124,10 @@ impl BookMarks {
                 if element.local_name().as_ref() == "c"
                     && sheet.flaws.len() <= limits::UPLOADED_CELLS =>
             {
-                sheet.flaws.extend(
-                    self.flaw_of(&cell)
-                        .map(|flaw| ((row, next_column.saturating_sub(1)), flaw)),
-                );
+                if let Some(flaw) = self.flaw_of(&cell) {
+                    let column = next_column.saturating_sub(1);
+                    sheet.flaws.insert((row, column), flaw);
+                }
             }
             _ => {}
         })?;
@@ -143,15 +145,18 @@ impl BookMarks {
                 .value
                 .parse()
                 .is_ok_and(|index| self.struck_strings.contains(&index));
+
         if cell.has_formula && (has_no_result || self.results_are_stale) {
             Some(Flaw::Uncalculated)
+        } else if cell.has_struck_part || is_struck_string {
+            Some(Flaw::PartlyStruck)
         } else {
-            (cell.has_struck_part || is_struck_string).then_some(Flaw::PartlyStruck)
+            None
         }
     }
 }
 
-/// The indexes of the elements with this name that contain a `strike`. The part is optional.
+/// The indexes of the `item` elements that contain a `strike`. Empty if the archive lacks `path`.
 fn struck_items(archive: &mut Archive<'_>, path: &str, item: &str) -> io::Result<BTreeSet<u32>> {
     let mut found = BTreeSet::new();
     let mut count = 0_u32;
@@ -171,7 +176,7 @@ fn struck_items(archive: &mut Archive<'_>, path: &str, item: &str) -> io::Result
     Ok(found)
 }
 
-/// 1 for `A7`, 27 for `AA7`.
+/// The column of a cell's name, from 1: 1 for `A7`, 27 for `AA7`.
 fn column_number(cell_name: &str) -> u32 {
     let letters = cell_name
         .bytes()
@@ -195,6 +200,7 @@ fn cells_of(range: &str) -> impl Iterator<Item = (u32, u32)> + use<> {
     (row(first)..=row(last)).flat_map(move |row| columns.clone().map(move |column| (row, column)))
 }
 
+/// The path of a sheet's XML in the archive.
 fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {
     let mut id = None;
     let mut target = None;
@@ -203,6 +209,7 @@ fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {
             id = attribute(sheet, "id");
         }
     })?;
+
     for_each_element(
         archive,
         "xl/_rels/workbook.xml.rels",
@@ -213,10 +220,12 @@ fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {
             }
         },
     )?;
+
     let target = target.ok_or_else(|| unreadable(()))?;
-    Ok(target
-        .strip_prefix('/')
-        .map_or_else(|| format!("xl/{target}"), str::to_owned))
+    match target.strip_prefix('/') {
+        Some(absolute) => Ok(absolute.to_owned()),
+        None => Ok(format!("xl/{target}")),
+    }
 }
 
 fn for_each_element(
