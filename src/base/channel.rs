@@ -10,32 +10,31 @@ use crossbeam_channel::{Receiver, RecvError, Select};
 
 use super::clock;
 
-/// Returns `None` once the channel is empty and closed.
+/// Waits for the next item. Returns `None` once the channel is empty and closed.
 pub(crate) fn receive<T>(receiver: &Receiver<T>) -> Option<T> {
     select(receiver).select().recv(receiver).ok()
 }
 
-/// Also returns `None` after the timeout.
+/// Like [`receive`], but also returns `None` after the timeout.
 pub(crate) fn receive_within<T>(receiver: &Receiver<T>, timeout: Duration) -> Option<T> {
     wait(receiver, timeout)?.ok()
 }
 
-/// The pause of a background thread. Returns true, at once, if the thread must stop because `stop`
-/// has an item or is closed.
+/// Pauses a background thread for `timeout`. Returns true as soon as the thread must stop, because
+/// `stop` has an item or is closed.
 pub(crate) fn stops_within(stop: &Receiver<()>, timeout: Duration) -> bool {
     wait(stop, timeout).is_some()
 }
 
-/// `None` after the timeout, towards which the time that a test skips counts too.
+/// Waits for an item, and returns `None` after the timeout. Time that a test skips counts towards
+/// the timeout.
 fn wait<T>(receiver: &Receiver<T>, timeout: Duration) -> Option<Result<T, RecvError>> {
     let Some(mut skip) = clock::next_skip() else {
-        return Some(
-            select(receiver)
-                .select_timeout(timeout)
-                .ok()?
-                .recv(receiver),
-        );
+        let mut selection = select(receiver);
+        let ready = selection.select_timeout(timeout).ok()?;
+        return Some(ready.recv(receiver));
     };
+
     let began = clock::mono();
     let mut left = timeout;
     loop {

@@ -12,7 +12,7 @@ use crate::base::clock;
 /// never looks healthy in between.
 const SHOWN_FOR: Duration = Duration::from_secs(120);
 
-/// Stands in for a panic's own message, which could quote a customer's text.
+/// The cause recorded for a panic. The panic's own message could quote a customer's text.
 pub(crate) const CRASHED: &str = "it crashed. This is a bug: please report it with the agent's log";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -79,18 +79,22 @@ impl Health {
             at: clock::mono(),
         };
         let previous = self.lock().insert(thread, failure.clone());
-        if !previous.is_some_and(|previous| previous.is_recent() && previous.cause == failure.cause)
-        {
+
+        let is_repeat = previous
+            .is_some_and(|previous| previous.is_recent() && previous.cause == failure.cause);
+        if !is_repeat {
             log::error!("{}: {}", failure.headline(), failure.cause);
         }
     }
 
+    /// Runs `work`. If it panics, records a failure of `thread` and returns `None`.
     pub(crate) fn guard<T>(&self, thread: Thread, work: impl FnOnce() -> T) -> Option<T> {
         catch_unwind(AssertUnwindSafe(work))
             .map_err(|_| self.report(thread, CRASHED))
             .ok()
     }
 
+    /// The latest failure of each thread that has failed recently.
     pub(crate) fn failures(&self) -> Vec<Failure> {
         self.lock()
             .values()

@@ -1,10 +1,11 @@
 //! Failure injection: named points at which a test can kill, fail or pause the program. Debug
 //! builds only.
 //!
-//! `ONCEWARD_KILL_AT=POINT[:N]` sends SIGKILL at the Nth pass (default 1).
-//! `ONCEWARD_FAIL_AT=POINT[:N[:COUNT]]` fails COUNT passes (default 1) from the Nth on, like a full
-//! disk. `ONCEWARD_PANIC_AT=POINT[:N[:COUNT]]` panics at those passes.
-//! `ONCEWARD_WAIT_AT=POINT:FILE` creates FILE.reached, and blocks until FILE exists.
+//! - `ONCEWARD_KILL_AT=POINT[:N]` sends SIGKILL at the Nth pass (default 1).
+//! - `ONCEWARD_FAIL_AT=POINT[:N[:COUNT]]` fails COUNT passes (default 1) from the Nth on, like a
+//!   full disk.
+//! - `ONCEWARD_PANIC_AT=POINT[:N[:COUNT]]` panics at those passes.
+//! - `ONCEWARD_WAIT_AT=POINT:FILE` creates FILE.reached, and blocks until FILE exists.
 
 /// An injected failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -48,13 +49,17 @@ mod imp {
         })
     }
 
+    /// Counts a pass through the point `name`, and returns whether the plan applies to that pass.
     fn due(plan: &Option<Plan>, name: &str) -> bool {
-        plan.as_ref().is_some_and(|plan| {
-            plan.name == name && {
-                let pass = plan.passes.fetch_add(1, Ordering::SeqCst) + 1;
-                pass >= plan.first && pass < plan.first.saturating_add(plan.count)
-            }
-        })
+        let Some(plan) = plan else {
+            return false;
+        };
+        if plan.name != name {
+            return false;
+        }
+
+        let pass = plan.passes.fetch_add(1, Ordering::SeqCst) + 1;
+        pass >= plan.first && pass < plan.first.saturating_add(plan.count)
     }
 
     pub(super) fn point(name: &str) -> Result<(), Fail> {
@@ -62,6 +67,7 @@ mod imp {
         static FAIL: OnceLock<Option<Plan>> = OnceLock::new();
         static PANIC: OnceLock<Option<Plan>> = OnceLock::new();
         static WAIT: OnceLock<Option<(String, String)>> = OnceLock::new();
+
         if due(KILL.get_or_init(|| plan("ONCEWARD_KILL_AT")), name) {
             // Like `kill -9`: no destructors and no flush.
             let _ = rustix::process::kill_process(
@@ -70,6 +76,7 @@ mod imp {
             );
             std::process::abort();
         }
+
         let wait = WAIT.get_or_init(|| {
             let text = std::env::var("ONCEWARD_WAIT_AT").ok()?;
             text.split_once(':')
@@ -83,10 +90,12 @@ mod imp {
                 std::thread::sleep(std::time::Duration::from_millis(2));
             }
         }
+
         assert!(
             !due(PANIC.get_or_init(|| plan("ONCEWARD_PANIC_AT")), name),
             "panic injected by a test at {name}"
         );
+
         if due(FAIL.get_or_init(|| plan("ONCEWARD_FAIL_AT")), name) {
             Err(Fail)
         } else {

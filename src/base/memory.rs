@@ -5,8 +5,8 @@ use std::path::Path;
 
 use rustix::process::{Resource, getrlimit};
 
-/// In bytes: the lowest limit of its control groups, such as a unit's `MemoryMax`, and of
-/// `ulimit -m`.
+/// The memory limit in bytes: the lowest among the process's control groups, such as a unit's
+/// `MemoryMax`, and `ulimit -m`.
 pub(crate) fn limit() -> Option<u64> {
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     of_groups(Path::new("/sys/fs/cgroup"), &groups)
@@ -15,6 +15,7 @@ pub(crate) fn limit() -> Option<u64> {
         .min()
 }
 
+/// The lowest limit of the control groups that `/proc/self/cgroup` lists, and of their ancestors.
 fn of_groups(root: &Path, groups: &str) -> Option<u64> {
     let mut limits = Vec::new();
     for line in groups.lines() {
@@ -23,12 +24,14 @@ fn of_groups(root: &Path, groups: &str) -> Option<u64> {
             [_, "memory", group] => ("memory", "memory.limit_in_bytes", group), // version 1
             _ => continue,
         };
+
         for group in Path::new(group.trim_start_matches('/')).ancestors() {
             let text =
                 fs::read_to_string(root.join(folder).join(group).join(file)).unwrap_or_default();
             limits.extend(text.trim().parse::<u64>());
         }
     }
+
     limits.into_iter().min()
 }
 

@@ -25,6 +25,7 @@ impl SigningKey {
             .strip_prefix("whsec_")
             .unwrap_or(secret)
             .trim_end_matches('=');
+
         match STANDARD_NO_PAD.decode(encoded) {
             Ok(key) if (24..=64).contains(&key.len()) => {
                 Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key)))
@@ -41,6 +42,7 @@ impl SigningKey {
     pub(crate) fn sign(&self, id: &str, now_ms: i64, body: &[u8]) -> [(&'static str, String); 3] {
         let timestamp = (now_ms / 1_000).to_string();
         let signature = STANDARD.encode(hmac::sign(&self.0, &signed_content(id, &timestamp, body)));
+
         [
             (ID, id.to_owned()),
             (TIMESTAMP, timestamp),
@@ -59,12 +61,13 @@ impl SigningKey {
         let [Some(id), Some(timestamp), Some(signatures)] = HEADERS.map(header) else {
             return false;
         };
-        if !timestamp
+        let is_recent = timestamp
             .parse()
-            .is_ok_and(|seconds: i64| seconds.abs_diff(now_ms / 1_000) <= TOLERANCE_SECONDS)
-        {
+            .is_ok_and(|seconds: i64| seconds.abs_diff(now_ms / 1_000) <= TOLERANCE_SECONDS);
+        if !is_recent {
             return false;
         }
+
         // The body is hashed once, however many signatures the sender lists. Comparing their MACs
         // takes constant time.
         let expected = hmac::sign(&self.0, &signed_content(id, timestamp, body));

@@ -2,18 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
-/// Docker and Podman leave these in a container.
+/// Files that Docker and Podman create in a container.
 const CONTAINER_MARKS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum Storage {
-    /// Also where nothing is known.
+    /// Persistent storage, or storage of an unknown kind.
     Lasting,
     ContainerLayer,
     Memory,
 }
 
-/// The file system that has a folder.
+/// The mount that contains a folder.
 #[derive(PartialEq, Debug)]
 pub(crate) struct Mount {
     pub(crate) point: PathBuf,
@@ -23,15 +23,13 @@ pub(crate) struct Mount {
 impl Mount {
     pub(crate) fn of(folder: &Path) -> Option<Self> {
         let table = std::fs::read("/proc/self/mountinfo").ok()?;
-        Self::find(
-            &String::from_utf8_lossy(&table),
-            &folder.canonicalize().ok()?,
-            is_in_container(),
-        )
+        let table = String::from_utf8_lossy(&table);
+        let folder = folder.canonicalize().ok()?;
+        Self::find(&table, &folder, is_in_container())
     }
 
-    /// `table` has the format of proc_pid_mountinfo(5). A later mount hides an earlier one at the
-    /// same point.
+    /// The nearest mount above `folder`. `table` has the format of proc_pid_mountinfo(5), in which
+    /// a later mount hides an earlier one at the same point.
     fn find(table: &str, folder: &Path, is_in_container: bool) -> Option<Self> {
         let mounts = table
             .lines()
@@ -58,12 +56,12 @@ impl Mount {
 }
 
 pub(crate) fn is_in_container() -> bool {
-    // Other values of this variable stand for whole machines, whose root lasts.
+    // Other values of this variable denote whole machines, whose root file system is persistent.
     let is_podman = std::env::var_os("container").is_some_and(|engine| engine == "podman");
     is_podman || CONTAINER_MARKS.iter().any(|mark| Path::new(mark).exists())
 }
 
-/// Why this folder will be lost, and the remedy. `None` if it lasts.
+/// Why this folder will be lost, and the remedy. `None` if it is persistent.
 pub(crate) fn loss_of(folder: &Path) -> Option<String> {
     let shown = folder.display();
     match Mount::of(folder)?.storage {

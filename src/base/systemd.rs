@@ -24,6 +24,8 @@ pub(crate) fn extending_timeout<T>(activity: &str, work: impl FnOnce() -> T) -> 
                 }
             }
         });
+
+        // Dropping the sender ends the thread, even if `work` panics.
         let _working = working;
         work()
     })

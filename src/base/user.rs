@@ -1,5 +1,14 @@
-//! Root touches the state directory only as its owner. That user can put links there, and must be
-//! able to use every file in it.
+//! Switches from root to the owner of the state directory.
+//!
+//! The owner can put links in that directory, which root must not follow with its own privileges.
+//! The owner must also be able to use every file that a command creates there.
+//!
+//! # Invariants
+//!
+//! - **Root touches the state only as its owner.** Most commands switch permanently, with
+//!   `become_owner_of`. `backup` and `restore` also use files outside the state, so they switch for
+//!   each step, with `as_owner_of` and `as_caller`. `tests/integrations/root_and_links.rs` traces
+//!   their system calls.
 
 use std::cell::RefCell;
 use std::fs;
@@ -46,7 +55,8 @@ impl Ids {
         })
     }
 
-    /// `None` if there is nobody to switch to.
+    /// The ids of a folder's owner. `None` unless the process is root and the folder has another
+    /// owner.
     fn of_owner(folder: &Path) -> Option<Self> {
         if !is_root() {
             return None;
@@ -75,8 +85,8 @@ impl Ids {
     }
 }
 
-/// The user and group of a folder that is not root's. Another user's link to a folder of root
-/// counts as that user's folder.
+/// The user and group that own a folder, unless that user is root. If another user owns a link to
+/// root's folder, the link's owner counts.
 pub(crate) fn owner_of(folder: &Path) -> Option<(u32, u32)> {
     let without_final_slash = folder.components().as_path();
     let candidates = [
@@ -96,6 +106,7 @@ pub fn become_owner_of(folder: &Path) -> Result<(), NotPossible> {
     let Some(owner) = Ids::of_owner(folder) else {
         return Ok(());
     };
+
     CALLER.get_or_init(getuid);
     owner.apply(owner.user)
 }
@@ -127,6 +138,7 @@ pub(crate) fn as_caller<T, E: From<NotPossible>>(
     }
 }
 
+/// Runs `work` with these ids, and then restores the thread's previous ids.
 fn with_ids<T, E: From<NotPossible>>(
     ids: &Ids,
     work: impl FnOnce() -> Result<T, E>,
@@ -160,10 +172,9 @@ pub(crate) fn name(uid: u32) -> Option<String> {
 
 /// The service's user and group ids, if the package has created them.
 pub fn service() -> Option<(u32, u32)> {
-    Some((
-        *run_id("-u", SERVICE_USER).first()?,
-        *run_id("-g", SERVICE_USER).first()?,
-    ))
+    let user = *run_id("-u", SERVICE_USER).first()?;
+    let group = *run_id("-g", SERVICE_USER).first()?;
+    Some((user, group))
 }
 
 /// The id of [`JOB_USER`], if the package has created it.
@@ -176,9 +187,11 @@ pub(crate) fn job_user() -> Option<u32> {
 pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
     const SEARCH: u32 = 0o1;
     const WRITE: u32 = 0o2;
+
     let Some((uid, _)) = service() else {
         return false;
     };
+
     let groups = run_id("-G", SERVICE_USER);
     let permits = |folder: &Path, access: u32| {
         let mode = match fs::metadata(folder) {
@@ -189,14 +202,14 @@ pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
         };
         mode & access != 0
     };
-    state_dir
-        .ancestors()
-        .chain(socket.ancestors().skip(1))
-        .all(|folder| permits(folder, SEARCH))
+
+    let mut folders_above = state_dir.ancestors().chain(socket.ancestors().skip(1));
+    folders_above.all(|folder| permits(folder, SEARCH))
         && socket.parent().is_some_and(|folder| permits(folder, WRITE))
 }
 
-/// Unlike `/etc/passwd`, `id` covers every kind of user directory.
+/// The numbers that `id FLAG USER` prints. Unlike `/etc/passwd`, `id` covers every kind of user
+/// directory.
 fn run_id(flag: &str, user: &str) -> Vec<u32> {
     let answer = Command::new("id")
         .args([flag, user])

@@ -1,8 +1,16 @@
 //! All clock reads, and the decision whether the wall clock can be trusted.
 //!
-//! It is trusted when the system reports a synchronised clock, when the clock of a database server
-//! or a vendor agrees, or after ten minutes without a jump. Waits are measured by [`mono`], which
-//! never jumps.
+//! A machine can start with a wrong wall clock, and correct it later. Messages that depend on the
+//! time therefore wait for a *trusted clock*, one that is known to be right (see "The clock" in
+//! `docs/reference/sending-rules.md`). The clock is trusted when the kernel reports that it is
+//! synchronised, when the clock of a database server or a vendor agrees, or after ten minutes
+//! without a jump. Each call of [`now`] detects jumps by comparing the wall clock with [`mono`].
+//!
+//! # Invariants
+//!
+//! - Only this module reads the wall clock. `clippy.toml` bans `SystemTime::now` elsewhere.
+//! - Waits are measured by [`mono`], which never jumps.
+//! - A clock that shows a time before this program was built is never trusted.
 
 #[cfg(debug_assertions)]
 #[doc(hidden)]
@@ -56,6 +64,7 @@ pub fn wall_ms() -> i64 {
     if let Some(now) = simulated::now() {
         return now.ms;
     }
+
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
@@ -71,6 +80,7 @@ pub fn mono() -> Instant {
     if let Some(mono) = simulated::mono() {
         return mono;
     }
+
     let (begin, at_begin) = begin();
     begin + since_boot().saturating_sub(at_begin) + skipped()
 }
@@ -79,21 +89,23 @@ pub fn mono() -> Instant {
 /// the same [`boot_id`].
 pub(crate) fn uptime_ms(moment: Instant) -> i64 {
     let (begin, at_begin) = begin();
-    ms((at_begin + moment.saturating_duration_since(begin))
-        .saturating_sub(begin.saturating_duration_since(moment)))
+    let after_begin = moment.saturating_duration_since(begin);
+    let before_begin = begin.saturating_duration_since(moment);
+    ms((at_begin + after_begin).saturating_sub(before_begin))
 }
 
 /// Identifies this boot of the machine or, failing that, this process.
 pub(crate) fn boot_id() -> &'static str {
     static ID: OnceLock<String> = OnceLock::new();
-    ID.get_or_init(
-        || match std::fs::read_to_string("/proc/sys/kernel/random/boot_id") {
-            Ok(id) if !id.trim().is_empty() && TestFile::Rebooted.value() == 0 => {
-                id.trim().to_owned()
-            }
-            _ => format!("{}-{}", std::process::id(), since_boot().as_nanos()),
-        },
-    )
+    ID.get_or_init(|| {
+        if let Ok(id) = std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
+            && !id.trim().is_empty()
+            && TestFile::Rebooted.value() == 0
+        {
+            return id.trim().to_owned();
+        }
+        format!("{}-{}", std::process::id(), since_boot().as_nanos())
+    })
 }
 
 /// A reference point, as an `Instant` and as time since boot.
@@ -113,12 +125,15 @@ pub fn now() -> Now {
     if let Some(now) = simulated::now() {
         return now;
     }
+
     let mut watch = WATCH.lock().unwrap_or_else(PoisonError::into_inner);
     let mono = mono();
     let wall_ms = wall_ms();
     let watch = watch.get_or_insert_with(|| Watch::new(mono, wall_ms));
+
     let trusted = watch.trusts(mono, wall_ms, kernel_clock::is_synchronised);
     let steady_for = mono.saturating_duration_since(watch.steady_since);
+
     Now {
         ms: wall_ms,
         trusted,
@@ -146,17 +161,16 @@ pub(crate) fn is_confirmed() -> bool {
     let Some(watch) = &mut *watch else {
         return false;
     };
+
     let asks_kernel = TestFile::Steady.value() == 0;
     watch.agrees_with_another
         || asks_kernel && watch.is_synchronised(mono(), kernel_clock::is_synchronised)
 }
 
-/// The clock is known not to have jumped for this long, perhaps since before this process started.
+/// Records that the clock has not jumped for this long, perhaps since before this process started.
 pub(crate) fn set_steady_for(span: Duration) {
-    if let (Some(watch), Some(since)) = (
-        &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner),
-        mono().checked_sub(span),
-    ) {
+    let mut watch = WATCH.lock().unwrap_or_else(PoisonError::into_inner);
+    if let (Some(watch), Some(since)) = (&mut *watch, mono().checked_sub(span)) {
         watch.steady_since = since;
     }
 }
@@ -170,11 +184,12 @@ static WATCH: Mutex<Option<Watch>> = Mutex::new(None);
 
 /// Detects jumps of the wall clock by comparing it with the monotonic clock.
 struct Watch {
+    /// The previous reading of the monotonic clock and of the wall clock.
     last: (Instant, i64),
     steady_since: Instant,
     /// Caches the kernel's synchronisation status.
     sync_status: Option<(Instant, bool)>,
-    /// Another machine has had the same time since the last jump.
+    /// Whether another machine's clock has agreed since the last jump.
     agrees_with_another: bool,
 }
 
@@ -188,20 +203,22 @@ impl Watch {
         }
     }
 
+    /// Records a reading of both clocks, and returns whether the wall clock is trusted.
     fn trusts(&mut self, mono: Instant, wall_ms: i64, is_synchronised: impl Fn() -> bool) -> bool {
-        let expected_ms = self
-            .last
-            .1
-            .saturating_add(ms(mono.saturating_duration_since(self.last.0)));
+        let (last_mono, last_wall_ms) = self.last;
+        let expected_ms =
+            last_wall_ms.saturating_add(ms(mono.saturating_duration_since(last_mono)));
         if (wall_ms - expected_ms).abs() > JUMP_MS {
             self.steady_since = mono;
             self.sync_status = None;
             self.agrees_with_another = false;
         }
         self.last = (mono, wall_ms);
+
         if wall_ms < built_ms() {
             return false;
         }
+
         let steady_for = mono.saturating_duration_since(self.steady_since);
         let test_steady_ms = TestFile::Steady.value();
         if test_steady_ms > 0 {
@@ -210,17 +227,17 @@ impl Watch {
         steady_for >= STEADY || self.is_synchronised(mono, is_synchronised)
     }
 
+    /// The kernel's synchronisation status, which is cached for a second.
     fn is_synchronised(&mut self, mono: Instant, ask_kernel: impl Fn() -> bool) -> bool {
-        match self.sync_status {
-            Some((at, answer)) if mono.saturating_duration_since(at) < Duration::from_secs(1) => {
-                answer
-            }
-            _ => {
-                let answer = ask_kernel();
-                self.sync_status = Some((mono, answer));
-                answer
-            }
+        if let Some((asked_at, answer)) = self.sync_status
+            && mono.saturating_duration_since(asked_at) < Duration::from_secs(1)
+        {
+            return answer;
         }
+
+        let answer = ask_kernel();
+        self.sync_status = Some((mono, answer));
+        answer
     }
 }
 

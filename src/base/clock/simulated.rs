@@ -22,7 +22,11 @@ pub fn on_wait(hook: fn()) {
 
 /// Runs the [`on_wait`] hook. Returns false if none is set.
 pub(crate) fn wait() -> bool {
-    ON_WAIT.get().map(|hook| hook()).is_some()
+    let Some(hook) = ON_WAIT.get() else {
+        return false;
+    };
+    hook();
+    true
 }
 
 pub(super) fn mono() -> Option<Instant> {

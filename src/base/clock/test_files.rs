@@ -25,7 +25,7 @@ pub(super) enum TestFile {
     Built,
 }
 
-/// In the order of [`TestFile`].
+/// The path of each file, in the order of [`TestFile`].
 static PATHS: LazyLock<[Option<PathBuf>; 5]> = LazyLock::new(|| {
     ["CLOCK", "SKIPPED", "CLOCK_STEADY", "REBOOTED", "BUILT"]
         .map(|name| std::env::var_os(format!("ONCEWARD_{name}_FILE")).map(PathBuf::from))
@@ -62,13 +62,10 @@ pub(crate) fn next_skip() -> Option<Receiver<()>> {
         });
         Mutex::new(bounded(0))
     });
+
     TestFile::Skipped.path()?;
-    Some(
-        NEXT.lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .1
-            .clone(),
-    )
+    let (_, receiver) = &*NEXT.lock().unwrap_or_else(PoisonError::into_inner);
+    Some(receiver.clone())
 }
 
 /// Calls `wake` whenever the skipped time may have changed. Without inotify, waits simply take
@@ -77,6 +74,7 @@ fn watch_skips(wake: impl Fn()) -> Option<()> {
     let path = TestFile::Skipped.path()?;
     let events = inotify::init(inotify::CreateFlags::CLOEXEC).ok()?;
     inotify::add_watch(&events, path.parent()?, inotify::WatchFlags::MOVED_TO).ok()?;
+
     let mut buffer = [MaybeUninit::uninit(); 1_024];
     let mut reader = inotify::Reader::new(&events, &mut buffer);
     loop {

@@ -7,6 +7,7 @@ pub(super) fn detect_utf16(start: &[u8]) -> Option<&'static Encoding> {
     if let Some((encoding, _)) = Encoding::for_bom(start) {
         return (encoding != UTF_8).then_some(encoding);
     }
+
     let zeros = |offset| {
         start
             .iter()
@@ -16,6 +17,7 @@ pub(super) fn detect_utf16(start: &[u8]) -> Option<&'static Encoding> {
             .count()
     };
     let dominates = |these: usize, others: usize| these > start.len() / 16 && these > 4 * others;
+
     match (zeros(0), zeros(1)) {
         (even, odd) if dominates(odd, even) => Some(UTF_16LE),
         (even, odd) if dominates(even, odd) => Some(UTF_16BE),
@@ -41,6 +43,7 @@ pub(super) fn decode_line(line: &[u8], is_cp949_file: bool) -> Option<String> {
             .decode_without_bom_handling_and_without_replacement(line)
             .map(String::from)
     };
+
     match str::from_utf8(line) {
         // Only two-byte sequences are likely to be valid by accident.
         Ok(text)
@@ -54,7 +57,8 @@ pub(super) fn decode_line(line: &[u8], is_cp949_file: bool) -> Option<String> {
     }
 }
 
-/// Western text and damaged UTF-8 can be valid CP949 too, but decode to Hanja and rare syllables.
+/// Whether most non-ASCII characters are common syllables or symbols when read as CP949. Western
+/// text and damaged UTF-8 can be valid CP949 too, but decode to Hanja and rare syllables.
 fn looks_korean(mut bytes: &[u8]) -> bool {
     let mut common = 0;
     let mut rare = 0;

@@ -1,4 +1,5 @@
-//! Measures text in bytes of EUC-KR, the unit of Korean vendors' limits.
+//! Measures text in the units of vendors' limits: bytes of EUC-KR in Korea, and bytes or segments
+//! of an SMS abroad.
 //!
 //! The encoder (CP949) has all 11,172 Hangul syllables, and strict KS X 1001 only 2,350. The others
 //! are counted separately, because vendors treat them differently and BizPpurio does not document
@@ -29,6 +30,7 @@ pub fn measure(text: &str) -> Measured {
     let mut source = [0_u8; 4];
     let mut encoded = [0_u8; 16];
     let mut after_cr = false;
+
     for character in text.chars() {
         let ends_crlf = after_cr && character == '\n';
         after_cr = character == '\r';
@@ -39,6 +41,7 @@ pub fn measure(text: &str) -> Measured {
             measured.bytes += 2;
             continue;
         }
+
         let piece = character.encode_utf8(&mut source);
         let (result, _, written) =
             encoder.encode_from_utf8_without_replacement(piece, &mut encoded, false);
@@ -57,6 +60,7 @@ pub fn measure(text: &str) -> Measured {
             }
         }
     }
+
     measured
 }
 
@@ -69,35 +73,42 @@ pub fn measure_abroad(text: &str) -> usize {
         .unwrap_or_else(|| text.encode_utf16().count() * 2)
 }
 
-/// The parts into which a network splits an SMS. Each part of a long one has a header, and no
-/// character is split (3GPP TS 23.040).
+/// The number of parts into which a network splits an SMS. Each part of a long one has a header,
+/// and no character is split (3GPP TS 23.040).
 pub(crate) fn segments_abroad(text: &str) -> u32 {
-    let (sizes, alone, in_part) = match text.chars().map(gsm_size).collect::<Option<Vec<_>>>() {
+    let gsm_sizes = text.chars().map(gsm_size).collect::<Option<Vec<_>>>();
+    let (sizes, single_max, part_max) = match gsm_sizes {
         Some(sizes) => (sizes, 160, 153),
         None => (text.chars().map(char::len_utf16).collect(), 70, 67),
     };
-    if sizes.iter().sum::<usize>() <= alone {
+
+    if sizes.iter().sum::<usize>() <= single_max {
         return 1;
     }
-    sizes
-        .iter()
-        .fold((1, 0), |(parts, used), size| {
-            if used + size > in_part {
-                (parts + 1, *size)
-            } else {
-                (parts, used + size)
-            }
-        })
-        .0
+
+    let mut parts = 1;
+    let mut used = 0;
+    for size in sizes {
+        if used + size > part_max {
+            parts += 1;
+            used = 0;
+        }
+        used += size;
+    }
+    parts
 }
 
+/// A character's size in the GSM 7-bit alphabet, if the alphabet has it.
 fn gsm_size(character: char) -> Option<usize> {
     const BASIC: &str = "@£$¥èéùìòÇ\nØø\rÅåΔ_ΦΓΛΩΠΨΣΘΞÆæßÉ !\"#¤%&'()*+,-./:;<=>?¡ÄÖÑÜ§¿äöñüà";
     const EXTENDED: &str = "^{}\\[~]|€";
+
     if character.is_ascii_alphanumeric() || BASIC.contains(character) {
         Some(1)
+    } else if EXTENDED.contains(character) {
+        Some(2)
     } else {
-        EXTENDED.contains(character).then_some(2)
+        None
     }
 }
 

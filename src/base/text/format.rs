@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 
 use crate::base::clock;
 
-/// `40 s`, `3 min`, `2 h`, `5 days`.
+/// A duration as text: `40 s`, `3 min`, `2 h`, `5 days`.
 pub fn span(ms: i64) -> String {
     match span_parts(ms) {
         (count, Unit::Second) => format!("{count} s"),
@@ -26,7 +26,7 @@ pub(crate) fn span_parts(ms: i64) -> (i64, Unit) {
     }
 }
 
-/// `1 message is`, `2 messages are`.
+/// A number with its singular or plural: `1 message is`, `2 messages are`.
 pub fn count(number: u32, one: &str, many: &str) -> String {
     format!("{number} {}", if number == 1 { one } else { many })
 }
@@ -36,11 +36,9 @@ pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
     let at = clock::local(ms, zone);
     let now = clock::local(now_ms, zone);
     let clock = at.strftime("%H:%M").to_string();
-    match now
-        .date()
-        .until((Unit::Day, at.date()))
-        .map(|days| days.get_days())
-    {
+
+    let days_ahead = now.date().until((Unit::Day, at.date()));
+    match days_ahead.map(|days| days.get_days()) {
         Ok(0) => clock,
         Ok(1) => format!("tomorrow {clock}"),
         Ok(-1) => format!("yesterday {clock}"),

@@ -1,7 +1,7 @@
 //! Characters that come along when a value is pasted, and that its author cannot see.
 
-/// Names the first one, such as `the invisible character U+200B`. Ordinary spaces and line breaks
-/// do not count.
+/// Names the first invisible character, as in `the invisible character U+200B`. Ordinary spaces and
+/// line breaks do not count.
 pub(crate) fn character(text: &str) -> Option<String> {
     let is_invisible = |character: &char| {
         let is_format = matches!(character, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{3164}' | '\u{feff}');
@@ -9,6 +9,7 @@ pub(crate) fn character(text: &str) -> Option<String> {
             || (character.is_whitespace() || character.is_control())
                 && !character.is_ascii_whitespace()
     };
+
     text.chars()
         .find(is_invisible)
         .map(|found| format!("the invisible character U+{:04X}", u32::from(found)))
@@ -21,6 +22,7 @@ pub(crate) fn in_value(text: &str) -> Option<String> {
         '\t' => Some(format!("a tab at its {place}")),
         _ => None,
     };
+
     character(text)
         .or_else(|| blank(text.chars().next(), "start"))
         .or_else(|| blank(text.chars().next_back(), "end"))

@@ -22,7 +22,7 @@ pub(crate) const CELLS: usize = 10_000_000;
 pub(crate) const UPLOADED_CELLS: usize = 2_000_000;
 /// The text of those cells, and the workbook's shared strings.
 pub(crate) const UPLOADED_TEXT: Limit = Limit(24 << 20);
-/// The styles of such a workbook.
+/// The styles of a workbook that the agent itself reads.
 pub(crate) const UPLOADED_STYLES: Limit = Limit(4 << 20);
 /// Columns in a table, as in Excel.
 pub(crate) const COLUMNS: u32 = 16_384;
@@ -32,10 +32,13 @@ pub(crate) const COLUMNS: u32 = 16_384;
 pub(crate) struct Limit(pub(crate) u64);
 
 impl Limit {
+    /// Reads all of the input, unless it exceeds the limit.
     pub(crate) fn read(self, input: impl Read) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         input.take(self.0 + 1).read_to_end(&mut bytes)?;
-        self.check("the file", bytes.len() as u64).map(|()| bytes)
+
+        self.check("the file", bytes.len() as u64)?;
+        Ok(bytes)
     }
 
     pub(crate) fn check(self, subject: &str, bytes: u64) -> io::Result<()> {

@@ -1,5 +1,10 @@
 //! Reads lines in any supported encoding and with any line ending, in bounded memory. Every text
 //! file is read through here.
+//!
+//! The first bytes show whether the input is UTF-16, which is then converted to UTF-8 as it is
+//! read. Whether it is CP949 is decided at the first line that is not ASCII, from that line and the
+//! rest of the buffer. Each line is then decoded separately, so a line that is invalid or too long
+//! does not affect its neighbours.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -10,6 +15,7 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 use super::encoding;
 use super::limits::{self, Limit, invalid};
 
+/// The size of the sample that is examined for UTF-16.
 const START_BYTES: u64 = 512;
 /// The read buffer, which is also the sample that is examined for CP949.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -40,30 +46,35 @@ pub(crate) struct Lines<'a> {
     bytes_read: u64,
     number: u64,
     is_utf16: bool,
-    /// Decided at the first line that is not ASCII.
+    /// Whether the input is CP949. It is decided at the first line that is not ASCII.
     is_cp949: Option<bool>,
+    /// Whether the last line ended in CR, so that an LF after it ends no further line.
     follows_cr: bool,
+    /// Whether the rest of a line that was reported as too long remains to be skipped.
     is_inside_long_line: bool,
 }
 
 impl<'a> Lines<'a> {
-    /// `limit` applies to the whole input.
+    /// Starts reading. `limit` applies to the whole input.
     pub(crate) fn new(mut input: impl Read + 'a, limit: Limit) -> io::Result<Self> {
         let mut start = Vec::new();
         input.by_ref().take(START_BYTES).read_to_end(&mut start)?;
         let utf16 = encoding::detect_utf16(&start);
+
         // Fills the first sample with what is available, without waiting for a slow pipe to fill it
         // completely.
         let has_more = start.len() as u64 == START_BYTES;
         if has_more {
             start.extend_from_slice(BufReader::with_capacity(BUFFER_BYTES, &mut input).fill_buf()?);
         }
+
         // A terminal reports the end of input only once.
         let input = Cursor::new(start).chain(input.take(if has_more { u64::MAX } else { 0 }));
         let input: Box<dyn Read> = match utf16 {
             Some(_) => Box::new(DecodeReaderBytesBuilder::new().encoding(utf16).build(input)),
             None => Box::new(input),
         };
+
         Ok(Self {
             input: BufReader::with_capacity(BUFFER_BYTES, input),
             limit,
@@ -89,28 +100,32 @@ impl<'a> Lines<'a> {
                 }
                 Some(_) => {}
             }
+
             let end = memchr::memchr2(b'\r', b'\n', buffer);
             let is_skipped = self.is_inside_long_line;
             if !is_skipped {
                 bytes.extend_from_slice(&buffer[..end.unwrap_or(buffer.len())]);
             }
+
             self.follows_cr = end.is_some_and(|end| buffer[end] == b'\r');
             let used = end.map_or(buffer.len(), |end| end + 1);
             self.input.consume(used);
             self.bytes_read += used as u64;
             self.limit.check("the file", self.bytes_read)?;
+
             let is_too_long = bytes.len() as u64 > limits::LINE.0;
             self.is_inside_long_line = end.is_none() && (is_skipped || is_too_long);
             if is_too_long || (end.is_some() && !is_skipped) {
                 break;
             }
         }
+
         self.number += 1;
         if self.is_cp949.is_none() && !bytes.is_ascii() {
-            self.is_cp949 = Some(encoding::is_cp949(
-                &[&bytes[..], b"\n", self.input.buffer()].concat(),
-            ));
+            let sample = [&bytes[..], b"\n", self.input.buffer()].concat();
+            self.is_cp949 = Some(encoding::is_cp949(&sample));
         }
+
         Ok(Some(Line {
             number: self.number,
             text: self.decode(&bytes),
@@ -121,12 +136,14 @@ impl<'a> Lines<'a> {
         if bytes.len() as u64 > limits::LINE.0 {
             return Err(LineError::TooLong);
         }
+
         // Concatenated files have byte order marks on later lines too.
         while let Some(rest) = bytes.strip_prefix("\u{feff}".as_bytes()) {
             bytes = rest;
         }
         // The end-of-file mark of `copy` on Windows.
         let bytes = bytes.strip_suffix(b"\x1a").unwrap_or(bytes);
+
         encoding::decode_line(bytes, self.is_cp949 == Some(true))
             .filter(|text| !(self.is_utf16 && text.contains(char::REPLACEMENT_CHARACTER)))
             .ok_or_else(|| LineError::Encoding {
@@ -146,11 +163,13 @@ impl Iterator for Lines<'_> {
 /// Reads a settings or secret file, in which every line must be readable.
 pub(crate) fn read_file(path: &Path) -> io::Result<String> {
     let bytes = limits::SETTINGS_FILE.read(File::open(path)?)?;
+
     // A multi-line body template is sent with the line endings that it was written with.
     let is_plain = |text: &&str| text.contains('\n') && !text.contains(['\0', '\u{1a}']);
     if let Some(text) = str::from_utf8(&bytes).ok().filter(is_plain) {
         return Ok(text.trim_start_matches('\u{feff}').to_owned());
     }
+
     let mut all = String::new();
     for line in Lines::new(&bytes[..], limits::SETTINGS_FILE)? {
         let Line { number, text } = line?;

@@ -5,8 +5,8 @@
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::compose;
 
-/// Message text for a channel that carries Unicode. Keeps joiners and direction marks, which emoji
-/// and some scripts need.
+/// Normalises message text for a channel that carries Unicode. Keeps joiners and direction marks,
+/// which emoji and some scripts need.
 ///
 /// This only composes. Full NFC would also replace Hanja and unit signs that EUC-KR has, such as
 /// the Ångström sign.
@@ -25,7 +25,8 @@ pub(crate) fn for_unicode(text: &str) -> String {
     normalized
 }
 
-/// Message text for a Korean SMS, whose character set has no formatting characters and few dashes.
+/// Normalises message text for a Korean SMS, whose character set has no formatting characters and
+/// few dashes.
 pub(crate) fn for_euc_kr(text: &str) -> String {
     let replace = |character| match character {
         '\u{2012}' | '\u{2013}' | '\u{2212}' => Some('-'),
@@ -40,7 +41,8 @@ pub(crate) fn for_euc_kr(text: &str) -> String {
     for_unicode(&text.chars().filter_map(replace).collect::<String>())
 }
 
-/// Text that is parsed rather than sent. Full-width digits and punctuation become ASCII too.
+/// Normalises text that is parsed rather than sent. Full-width digits and punctuation become ASCII
+/// too.
 pub(crate) fn for_parsing(text: &str) -> String {
     if text.is_ascii() {
         return text.trim().to_owned();

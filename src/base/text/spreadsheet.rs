@@ -3,7 +3,7 @@
 
 use super::pattern::captures;
 
-/// Without it, Korean Excel reads the file as CP949.
+/// The start of a CSV file in UTF-8. Without it, Korean Excel reads the file as CP949.
 pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
 
 pub(crate) enum Cell {
@@ -32,8 +32,9 @@ impl Cell {
 /// Whether a spreadsheet shows this text as it is, rather than as a formula, date or rounded
 /// number.
 fn stays_unchanged(text: &str) -> bool {
-    /// Excel switches to scientific notation at twelve.
+    /// The longest number that is shown in full. Excel uses scientific notation from twelve digits.
     const DIGITS_MAX: usize = 11;
+
     match text.chars().next() {
         None => true,
         Some('1'..='9') => text.len() <= DIGITS_MAX && text.bytes().all(|byte| byte.is_ascii_digit()),
@@ -46,7 +47,7 @@ fn stays_unchanged(text: &str) -> bool {
     }
 }
 
-/// One line for each row, ending in CRLF.
+/// Formats rows as CSV, with one line for each row, ending in CRLF.
 pub(crate) fn lines(rows: impl IntoIterator<Item = Vec<Cell>>) -> String {
     let mut writer = csv::WriterBuilder::new()
         .flexible(true)
@@ -57,8 +58,9 @@ pub(crate) fn lines(rows: impl IntoIterator<Item = Vec<Cell>>) -> String {
             .write_record(row.into_iter().map(Cell::into_field))
             .expect("writing to memory cannot fail");
     }
-    String::from_utf8(writer.into_inner().expect("writing to memory cannot fail"))
-        .expect("all cells are UTF-8")
+
+    let bytes = writer.into_inner().expect("writing to memory cannot fail");
+    String::from_utf8(bytes).expect("all cells are UTF-8")
 }
 
 #[cfg(test)]

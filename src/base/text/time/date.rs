@@ -3,6 +3,7 @@
 use jiff::ToSpan;
 use jiff::civil::Date;
 
+use super::Towards;
 use super::error::TimeError;
 use crate::base::text::pattern::{captures, number};
 
@@ -21,6 +22,7 @@ const MONTHS: &str =
 const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday";
 const KOREAN_WEEKDAYS: &str = "월요일 화요일 수요일 목요일 금요일 토요일 일요일";
 
+/// Whether a text has a word such as `tomorrow`.
 pub(super) fn names_a_day(text: &str) -> bool {
     NAMED_DAYS.iter().any(|(name, _)| text.contains(name))
 }
@@ -29,16 +31,17 @@ pub(super) fn names_a_day(text: &str) -> bool {
 pub(super) fn split(
     text: &str,
     today: Date,
-    is_past: bool,
+    towards: Towards,
 ) -> Result<Option<(Date, &str)>, TimeError> {
     for (name, days) in NAMED_DAYS {
         match text.strip_prefix(name).or_else(|| text.strip_suffix(name)) {
             // Nobody who schedules a message for "tomorrow" means midnight.
-            Some("") if !is_past => return Err(TimeError::MissingTime),
+            Some("") if towards == Towards::Future => return Err(TimeError::MissingTime),
             Some(rest) => return Ok(Some((today.checked_add(days.days())?, trim(rest)))),
             None => {}
         }
     }
+
     let (weekday_before, text) = split_weekday(text);
     let Some(Written {
         year,
@@ -50,22 +53,22 @@ pub(super) fn split(
         return Ok(None);
     };
     let date = match year {
-        0 => without_year(month, day, today, is_past)?,
+        0 => without_year(month, day, today, towards)?,
         year => Date::new(year, month, day)?,
     };
+
     let (weekday_after, rest) = split_weekday(&text[length..]);
-    if weekday_before
-        .or(weekday_after)
-        .is_some_and(|weekday| weekday != date.weekday().to_monday_one_offset())
-    {
+    let weekday = weekday_before.or(weekday_after);
+    if weekday.is_some_and(|weekday| weekday != date.weekday().to_monday_one_offset()) {
         return Err(TimeError::WrongWeekday);
     }
+
     Ok(Some((date, trim(rest))))
 }
 
 /// A date at the start of a text.
 struct Written {
-    /// Zero if omitted.
+    /// The year, or zero if it is omitted.
     year: i16,
     month: i8,
     day: i8,
@@ -73,6 +76,8 @@ struct Written {
     length: usize,
 }
 
+/// Reads the date at the start of a text: with its year first, with its year last, or with the name
+/// of its month.
 fn written(text: &str) -> Result<Option<Written>, TimeError> {
     let year_first = captures!(
         r"^([12][0-9]{3}) ?[-./ ] ?([0-9]{1,2}) ?[-./ ] ?([0-9]{1,2})(?:[ ,._t(]|$)",
@@ -97,12 +102,16 @@ fn written(text: &str) -> Result<Option<Written>, TimeError> {
             length: found[0].len(),
         }));
     }
+
     if let Some(found) = captures!(
         r"^([0-9]{1,2})[-./] ?([0-9]{1,2})(?:[-./] ?([12][0-9]{3}))?",
         text
     ) {
-        let (year, first, second): (i16, i8, i8) =
-            (number(&found, 3), number(&found, 1), number(&found, 2));
+        let year: i16 = number(&found, 3);
+        let first: i8 = number(&found, 1);
+        let second: i8 = number(&found, 2);
+
+        // The order is clear only if the numbers are equal, or one is too large for a month.
         let month = first.min(second);
         let day = first.max(second);
         if year == 0 || (day <= 12 && day != month) {
@@ -115,6 +124,7 @@ fn written(text: &str) -> Result<Option<Written>, TimeError> {
             length: found[0].len(),
         }));
     }
+
     let named = captures!(
         r"^(?<month>[a-z]+)\.? (?<day>[0-9]{1,2})(?:st|nd|rd|th)?(?:,? (20[0-9]{2}))?(?:[ ,]|$)",
         text
@@ -139,30 +149,27 @@ fn written(text: &str) -> Result<Option<Written>, TimeError> {
 
 /// The most recent or the next such date. One that passed within the last month is not moved to
 /// next year.
-fn without_year(month: i8, day: i8, today: Date, is_past: bool) -> Result<Date, TimeError> {
+fn without_year(month: i8, day: i8, today: Date, towards: Towards) -> Result<Date, TimeError> {
     let mut dates = (-1..=1).filter_map(|years| Date::new(today.year() + years, month, day).ok());
     let earliest = today.checked_sub(31.days())?;
-    let date = if is_past {
-        dates.rfind(|date| *date <= today)
-    } else {
-        dates.find(|date| *date >= earliest)
+    let date = match towards {
+        Towards::Past => dates.rfind(|date| *date <= today),
+        Towards::Future => dates.find(|date| *date >= earliest),
     };
     date.ok_or(TimeError::OutOfRange)
 }
 
+/// Splits a weekday off the start of a text. Monday is 1.
 fn split_weekday(text: &str) -> (Option<i8>, &str) {
     let Some(found) = captures!(r"^[ ,(]*([a-z가-힣]+)[ ,.)]*", text) else {
         return (None, text);
     };
+
     let weekday = position(WEEKDAYS, &found[1]).or_else(|| position(KOREAN_WEEKDAYS, &found[1]));
-    (
-        weekday,
-        if weekday.is_some() {
-            &text[found[0].len()..]
-        } else {
-            text
-        },
-    )
+    match weekday {
+        Some(_) => (weekday, &text[found[0].len()..]),
+        None => (None, text),
+    }
 }
 
 /// The position, from 1, of a name that may be abbreviated to three letters or one syllable.

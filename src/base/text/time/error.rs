@@ -27,7 +27,7 @@ pub(crate) enum TimeError {
 }
 
 impl TimeError {
-    /// A cell cannot have the relative forms of an option.
+    /// The same error for a cell, whose advice must not suggest relative forms such as `2h`.
     pub(super) fn in_cell(self) -> Self {
         if self == Self::Unrecognized {
             Self::UnrecognizedCell

@@ -1,5 +1,9 @@
 //! Dates, times and offsets from now, as people write them in English and Korean. Ambiguous input
 //! is refused.
+//!
+//! `parse` first tries the forms that programs write: ISO 8601 and Unix milliseconds. It then tries
+//! an offset from now (`relative.rs`), and finally a date (`date.rs`) with a time of day
+//! (`of_day.rs`) and an optional zone. The cells of a list have their own rules, in `cell.rs`.
 
 mod cell;
 mod date;
@@ -39,6 +43,8 @@ pub(crate) fn parse(
     if looks_like_a_range(&text) && !has_local_offset(&text, now) {
         return Err(TimeError::Range);
     }
+
+    // The forms that programs write.
     if let Ok(exact) = text
         .parse()
         .or_else(|_| text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()))
@@ -53,23 +59,23 @@ pub(crate) fn parse(
             .to_zoned_datetime(now.time_zone().clone())?
             .timestamp());
     }
+
+    // The forms that people write.
     let text = text
         .to_lowercase()
         .split_whitespace()
         .collect::<Vec<_>>()
         .join(" ");
-    if let Some(span) = relative::parse(&text, towards == Towards::Past) {
+    if let Some(span) = relative::parse(&text, towards) {
         return Ok(now.checked_add(span)?.timestamp());
     }
+
     let (text, zone) = split_zone(&text)?;
-    on_calendar(
-        text,
-        towards,
-        &now.timestamp()
-            .to_zoned_datetime(zone.unwrap_or_else(|| now.time_zone().clone())),
-    )
+    let zone = zone.unwrap_or_else(|| now.time_zone().clone());
+    on_calendar(text, towards, &now.timestamp().to_zoned_datetime(zone))
 }
 
+/// Parses a date, a time of day or both, in the zone of `now`.
 fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
     let at = |date: Date, time: SignedDuration| -> Result<Timestamp, TimeError> {
         Ok(DateTime::from(date)
@@ -77,9 +83,11 @@ fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Time
             .to_zoned_datetime(now.time_zone().clone())?
             .timestamp())
     };
-    if let Some((date, rest)) = date::split(text, now.date(), towards == Towards::Past)? {
+
+    if let Some((date, rest)) = date::split(text, now.date(), towards)? {
         return at(date, of_day::after_date(rest)?);
     }
+
     let time = of_day::since_midnight(text)?;
     let today = at(now.date(), time)?;
     match towards {
@@ -89,8 +97,9 @@ fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Time
     }
 }
 
-/// ISO 8601 reads `2026-12-01 09:00-10:00` as a time in Hawaii. Programs write an offset with a `T`
-/// or with seconds, and no zone is more than 12 hours behind UTC.
+/// Whether what ISO 8601 reads as a negative offset is more likely the end of a range:
+/// `2026-12-01 09:00-10:00` is hardly a time in Hawaii. Programs write an offset with a `T` or with
+/// seconds, and no zone is more than 12 hours behind UTC.
 fn looks_like_a_range(text: &str) -> bool {
     let Some(found) = captures!(
         r"[0-9]([ Tt])([0-9]{2}):?([0-9]{2})?(:[0-9]{2})?-([0-9]{2}):?([0-9]{2})?$",
@@ -98,6 +107,7 @@ fn looks_like_a_range(text: &str) -> bool {
     ) else {
         return false;
     };
+
     let end = 60 * number::<i32>(&found, 5) + number::<i32>(&found, 6);
     let is_informal = &found[1] == " " && found.get(4).is_none();
     let start = 60 * number::<i32>(&found, 2) + number::<i32>(&found, 3);
@@ -117,7 +127,8 @@ fn has_local_offset(text: &str, now: &ZonedDateTime) -> bool {
     })
 }
 
-/// A negative offset needs a space or `UTC` before it, because `09:00-10:00` is a range.
+/// Splits the zone off the end of a text. A negative offset needs a space or `UTC` before it,
+/// because `09:00-10:00` is a range.
 fn split_zone(text: &str) -> Result<(&str, Option<TimeZone>), TimeError> {
     let pattern = captures!(
         r" ?\(?(?:(kst)|(?:(?:utc|gmt| )(-)|(?:utc|gmt)?\+)([0-9]{1,2}):?([0-5][0-9])?|utc|gmt|z)\)?$",
@@ -126,21 +137,15 @@ fn split_zone(text: &str) -> Result<(&str, Option<TimeZone>), TimeError> {
     let Some(found) = pattern else {
         return Ok((text, None));
     };
-    let hours = if found.get(1).is_some() {
-        9
-    } else {
-        number(&found, 3)
-    };
+
+    let is_kst = found.get(1).is_some();
+    let is_negative = found.get(2).is_some();
+    let hours = if is_kst { 9 } else { number(&found, 3) };
     let seconds = 3_600 * hours + 60 * number::<i32>(&found, 4);
-    let offset = Offset::from_seconds(if found.get(2).is_some() {
-        -seconds
-    } else {
-        seconds
-    })?;
-    Ok((
-        &text[..text.len() - found[0].len()],
-        Some(TimeZone::fixed(offset)),
-    ))
+    let offset = Offset::from_seconds(if is_negative { -seconds } else { seconds })?;
+
+    let without_zone = &text[..text.len() - found[0].len()];
+    Ok((without_zone, Some(TimeZone::fixed(offset))))
 }
 
 #[cfg(test)]

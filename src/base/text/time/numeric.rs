@@ -10,7 +10,8 @@ pub(crate) enum DateOrder {
 }
 
 impl DateOrder {
-    /// The order of a column, if some of its dates can have only one, and none only the other.
+    /// The order of a column's dates: that of its unambiguous dates, if it has some and they all
+    /// agree.
     pub(crate) fn of_column<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
         let mut orders =
             cells.filter_map(|cell| Numeric::find(&super::cell::fold(cell))?.only_order());
@@ -20,7 +21,7 @@ impl DateOrder {
 }
 
 pub(super) struct Numeric<'a> {
-    /// Such as a weekday.
+    /// The text before the date, such as a weekday.
     before: &'a str,
     first: u8,
     second: u8,
@@ -37,6 +38,7 @@ impl<'a> Numeric<'a> {
         let part = |group| found.get(group).map(|part| part.as_str());
         let year = part(5);
         let rest = part(6)?;
+
         // `10.30` may be a time, and `9-12` a range.
         let is_date = year.is_some() || &found[3] == "/" || is_match!(r"\(|:|[0-9] ?시", rest);
         is_date.then_some(Self {
@@ -56,7 +58,7 @@ impl<'a> Numeric<'a> {
         }
     }
 
-    /// What the cell may mean, each in a form that has one meaning.
+    /// The dates that the cell may mean, each rewritten in the unambiguous Korean form.
     pub(super) fn readings(&self, of_column: Option<DateOrder>) -> Vec<String> {
         // Korean never has the day first.
         let is_korean = self.year.is_none()
@@ -68,6 +70,7 @@ impl<'a> Numeric<'a> {
             (true, _) => Some(DateOrder::MonthFirst),
             (false, _) => of_column,
         });
+
         let year = self
             .year
             .map(|year| format!("{year}년 "))

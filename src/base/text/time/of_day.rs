@@ -7,16 +7,17 @@ use super::error::TimeError;
 use crate::base::text::normalize;
 use crate::base::text::pattern::{captures, number};
 
-/// A time from 00:00 to 23:59:59.
+/// Parses a time from 00:00 to 23:59:59.
 pub(crate) fn time_of_day(text: &str) -> Option<Time> {
-    Time::strptime("%H:%M", text).ok().or_else(|| {
-        Time::MIN
-            .checked_add(since_midnight(&normalize::for_parsing(text).to_lowercase()).ok()?)
-            .ok()
-    })
+    if let Ok(time) = Time::strptime("%H:%M", text) {
+        return Some(time);
+    }
+
+    let text = normalize::for_parsing(text).to_lowercase();
+    Time::MIN.checked_add(since_midnight(&text).ok()?).ok()
 }
 
-/// After a date, the time may be missing or have no colons.
+/// Parses the time that follows a date, where it may be missing or have no colons.
 pub(super) fn after_date(text: &str) -> Result<SignedDuration, TimeError> {
     match captures!(r"^(?:([0-9]{2})([0-9]{2})([0-9]{2})?)?$", text) {
         Some(found) => duration(number(&found, 1), number(&found, 2), number(&found, 3)),
@@ -24,13 +25,14 @@ pub(super) fn after_date(text: &str) -> Result<SignedDuration, TimeError> {
     }
 }
 
-/// Up to 24 hours, which is the end of the day.
+/// Parses a time of day as the time since midnight. The maximum is 24 hours, the end of the day.
 pub(super) fn since_midnight(text: &str) -> Result<SignedDuration, TimeError> {
     match text {
         "noon" | "정오" => return duration(12, 0, 0),
         "midnight" | "자정" => return duration(24, 0, 0),
         _ => {}
     }
+
     let found = captures!(
         concat!(
             r"^t?(오전|오후|새벽|아침|낮|저녁|밤|am|pm)? ?([0-9]{1,2})",
@@ -40,10 +42,12 @@ pub(super) fn since_midnight(text: &str) -> Result<SignedDuration, TimeError> {
         text
     )
     .ok_or(TimeError::Unrecognized)?;
+
     let text_of = |group| found.get(group).map_or("", |part| part.as_str());
     let period = [text_of(1), text_of(9)].concat().replace('.', "");
     let has_colon = found.get(3).is_some();
     let is_korean = found.get(5).is_some();
+
     let hour = match (period.as_str(), number(&found, 2)) {
         ("", _) if !has_colon && !is_korean => return Err(TimeError::Unrecognized),
         // In everyday speech, `3시` is in the afternoon.
@@ -55,10 +59,14 @@ pub(super) fn since_midnight(text: &str) -> Result<SignedDuration, TimeError> {
         ("밤", 12) => 24,
         _ => return Err(TimeError::AmbiguousHour),
     };
-    match (has_colon, found.get(8)) {
-        (true, _) => duration(hour, number(&found, 3), number(&found, 4)),
-        (false, Some(_half_past)) => duration(hour, 30, 0),
-        (false, None) => duration(hour, number(&found, 6), number(&found, 7)),
+
+    let is_half_past = found.get(8).is_some();
+    if has_colon {
+        duration(hour, number(&found, 3), number(&found, 4))
+    } else if is_half_past {
+        duration(hour, 30, 0)
+    } else {
+        duration(hour, number(&found, 6), number(&found, 7))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use jiff::Span;
 
+use super::Towards;
 use crate::base::text::pattern::captures;
 
 const KOREAN_UNITS: [(&str, &str); 9] = [
@@ -16,11 +17,12 @@ const KOREAN_UNITS: [(&str, &str); 9] = [
     ("초", "s"),
 ];
 
-/// The signed offset. `is_past` applies if the text names no direction.
-pub(super) fn parse(text: &str, is_past: bool) -> Option<Span> {
+/// Parses a signed offset. `towards` applies if the text names no direction.
+pub(super) fn parse(text: &str, towards: Towards) -> Option<Span> {
     if matches!(text, "now" | "지금") {
         return Some(Span::new());
     }
+
     let found = captures!(r"^(in )?(.+?) ?(?:(후|뒤|later|from now)|(전))?에?$", text)?;
     let is_later = found.get(1).or(found.get(3)).is_some();
     let is_earlier = found.get(4).is_some();
@@ -29,15 +31,17 @@ pub(super) fn parse(text: &str, is_past: bool) -> Option<Span> {
     if !is_later && !is_earlier && (!has_unit || text.replace("주일", "").contains('일')) {
         return None;
     }
+
     let english = KOREAN_UNITS
         .iter()
         .fold(found[2].to_owned(), |text, (korean, unit)| {
             text.replace(korean, unit)
         });
     let span: Span = english.parse().ok()?;
-    Some(if is_earlier || (is_past && !is_later) {
-        span.abs().negate()
+
+    if is_earlier || (towards == Towards::Past && !is_later) {
+        Some(span.abs().negate())
     } else {
-        span
-    })
+        Some(span)
+    }
 }

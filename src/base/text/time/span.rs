@@ -6,17 +6,17 @@ use super::of_day;
 use crate::base::text::pattern::{captures, is_match};
 
 const HALF_A_DAY: SignedDuration = SignedDuration::from_hours(12);
-/// On a 12-hour clock, `11:30-01:00` is a span if it is no longer than this. Otherwise its end is
-/// an offset from UTC.
+/// The longest span that passes noon on a 12-hour clock, such as `11:30-01:00`. In a longer one,
+/// the second time is an offset from UTC.
 const LENGTH_MAX: SignedDuration = SignedDuration::from_hours(4);
 
-/// A text in lower case without the end of its span. `None` if it has no span.
+/// Removes the end of the span from a text in lower case. Returns `None` if it has no span.
 pub(super) fn without_end(text: &str) -> Option<String> {
     // Most cells have no dash, or only those of a date. The pattern below is slow.
-    let after_date = text
-        .get(10..)
-        .filter(|_| text.get(4..5) == Some("-") && text.get(7..8) == Some("-"))
-        .unwrap_or(text);
+    let after_date = match text.get(10..) {
+        Some(rest) if text.get(4..5) == Some("-") && text.get(7..8) == Some("-") => rest,
+        _ => text,
+    };
     if !after_date.contains(['-', '~', '〜', '∼', '–', '—', 'o', '부']) {
         return None;
     }
@@ -56,6 +56,7 @@ pub(super) fn without_end(text: &str) -> Option<String> {
         ":00"
     };
     let start = format!("{}{start}{unit}{}", part("before"), part("after"));
+
     let has_period = !part("before").is_empty() || !part("after").is_empty();
     let period = if has_period {
         ""
@@ -69,7 +70,7 @@ pub(super) fn without_end(text: &str) -> Option<String> {
     Some(format!("{date}{start}{period}"))
 }
 
-/// In `2:00-2:30 pm`, the period is that of both times.
+/// Whether the end's `pm` also applies to the start, as in `2:00-2:30 pm`.
 fn end_shows_afternoon(start: &str, end: &str) -> bool {
     let both = of_day::after_date(&format!("{start}pm"))
         .ok()
@@ -77,8 +78,8 @@ fn end_shows_afternoon(start: &str, end: &str) -> bool {
     is_match!(r"p\.?m|오후$", end) && both.is_some_and(|(start, end)| start < end)
 }
 
-/// ISO 8601 reads `09:00-10:00` as a time in Hawaii. Programs write such an offset after a `T` or
-/// after seconds.
+/// Whether `end` is an offset from UTC, not the end of a span. ISO 8601 reads `09:00-10:00` as a
+/// time in Hawaii, but programs write such an offset after a `T` or after seconds.
 fn is_offset(text: &str, date: &str, start: &str, end: &str) -> bool {
     if text.parse::<Timestamp>().is_err() {
         return false;
