@@ -40,7 +40,7 @@ pub(crate) enum DestinationCondition {
 }
 
 impl DestinationCondition {
-    /// `None` for a value that the agent never writes.
+    /// Parses the stored form. Returns `None` for a value that the agent never writes.
     pub(crate) fn parse(stored: &str) -> Option<Self> {
         [
             Self::Open,
@@ -81,7 +81,7 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// Its name in the table `destination`.
+    /// The scope's name in the table `destination`.
     pub(crate) const fn as_str(self) -> &'a str {
         match self {
             Self::All => "ALL",

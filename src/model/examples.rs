@@ -20,26 +20,34 @@ pub(crate) struct Examples {
 }
 
 impl Examples {
+    /// Records a message's kind, and its id unless that could be personal.
     pub(crate) fn add(&mut self, kind: &str, id: &str, key: &str) {
         self.add_kind(kind);
 
+        // A key often names the customer, and so would an id that is derived from it.
         let is_from_key = key.contains(id) || id.contains(key);
-        if is_generated(id) || (identifier::is_plain(id) || is_hex(id, UUID_DIGITS)) && !is_from_key
-        {
+        let looks_harmless = identifier::is_plain(id) || is_hex(id, UUID_DIGITS);
+        if is_generated(id) || looks_harmless && !is_from_key {
             self.add_id(id);
         }
     }
 
     pub(crate) fn extend(&mut self, more: &Self) {
-        more.kinds.iter().for_each(|kind| self.add_kind(kind));
+        for kind in &more.kinds {
+            self.add_kind(kind);
+        }
         self.has_other_kinds |= more.has_other_kinds;
-        more.ids.iter().for_each(|id| self.add_id(id));
+
+        for id in &more.ids {
+            self.add_id(id);
+        }
     }
 
     fn add_kind(&mut self, kind: &str) {
         if self.kinds.iter().any(|known| known == kind) {
             return;
         }
+
         if self.kinds.len() < KINDS_MAX && !kind.is_empty() && identifier::is_plain(kind) {
             self.kinds.push(kind.to_owned());
         } else {
@@ -54,20 +62,23 @@ impl Examples {
     }
 }
 
-/// The agent's ids are `ow-`, a digit or a letter for their role, and 26 hexadecimal digits.
+/// Whether the agent generated an id: `ow-`, a digit or a letter for its role, and 26 hexadecimal
+/// digits.
 fn is_generated(id: &str) -> bool {
     id.strip_prefix("ow-")
         .and_then(|rest| rest.get(1..))
         .is_some_and(|digits| is_hex(digits, 26))
 }
 
+/// Whether a text has this many hexadecimal digits. One must be a letter, which rules out a phone
+/// number.
 fn is_hex(text: &str, digits: usize) -> bool {
     text.len() == digits
         && text.bytes().all(|byte| byte.is_ascii_hexdigit())
         && text.bytes().any(|byte| byte.is_ascii_alphabetic())
 }
 
-/// Sentences that each begin with a blank.
+/// Formats the examples as sentences, each with a leading space.
 impl fmt::Display for Examples {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.kinds.is_empty() {
@@ -78,6 +89,7 @@ impl fmt::Display for Examples {
             };
             write!(formatter, " Kinds: {}{others}.", self.kinds.join(", "))?;
         }
+
         if !self.ids.is_empty() {
             write!(
                 formatter,

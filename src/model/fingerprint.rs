@@ -23,12 +23,14 @@ pub fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
     if let Some(fingerprint) = of_wiped(recipient, payload) {
         return fingerprint.to_owned();
     }
+
     let recipient = frozen::in_country(recipient, frozen::country(payload).as_deref());
     let mut context = Context::new(&SHA256);
     for part in [kind, &recipient, &*canonical(payload)] {
         context.update(part.as_bytes());
         context.update(&[0]);
     }
+
     format!("3:{}", hex::encode(&context.finish().as_ref()[..16]))
 }
 

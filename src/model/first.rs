@@ -1,12 +1,16 @@
-//! `on_conflict = "keep_first"`: when a recomputed message is only a repeat of the first one with
-//! its key.
+//! `on_conflict = "keep_first"`: decides whether a recomputed message only repeats the first one
+//! with its key.
+//!
+//! A message with an existing key but different content is normally HELD. If its route keeps the
+//! first, a repeat is ignored like any duplicate. A repeat has the same kind and recipient, and the
+//! first message is neither PARKED nor FAILED. Once the first is wiped, only the kind is compared.
 
 use super::lifecycle::Status;
 use super::message::Message;
 use super::recipient::frozen;
 use super::{content, fingerprint};
 
-/// The message that has a key already.
+/// The message that first used a key.
 pub(crate) struct First {
     pub(crate) kind: String,
     pub(crate) recipient: String,
@@ -40,7 +44,7 @@ impl First {
             return true;
         }
 
-        // The customer has got nothing, so other content may be the correction.
+        // The customer has received nothing, so different content may be a correction.
         let needs_correction = matches!(self.status, Status::Parked | Status::Failed);
         !needs_correction
             && identity(&self.kind, &self.recipient, &self.payload)
@@ -48,13 +52,15 @@ impl First {
     }
 }
 
-/// Like a fingerprint, but of the payload it covers only the recipient's country.
+/// A fingerprint of the kind and the recipient. Of the payload, it covers only the recipient's
+/// country.
 pub(crate) fn identity(kind: &str, recipient: &str, payload: &str) -> String {
     let recipient = frozen::in_country(recipient, frozen::country(payload).as_deref());
-    let region = content::region(payload).filter(|_| !recipient.starts_with('+'));
-    fingerprint::of_parts(
-        kind,
-        &recipient,
-        &region.map(|region| region.to_string()).unwrap_or_default(),
-    )
+
+    // The region matters only for a number without a country code.
+    let region = match content::region(payload) {
+        Some(region) if !recipient.starts_with('+') => region.to_string(),
+        _ => String::new(),
+    };
+    fingerprint::of_parts(kind, &recipient, &region)
 }

@@ -9,10 +9,12 @@ pub(crate) const DOUBTFUL_TEXT: &str = "DOUBTFUL_TEXT";
 pub(crate) const ROWS_LEFT_OUT: &str = "ROWS_LEFT_OUT";
 pub(crate) const ZONE_CHANGED: &str = "ZONE_CHANGED";
 
-/// These mean that customers get a wrong text or none, and nothing else raises an alert about that.
+/// The warnings that raise an alert. Customers get a wrong text or none, and no other alert reports
+/// that.
 pub(crate) const ALARMING: [&str; 2] = [DAMAGED_TEXT, MISREAD_ROWS];
 
-/// A clause without anything that the program has printed, so it may go into logs and alerts.
+/// Explains a warning in one clause. It quotes none of the program's output, so it is safe for logs
+/// and alerts.
 pub(crate) fn explain(code: &str) -> String {
     let text = match code {
         DAMAGED_TEXT => {

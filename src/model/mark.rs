@@ -1,5 +1,6 @@
-//! A mark records that a reminder may have gone, or that a person has stopped it. It outlasts the
-//! reminder's text and name.
+//! Marks, which record that an appointment was reminded, held or cancelled. A mark outlasts the
+//! reminder's text and name, so it identifies people only by keyed digests.
+//! `src/store/inbox/lists/marks.rs` stores them.
 //!
 //! Stored marks depend on every detail of the digests. A change would make every reminded name look
 //! missing.
@@ -12,7 +13,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use crate::base::text::normalize;
 
-/// Of a name or a key cell, under the secret of its batch.
+/// A keyed hash of a name or a key cell, under the secret of its list.
 pub(crate) type Digest = NonZeroI64;
 
 /// An appointment's local time, in seconds since 1970.
@@ -36,14 +37,15 @@ crate::base::named::named_enum! {
 pub(crate) struct Mark {
     pub(crate) kind: MarkKind,
     pub(crate) time: Time,
-    /// The appointment was not stored, so `time` is the reminder's deadline in UTC milliseconds.
+    /// Whether `time` is the reminder's deadline in UTC milliseconds, because the appointment was
+    /// not stored.
     pub(crate) is_deadline: bool,
-    /// `None` once it is wiped or erased.
+    /// The digest of the customer's name. `None` once it is wiped or erased.
     pub(crate) name: Option<Digest>,
     pub(crate) key_cell: Option<Digest>,
 }
 
-/// Whose row a reminder has, as far as that is known.
+/// The digests that identify the person in a reminder's row, as far as they are known.
 #[derive(Clone, Copy, Default, PartialEq)]
 pub(crate) struct Identity {
     pub(crate) name: Option<Digest>,
@@ -52,9 +54,10 @@ pub(crate) struct Identity {
 
 impl Mark {
     pub(crate) fn new(kind: MarkKind, time: Time, identity: Identity) -> Self {
-        let key_cell = identity
-            .key_cell
-            .filter(|_| matches!(kind, MarkKind::Cancelled | MarkKind::Erased));
+        let key_cell = match kind {
+            MarkKind::Cancelled | MarkKind::Erased => identity.key_cell,
+            _ => None,
+        };
         Self {
             kind,
             time,
@@ -71,14 +74,14 @@ pub(crate) fn time(appointment: DateTime) -> Time {
         .as_secs()
 }
 
-/// Names are equal regardless of case and spaces.
+/// Normalises a name, so that case and spaces do not affect equality.
 pub(crate) fn fold_name(name: &str) -> String {
     normalize::for_parsing(name)
         .to_lowercase()
         .replace(char::is_whitespace, "")
 }
 
-/// In lower case, and with hyphens for spaces. Stored keys depend on it too.
+/// Normalises a text to lower case, with hyphens for spaces. Stored keys depend on the result too.
 pub(crate) fn fold_words(text: &str) -> String {
     text.nfkc()
         .collect::<String>()
@@ -88,7 +91,8 @@ pub(crate) fn fold_words(text: &str) -> String {
         .join("-")
 }
 
-/// A spreadsheet drops the leading zeros of an id when it opens a CSV file.
+/// Normalises a key cell. Leading zeros are removed, because a spreadsheet drops them when it opens
+/// a CSV file.
 pub(crate) fn fold_key_cell(cell: &str) -> String {
     fold_words(cell).trim_start_matches('0').to_owned()
 }

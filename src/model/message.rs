@@ -1,4 +1,15 @@
 //! A message, the permission to send it, and the outcome of a request.
+//!
+//! Two types here carry the promise that a message is sent at most once. Only the code that has
+//! established the fact behind one may call its constructor.
+//!
+//! # Invariants
+//!
+//! - **Every request has a SENDING row on disk.** An adapter needs a `Sending` value, which the
+//!   dispatcher creates only after the commit.
+//! - **An unknown outcome is not retried.** `Outcome::NotSent`, which requeues a message, needs a
+//!   `NotSentProof`. The exception is a vendor that deduplicates requests
+//!   (`src/policy/idempotency.rs`).
 
 use std::fmt;
 use std::sync::Arc;
@@ -22,26 +33,31 @@ macro_rules! text_newtype {
             pub fn new(text: impl AsRef<str>) -> Self {
                 Self(Arc::from(text.as_ref()))
             }
+
             /// The text.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
         }
+
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(&self.0)
             }
         }
+
         impl fmt::Debug for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(&self.0)
             }
         }
+
         impl rusqlite::ToSql for $name {
             fn to_sql(&self) -> rusqlite::Result<rusqlite::types::ToSqlOutput<'_>> {
                 Ok(rusqlite::types::ToSqlOutput::Borrowed(self.as_str().into()))
             }
         }
+
         impl rusqlite::types::FromSql for $name {
             fn column_result(
                 value: rusqlite::types::ValueRef<'_>,
@@ -71,6 +87,7 @@ impl Class {
             Class::Advertising => "ADVERTISING",
         }
     }
+
     /// Parses the stored form.
     pub fn parse(text: &str) -> Option<Self> {
         match text {
@@ -114,8 +131,8 @@ pub struct Message {
 }
 
 impl Message {
-    /// When the message was meant to go: the later of its insertion and its send time. SQL uses
-    /// `max(created_at_ms, not_before_ms)`.
+    /// The *meant time*: the later of the message's insertion and its send time. Quiet hours,
+    /// `max_age` and the limits count from it. SQL uses `max(created_at_ms, not_before_ms)`.
     pub(crate) fn meant_ms(&self) -> i64 {
         self.created_at_ms.max(self.not_before_ms)
     }
@@ -133,13 +150,16 @@ impl Message {
                         .all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
             })
         };
+
         let version = hex(2)?;
         let trace = hex(32)?;
         let parent = hex(16)?;
         let _flags = hex(2)?;
-        let zeros = |id: &str| id.bytes().all(|byte| byte == b'0');
-        (version == "00" && !zeros(trace) && !zeros(parent) && parts.next().is_none())
-            .then_some(text)
+
+        let is_zero = |id: &str| id.bytes().all(|byte| byte == b'0');
+        let is_valid =
+            version == "00" && !is_zero(trace) && !is_zero(parent) && parts.next().is_none();
+        is_valid.then_some(text)
     }
 
     /// A small message with this id and key.
@@ -248,17 +268,20 @@ pub struct NotSentProof {
 }
 
 impl NotSentProof {
-    /// Only for `adapters` and `net::client`.
+    /// The proof from the HTTP client or a vendor's refusal. Only `adapters` and `net::client` may
+    /// call this.
     pub(crate) fn vendor_only() -> Self {
         Self { _private: () }
     }
-    /// For a scripted vendor (debug builds).
+
+    /// A proof for a scripted vendor (debug builds).
     #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests() -> Self {
         Self { _private: () }
     }
-    /// Only for the worker's final check.
+
+    /// The proof that no request was started. Only the worker's final check may call this.
     pub(crate) fn before_the_request() -> Self {
         Self { _private: () }
     }
@@ -297,7 +320,7 @@ pub(crate) struct LogPosition {
 }
 
 impl Sending {
-    /// Only for the dispatcher, after its commit.
+    /// Creates the permission. Only the dispatcher may call this, after its commit.
     pub(crate) fn committed(
         message_id: MessageId,
         report: impl FnOnce(Finished) + Send + 'static,
@@ -310,7 +333,8 @@ impl Sending {
             report: Some(Box::new(report)),
         }
     }
-    /// For adapters' tests.
+
+    /// A permission that reports to nobody, for adapters' tests.
     #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests(message_id: MessageId) -> Self {
@@ -322,10 +346,12 @@ impl Sending {
             report: None,
         }
     }
+
     /// The message that may be sent.
     pub fn message_id(&self) -> &MessageId {
         &self.message_id
     }
+
     /// Reports the result to the dispatcher.
     pub fn finish(mut self, finished: Finished) {
         if let Some(report) = self.report.take() {

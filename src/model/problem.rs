@@ -123,7 +123,8 @@ named_enum! {
 }
 
 impl ProblemKind {
-    /// The problems of messages that a person can mark as handled. The others need a decision.
+    /// The kinds of problems with messages that an operator can mark as handled. The others need a
+    /// decision.
     pub(crate) const TO_HANDLE: [Self; 5] = [
         Self::ToCall,
         Self::Rejected,
@@ -184,7 +185,8 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// The destination that it is about. Other subjects can have the same name as one.
+    /// The destination that the problem concerns, if any. The kind decides, because another subject
+    /// can have a destination's name.
     pub(crate) fn destination(&self) -> Option<&str> {
         use ProblemKind::*;
         let is_about_one = matches!(
@@ -204,7 +206,9 @@ impl Problem {
                 | VendorOptOutsFailing
                 | SandboxVendor
         );
-        Some(self.subject.as_str()).filter(|name| is_about_one && Scope::parse(name) != Scope::All)
+
+        let name = self.subject.as_str();
+        (is_about_one && Scope::parse(name) != Scope::All).then_some(name)
     }
 
     /// The headline and the detail, without a final full stop.
@@ -225,7 +229,7 @@ impl Problem {
         }
     }
 
-    /// Everything, as sentences.
+    /// The headline, the detail and the action, as sentences.
     pub(crate) fn text(&self) -> String {
         format!("{}. {}.", self.what(), self.action)
     }

@@ -1,8 +1,16 @@
-//! Which of two copies of a waiting message is the newer one. No clock takes part.
+//! Decides which of two copies of a waiting message is newer, as after a restore.
 //!
 //! A revision lists the message's real changes, each as a letter and an id, such as
 //! `t1f0c92aa.r07be3d11.`. It is newer than the revisions that it begins with. If neither of two
 //! begins with the other, their histories have *forked*, and the merged revision has both lists.
+//!
+//! # Invariants
+//!
+//! - **No clock orders two copies of a message.** A possible send or a cancellation wins, and
+//!   otherwise the revision decides. If each copy has a change that the other lacks, the message is
+//!   held.
+//! - Each real change calls `Turn::revise`, and the relay stores the revision beside the outbox row
+//!   (`src/store/outbox/sqlite/notes.rs`).
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -26,7 +34,8 @@ pub(crate) enum Edit {
     Earlier = b'o',
 }
 
-/// Empty for a message that has never changed, which is stored as NULL.
+/// One list of changes for each history. It is empty, and stored as NULL, if the message has never
+/// changed.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub(crate) struct Revision(BTreeSet<String>);
 
@@ -35,32 +44,34 @@ impl Revision {
         self.with_step(edit, &random::<4>())
     }
 
-    /// The id is the time itself, so that two histories that apply the same request do not fork.
+    /// The revision after a request to reschedule. The step's id is the requested time, so that two
+    /// histories that apply the same request do not fork.
     pub(crate) fn after_request_for(&self, time_ms: i64) -> Self {
         self.with_step(Edit::Time, &format!("{time_ms:x}"))
     }
 
     fn with_step(&self, edit: Edit, id: &str) -> Self {
         let step = format!("{}{id}.", char::from(edit as u8));
-        match self.0.is_empty() {
-            true => Self([step].into()),
-            false => Self(self.0.iter().map(|list| format!("{list}{step}")).collect()),
+        if self.0.is_empty() {
+            return Self([step].into());
         }
+        Self(self.0.iter().map(|list| format!("{list}{step}")).collect())
     }
 
-    /// The oldest revision that neither is newer than.
+    /// The oldest revision that includes both: all lists that no other list continues.
     pub(crate) fn merged(&self, other: &Self) -> Self {
         let all = BTreeSet::from_iter(self.0.union(&other.0));
-        let is_last = |list: &&&String| {
-            !all.iter()
-                .any(|later| later != *list && later.starts_with(**list))
-        };
-        Self(
-            all.iter()
-                .filter(is_last)
-                .map(|list| (*list).clone())
-                .collect(),
-        )
+
+        let mut lists = BTreeSet::new();
+        for &list in &all {
+            let is_continued = all
+                .iter()
+                .any(|&later| later != list && later.starts_with(list));
+            if !is_continued {
+                lists.insert(list.clone());
+            }
+        }
+        Self(lists)
     }
 
     pub(crate) fn has(&self, edit: Edit) -> bool {
@@ -79,14 +90,15 @@ impl Revision {
 
     /// Whether every history ends with a removal.
     pub(crate) fn is_removal(&self) -> bool {
-        let ends_so = |list: &String| {
+        let ends_with_removal = |list: &String| {
             list.rsplit_terminator('.')
                 .next()
                 .is_some_and(|step| is(step, Edit::Removal))
         };
-        !self.0.is_empty() && self.0.iter().all(ends_so)
+        !self.0.is_empty() && self.0.iter().all(ends_with_removal)
     }
 
+    /// Whether this revision has every change of `other`.
     fn includes(&self, other: &Self) -> bool {
         other
             .0
@@ -114,15 +126,16 @@ impl PartialOrd for Revision {
 impl ToSql for Revision {
     fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
         let text = Vec::from_iter(self.0.iter().map(String::as_str)).join(" ");
-        Ok(ToSqlOutput::Owned(if text.is_empty() {
+        let value = if text.is_empty() {
             Value::Null
         } else {
             Value::Text(text)
-        }))
+        };
+        Ok(ToSqlOutput::Owned(value))
     }
 }
 
-/// Never fails. A garbled revision is a fork of every other.
+/// Reads a stored revision, and never fails. A garbled revision is a fork of every other.
 impl FromSql for Revision {
     fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
         let text = String::from_utf8_lossy(value.as_bytes().unwrap_or_default());

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 
-/// How many are kept. Newer ones replace the oldest.
+/// The maximum number of records that are kept. Newer ones replace the oldest.
 pub(crate) const KEPT_MAX: usize = 1_000;
 const TEXT_CHARS_MAX: usize = 200;
 
@@ -38,7 +38,8 @@ impl UnusedInput {
     }
 }
 
-/// The first clause of an error. Errors show values after a colon, in quotes or in brackets.
+/// The first clause of an error, with any values masked. Errors show values after a colon, in
+/// quotes or in brackets.
 pub(crate) fn without_values(error: &str) -> String {
     static VALUE: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r#""(?:[^"\\]|\\.)*"|\([^)]*\)|\+?\d[\d -]{5,}\d"#).expect("a valid pattern")

@@ -19,7 +19,8 @@ pub(crate) struct Advertiser {
     pub opt_out_number: String,
 }
 
-/// A cheap test that rules out nearly every other text. The jamo is the vowel of a decomposed `광`.
+/// Whether a text may have a mark: a cheap test that rules out nearly every other text. The jamo is
+/// the vowel of a decomposed `광`.
 pub(super) fn may_be_marked(text: &str) -> bool {
     text.contains('광') || text.contains('\u{116a}')
 }
@@ -30,6 +31,7 @@ pub(super) fn is_marked(text: &str) -> bool {
     if !may_be_marked(text) {
         return false;
     }
+
     let compact: String = normalize::for_parsing(text).split_whitespace().collect();
     captures!(
         &format!("^([^0-9A-Za-z가-힣]|{})*{}", tag_pattern(), mark_pattern()),
@@ -39,30 +41,31 @@ pub(super) fn is_marked(text: &str) -> bool {
         || captures!(&format!("{}.*(수신|무료)거부", mark_pattern()), &compact).is_some()
 }
 
-/// Such as `【Shop】` or `[(주)Shop]`.
+/// The pattern of a tag that can precede the mark, such as `【Shop】` or `[(주)Shop]`.
 fn tag_pattern() -> String {
     format!(r"\[[^\]]*\]|[{OPEN}]([^{CLOSE}]|[{OPEN}][^{CLOSE}]*[{CLOSE}])*[{CLOSE}]")
 }
 
-/// The sender may share the brackets, as in `(광고/Shop)`.
+/// The pattern of the mark. The sender may share its brackets, as in `(광고/Shop)`.
 fn mark_pattern() -> String {
     format!("[{OPEN}]([^{CLOSE}]*[/|])?광고([/|:][^{CLOSE}]*)?[{CLOSE}]")
 }
 
+/// Adds the marks to the text and the subject. Fails if the content lacks marks that cannot be
+/// added.
 pub(crate) fn add_marks(
     content: &mut Neutral,
     advertiser: Option<&Advertiser>,
 ) -> Result<(), ContentError> {
     let unmarked = |detail: &str| Err(ContentError::new(ReasonCode::AdvertisingMarks, detail));
-    if content
-        .alimtalk
-        .as_ref()
-        .is_some_and(|alimtalk| !has_all_marks(&alimtalk.text))
+    if let Some(alimtalk) = &content.alimtalk
+        && !has_all_marks(&alimtalk.text)
     {
         return unmarked(
             "an Alimtalk must match its registered template, so it cannot be marked as advertising; use only text",
         );
     }
+
     if let Some(text) = &mut content.text {
         *text = normalize::for_unicode(text);
         match advertiser {
@@ -75,6 +78,7 @@ pub(crate) fn add_marks(
             }
         }
     }
+
     content.subject = content.subject.as_deref().map(mark_subject);
     Ok(())
 }
@@ -86,11 +90,12 @@ pub(crate) fn mark_subject(subject: &str) -> String {
 impl Advertiser {
     fn mark(&self, text: &str) -> String {
         let body = without_mark(text);
-        let mut marked = MARK.to_owned();
-        if !body
+        let names_sender = body
             .trim_start_matches(['[', '('])
-            .starts_with(self.name.trim_start_matches(['[', '(']))
-        {
+            .starts_with(self.name.trim_start_matches(['[', '(']));
+
+        let mut marked = MARK.to_owned();
+        if !names_sender {
             marked.extend([&self.name, "\n"]);
         }
         marked += body;
@@ -100,6 +105,7 @@ impl Advertiser {
         marked
     }
 
+    /// Removes the first line and the notice that `mark` has added.
     pub(crate) fn unmark(&self, text: &str) -> String {
         let text = text
             .strip_prefix(&format!("{MARK}{}\n", self.name))
@@ -134,6 +140,7 @@ pub(super) fn missing_marks(text: &str) -> Option<&'static str> {
     let text = normalize::for_unicode(text);
     let has_mark = text.trim_start().starts_with(MARK);
     let has_number = captures!(r"(^|\D)080[-.) ]{0,2}\d{3,4}[-. ]?\d{4}(\D|$)", &text).is_some();
+
     match (has_mark, has_number) {
         (true, true) => None,
         (false, true) => Some("(광고) at its start"),

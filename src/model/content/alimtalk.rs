@@ -19,7 +19,8 @@ const BUTTONS_BESIDE_QUICK_REPLIES_MAX: usize = 2;
 const QUICK_REPLIES_MAX: usize = 10;
 const ITEMS: std::ops::RangeInclusive<usize> = 2..=10;
 
-/// Some vendors take the finished texts, and others take the variables.
+/// An Alimtalk with both its finished texts and its variables, because vendors take one or the
+/// other.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub(crate) struct Alimtalk {
     /// The code under which the template is registered with the vendor.
@@ -64,7 +65,8 @@ impl Item {
             title: fields.required_text("title")?,
             description: fields.required_text("description")?,
         };
-        fields.finish("title and description").map(|()| item)
+        fields.finish("title and description")?;
+        Ok(item)
     }
 
     fn validate(
@@ -120,21 +122,18 @@ impl Alimtalk {
         Ok(alimtalk)
     }
 
-    /// Every text that can have placeholders.
+    /// All texts that can have placeholders.
     fn parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let items = self
             .highlight
             .iter_mut()
             .chain(&mut self.items)
             .chain(&mut self.summary);
+        let buttons = self.buttons.iter_mut().chain(&mut self.quick_replies);
+
         [&mut self.text]
             .into_iter()
-            .chain(
-                self.buttons
-                    .iter_mut()
-                    .chain(&mut self.quick_replies)
-                    .flat_map(Button::texts_mut),
-            )
+            .chain(buttons.flat_map(Button::texts_mut))
             .chain(self.title.iter_mut().chain(&mut self.header))
             .chain(items.flat_map(|item| [&mut item.title, &mut item.description]))
             .chain(self.link.iter_mut().flat_map(Link::texts_mut))
@@ -144,20 +143,21 @@ impl Alimtalk {
         self.clone().parts_mut().map(std::mem::take).collect()
     }
 
+    /// Replaces the placeholders in every part, and keeps the values that were used.
     pub(super) fn fill(&mut self, values: &Variables) -> Result<(), ContentError> {
         let mut used = std::mem::take(&mut self.variables);
         for text in self.parts_mut() {
             // The vendor gets no values that only other texts use.
             for name in variables::names(text)? {
-                used.extend(
-                    values
-                        .get(&name)
-                        .map(|value| (name, normalize::for_unicode(value))),
-                );
+                if let Some(value) = values.get(&name) {
+                    used.insert(name, normalize::for_unicode(value));
+                }
             }
             *text = normalize::for_unicode(&variables::fill(text, values)?);
         }
-        (self.variables, self.rendered) = (used, true);
+
+        self.variables = used;
+        self.rendered = true;
         Ok(())
     }
 
@@ -168,13 +168,10 @@ impl Alimtalk {
             ("header", self.header.as_ref(), HEADER_CHARS_MAX),
         ];
         for (part, text, chars_max) in texts {
-            check_size(
-                &format!("alimtalk.{part}"),
-                text.map_or(0, |text| text.chars().count()),
-                "characters",
-                chars_max,
-            )?;
+            let chars = text.map_or(0, |text| text.chars().count());
+            check_size(&format!("alimtalk.{part}"), chars, "characters", chars_max)?;
         }
+
         let buttons_max = if self.quick_replies.is_empty() {
             BUTTONS_MAX
         } else {
@@ -187,32 +184,39 @@ impl Alimtalk {
             "quick_replies",
             QUICK_REPLIES_MAX,
         )?;
-        if (!self.items.is_empty() || self.summary.is_some()) && !ITEMS.contains(&self.items.len())
-        {
+
+        let has_list = !self.items.is_empty() || self.summary.is_some();
+        if has_list && !ITEMS.contains(&self.items.len()) {
             return Err(ContentError::invalid(format_args!(
                 "alimtalk.items needs {} to {} items",
                 ITEMS.start(),
                 ITEMS.end()
             )));
         }
-        self.highlight
-            .iter()
-            .try_for_each(|item| item.validate("highlight", 30, 19))?;
-        self.items
-            .iter()
-            .try_for_each(|item| item.validate("items", 6, 23))?;
-        self.summary
-            .iter()
-            .try_for_each(|item| item.validate("summary", 6, 14))?;
-        self.link.iter().try_for_each(Link::validate)?;
-        self.buttons.iter().try_for_each(Button::validate)?;
-        self.quick_replies
-            .iter()
-            .try_for_each(Button::validate_as_quick_reply)
+        if let Some(highlight) = &self.highlight {
+            highlight.validate("highlight", 30, 19)?;
+        }
+        for item in &self.items {
+            item.validate("items", 6, 23)?;
+        }
+        if let Some(summary) = &self.summary {
+            summary.validate("summary", 6, 14)?;
+        }
+
+        if let Some(link) = &self.link {
+            link.validate()?;
+        }
+        for button in &self.buttons {
+            button.validate()?;
+        }
+        for quick_reply in &self.quick_replies {
+            quick_reply.validate_as_quick_reply()?;
+        }
+        Ok(())
     }
 
-    /// Checks the limits that no values of a template's variables could meet. The text and the
-    /// buttons are checked with each message.
+    /// Checks that a template fits the limits if all of its variables are empty. The text and the
+    /// buttons are checked with each message instead.
     pub(crate) fn validate_fixed_parts(&self) -> Result<(), ContentError> {
         let mut fixed = Self {
             text: String::new(),
@@ -221,6 +225,7 @@ impl Alimtalk {
             link: None,
             ..self.clone()
         };
+
         for part in fixed.parts_mut() {
             let empty: Variables = variables::names(part)?
                 .into_iter()
@@ -228,12 +233,17 @@ impl Alimtalk {
                 .collect();
             *part = variables::fill(part, &empty).unwrap_or_default();
         }
+
         fixed.validate()
     }
 
     /// The items and their summary in Kakao's own shape, which BizPpurio and NHN share.
     pub(crate) fn item_list(&self) -> Option<Value> {
-        (!self.items.is_empty()).then(|| match &self.summary {
+        if self.items.is_empty() {
+            return None;
+        }
+
+        Some(match &self.summary {
             Some(summary) => json!({"list": self.items, "summary": summary}),
             None => json!({"list": self.items}),
         })
@@ -246,12 +256,9 @@ impl Alimtalk {
             .iter()
             .chain(&self.items)
             .chain(&self.summary);
-        let lines = self
-            .title
-            .iter()
-            .chain(&self.header)
-            .cloned()
-            .chain(items.map(|item| format!("{}: {}", item.title, item.description)));
-        lines.collect()
+        let headings = self.title.iter().chain(&self.header).cloned();
+        headings
+            .chain(items.map(|item| format!("{}: {}", item.title, item.description)))
+            .collect()
     }
 }

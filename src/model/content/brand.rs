@@ -33,12 +33,12 @@ pub(crate) struct Brand {
     pub rendered: bool,
 }
 
-/// Kakao delivers the message only if its recipient is among these. *Consenting* customers have
-/// agreed to the sender's advertising.
+/// The customers to whom Kakao delivers a brand message. *Consenting* customers have agreed to the
+/// sender's advertising.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Audience {
-    /// Those of the Kakao channel.
+    /// The friends of the sender's Kakao channel.
     #[default]
     Friends,
     Consenting,
@@ -79,6 +79,7 @@ impl Brand {
                 ContentError::invalid(format_args!("brand.audience must be {}", Audience::NAMES))
             })?,
         };
+
         let brand = Self {
             text: fields.required_text("text")?,
             template: fields
@@ -97,7 +98,7 @@ impl Brand {
         Ok(brand)
     }
 
-    /// Every text that can have placeholders.
+    /// All texts that can have placeholders.
     fn parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         [&mut self.text]
             .into_iter()
@@ -123,26 +124,14 @@ impl Brand {
         if self.text.trim().is_empty() {
             return Err(ContentError::missing("brand.text is empty"));
         }
-        check_size(
-            "brand.text",
-            self.text.chars().count(),
-            "characters",
-            TEXT_CHARS_MAX,
-        )?;
-        check_size(
-            "brand.text",
-            self.text.matches('\n').count(),
-            "line breaks",
-            LINE_BREAKS_MAX,
-        )?;
+        let chars = self.text.chars().count();
+        check_size("brand.text", chars, "characters", TEXT_CHARS_MAX)?;
+        let line_breaks = self.text.matches('\n').count();
+        check_size("brand.text", line_breaks, "line breaks", LINE_BREAKS_MAX)?;
 
         for button in &self.buttons {
-            check_size(
-                "a button's name",
-                button.name.chars().count(),
-                "characters",
-                BUTTON_CHARS_MAX,
-            )?;
+            let chars = button.name.chars().count();
+            check_size("a button's name", chars, "characters", BUTTON_CHARS_MAX)?;
             button.validate()?;
             if button.kind == "BF" {
                 button.require_name(&FORM_BUTTON_NAMES)?;
@@ -154,12 +143,8 @@ impl Brand {
     /// Checks the rules that no variable affects.
     pub(crate) fn validate_fixed_parts(&self) -> Result<(), ContentError> {
         let code = self.template.as_deref().unwrap_or_default();
-        check_size(
-            "brand.template",
-            code.chars().count(),
-            "characters",
-            TEMPLATE_CHARS_MAX,
-        )?;
+        let chars = code.chars().count();
+        check_size("brand.template", chars, "characters", TEMPLATE_CHARS_MAX)?;
         check_size("brand", self.buttons.len(), "buttons", BUTTONS_MAX)?;
 
         let is_for_friends = matches!(

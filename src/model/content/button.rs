@@ -20,7 +20,8 @@ const QUICK_REPLY_TYPES: [&str; 6] = ["WL", "AL", "BK", "BC", "BT", "BF"];
 const LINK_FIELDS: &[&str] = &["url", "scheme_android", "scheme_ios", "url_pc"];
 const FORM_ID: &str = "biz_form_id";
 
-/// A type, its fields, and a rule: of its first so many fields, it needs so many.
+/// A button type: its code, its fields, and the rule `(choices, needed)`. A button must have at
+/// least `needed` of the first `choices` fields.
 type Type = (&'static str, &'static [&'static str], (usize, usize));
 
 const TYPES: [Type; 14] = [
@@ -47,14 +48,15 @@ const TYPES: [Type; 14] = [
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub(crate) struct Button {
     pub name: String,
-    /// A web link is stored without its type, as releases that know no other expect.
+    /// The type's code. It is not stored for a web link, as releases that know no other type
+    /// expect.
     #[serde(rename = "type", skip_serializing_if = "is_web_link")]
     pub kind: &'static str,
     #[serde(flatten)]
     link: Link,
 }
 
-/// Where something leads, by the names of the fields.
+/// The target of a button or a message, as values by field name.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub(crate) struct Link(BTreeMap<&'static str, String>);
 
@@ -70,7 +72,7 @@ impl Button {
     pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
         let name = fields.required_text("name")?;
         let kind = fields.text("type")?;
-        let (kind, names, (first, needed)) = TYPES
+        let (kind, names, (choices, needed)) = TYPES
             .into_iter()
             .find(|(known, ..)| known.eq_ignore_ascii_case(kind.as_deref().unwrap_or(WEB_LINK)))
             .ok_or_else(|| {
@@ -79,31 +81,25 @@ impl Button {
                     TYPES.map(|(kind, ..)| kind).join(", ")
                 ))
             })?;
+
         let link = Link::take(&mut fields, names)?;
-        if names[..first]
+        let given = names[..choices]
             .iter()
-            .filter(|name| link.0.contains_key(*name))
-            .count()
-            < needed
-        {
-            let count = if first == 1 {
+            .filter(|name| link.0.contains_key(*name));
+        if given.count() < needed {
+            let count = if choices == 1 {
                 String::new()
             } else {
                 format!("{needed} of ")
             };
             return Err(ContentError::missing(format_args!(
                 "a button of the type {kind} needs {count}{}",
-                names[..first].join(", ")
+                names[..choices].join(", ")
             )));
         }
-        fields.finish(
-            &["name", "type"]
-                .iter()
-                .chain(names)
-                .copied()
-                .collect::<Vec<_>>()
-                .join(", "),
-        )?;
+
+        let expected: Vec<&str> = ["name", "type"].iter().chain(names).copied().collect();
+        fields.finish(&expected.join(", "))?;
         Ok(Self { name, kind, link })
     }
 
@@ -116,19 +112,17 @@ impl Button {
         if self.kind == ADD_CHANNEL {
             self.require_name(&[ADD_CHANNEL_NAME])?;
         }
-        check_size(
-            "a button's name",
-            self.name.chars().count(),
-            "characters",
-            NAME_CHARS_MAX,
-        )
+
+        let name_chars = self.name.chars().count();
+        check_size("a button's name", name_chars, "characters", NAME_CHARS_MAX)
     }
 
-    /// Kakao fixes the names of some types.
+    /// Checks that the button has one of the names that Kakao prescribes for its type.
     pub(super) fn require_name(&self, names: &[&str]) -> Result<(), ContentError> {
         if names.contains(&self.name.as_str()) {
             return Ok(());
         }
+
         let names = names.join(" or ");
         Err(ContentError::invalid(format_args!(
             "a button of the type {} must have the name {names}",
@@ -143,6 +137,7 @@ impl Button {
                 QUICK_REPLY_TYPES.join(", ")
             )));
         }
+
         self.link.validate()?;
         check_size(
             "a quick reply's name",
@@ -152,10 +147,11 @@ impl Button {
         )
     }
 
-    /// With the vendor's name for each field.
+    /// The button as JSON. `field_name` returns the vendor's name for each field.
     pub(crate) fn to_json(&self, field_name: fn(&'static str) -> &'static str) -> Value {
         let mut fields = self.link.to_json(field_name);
-        (fields["name"], fields["type"]) = (self.name.as_str().into(), self.kind.into());
+        fields["name"] = self.name.as_str().into();
+        fields["type"] = self.kind.into();
         fields
     }
 
@@ -163,13 +159,11 @@ impl Button {
         self.link.0.contains_key(field)
     }
 
+    /// The name and the target, or else the type, for a preview.
     pub(super) fn describe(&self) -> String {
         let target = self.link.0.get("url").or(self.link.0.values().next());
-        format!(
-            "{}: {}",
-            self.name,
-            target.map_or(self.kind, String::as_str)
-        )
+        let target = target.map_or(self.kind, String::as_str);
+        format!("{}: {}", self.name, target)
     }
 }
 
@@ -181,11 +175,14 @@ impl Link {
     pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
         let link = Self::take(&mut fields, LINK_FIELDS)?;
         fields.finish(&LINK_FIELDS.join(", "))?;
-        Some(link)
-            .filter(|link| !link.0.is_empty())
-            .ok_or_else(|| ContentError::missing("alimtalk.link is empty"))
+
+        if link.0.is_empty() {
+            return Err(ContentError::missing("alimtalk.link is empty"));
+        }
+        Ok(link)
     }
 
+    /// Takes the fields with these names. Blank ones count as absent.
     fn take(fields: &mut Fields<'_>, names: &[&'static str]) -> Result<Self, ContentError> {
         let mut found = BTreeMap::new();
         for name in names {
@@ -195,10 +192,11 @@ impl Link {
                     .map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned)),
                 _ => fields.text(name)?,
             };
-            found.extend(
-                text.filter(|text| !text.trim().is_empty())
-                    .map(|text| (*name, text)),
-            );
+            if let Some(text) = text
+                && !text.trim().is_empty()
+            {
+                found.insert(*name, text);
+            }
         }
         Ok(Self(found))
     }
@@ -232,11 +230,9 @@ impl Link {
     }
 
     pub(crate) fn to_json(&self, field_name: fn(&'static str) -> &'static str) -> Value {
-        let value = |name, text: &String| {
-            text.parse::<u64>()
-                .ok()
-                .filter(|_| name == FORM_ID)
-                .map_or_else(|| text.as_str().into(), Value::from)
+        let value = |name, text: &String| match text.parse::<u64>() {
+            Ok(id) if name == FORM_ID => Value::from(id),
+            _ => text.as_str().into(),
         };
         self.0
             .iter()
@@ -245,7 +241,8 @@ impl Link {
     }
 }
 
-/// The host can be in Hangul. Browsers encode whatever follows it.
+/// Whether a text is an HTTP or HTTPS URL with a host, which can be in Hangul. The rest is not
+/// checked, because browsers encode it.
 fn is_web_address(text: &str) -> bool {
     let Some(rest) = text
         .strip_prefix("https://")

@@ -11,7 +11,7 @@ use super::{ContentError, quoted_name};
 /// The fields that have not been read yet. `null` counts as absent, because SQL's `json_object`
 /// writes it for a missing value.
 pub(super) struct Fields<'a> {
-    /// Such as `payload.alimtalk`.
+    /// The object's name in errors, such as `payload.alimtalk`.
     path: String,
     values: BTreeMap<String, &'a RawValue>,
 }
@@ -53,27 +53,29 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn object(&mut self, key: &str) -> Result<Option<Self>, ContentError> {
-        let value: Option<&RawValue> = self.take(key, "an object")?;
+        let Some(value) = self.take::<&RawValue>(key, "an object")? else {
+            return Ok(None);
+        };
+
         // PHP encodes an empty map as a list.
-        let value = value.map(|value| {
-            if value.get() == "[]" {
-                "{}"
-            } else {
-                value.get()
-            }
-        });
-        value
-            .map(|json| Self::parse(format!("{}.{key}", self.path), json))
-            .transpose()
+        let json = if value.get() == "[]" {
+            "{}"
+        } else {
+            value.get()
+        };
+        Self::parse(format!("{}.{key}", self.path), json).map(Some)
     }
 
     pub(super) fn objects(&mut self, key: &str) -> Result<Vec<Self>, ContentError> {
         let items: Vec<&RawValue> = self.take(key, "a list")?.unwrap_or_default();
-        (items.into_iter().enumerate())
+        items
+            .into_iter()
+            .enumerate()
             .map(|(index, item)| Self::parse(format!("{}.{key}[{index}]", self.path), item.get()))
             .collect()
     }
 
+    /// The name and the JSON text of each field that has not been read.
     pub(super) fn remaining(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values
             .iter()
@@ -86,6 +88,7 @@ impl<'a> Fields<'a> {
         let Some((key, _)) = self.remaining().next() else {
             return Ok(());
         };
+
         let path = &self.path;
         let key = quoted_name(key);
         Err(ContentError::invalid(format_args!(

@@ -67,8 +67,8 @@ fn check_size(what: &str, size: usize, unit: &str, limit: usize) -> Result<(), C
     ))
 }
 
-/// A name from a payload, for an error. Anything can end up there by mistake, so only an identifier
-/// is repeated.
+/// Quotes a name from a payload for an error. A payload can have any text there by mistake, so only
+/// an identifier is repeated.
 fn quoted_name(name: &str) -> String {
     if identifier::is_plain(name) {
         format!("{name:?}")

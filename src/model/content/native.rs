@@ -5,20 +5,21 @@ use serde_json::Value;
 
 use super::{MessageType, advertising};
 
+/// A payload in a vendor's or an application's own format.
 pub(crate) struct Native(pub(super) Value);
 
 impl Native {
-    /// Skips parsing if the payload can have neither a channel nor a mark.
+    /// Parses a payload, unless a cheap test shows that it has neither a channel nor a mark.
     pub(crate) fn parse(payload: &str) -> Self {
         let is_relevant = ["\"type\"", "\"resend\"", "\\u"]
             .iter()
             .any(|hint| payload.contains(hint))
             || advertising::may_be_marked(payload);
-        Self(if is_relevant {
-            serde_json::from_str(payload).unwrap_or_else(|_| payload.into())
-        } else {
-            Value::Null
-        })
+        if !is_relevant {
+            return Self(Value::Null);
+        }
+
+        Self(serde_json::from_str(payload).unwrap_or_else(|_| payload.into()))
     }
 
     /// The main channel, then its fallbacks.
@@ -30,10 +31,8 @@ impl Native {
     }
 
     pub(crate) fn message_type(&self) -> MessageType {
-        match self.0["type"]
-            .as_str()
-            .map_or(MessageType::Other, MessageType::of_channel)
-        {
+        let channel = self.0["type"].as_str();
+        match channel.map_or(MessageType::Other, MessageType::of_channel) {
             MessageType::Brand | MessageType::Alimtalk if !self.has_bizppurio_shape() => {
                 MessageType::Other
             }
@@ -58,6 +57,7 @@ impl Native {
             }
             _ => false,
         };
+
         (self.has_bizppurio_shape() && self.channels().any(is_advertising_channel))
             || has_marked_text(&self.0)
     }
@@ -92,13 +92,15 @@ impl Native {
         warnings
     }
 
+    /// The content for one channel, whether that is the main one or a fallback.
     pub(super) fn part(&self, channel: &str) -> &Value {
         self.0["content"]
             .get(channel)
             .unwrap_or(&self.0["recontent"][channel])
     }
 
-    /// In other formats, a `type` such as `up` or `ai` means something else.
+    /// Whether the payload is in BizPpurio's format. In others, a `type` such as `up` or `ai` means
+    /// something else.
     fn has_bizppurio_shape(&self) -> bool {
         self.0["type"]
             .as_str()

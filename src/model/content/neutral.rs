@@ -47,28 +47,35 @@ pub(crate) fn channels(message: &Message) -> Option<Vec<&'static str>> {
 
 /// The region in which the adapter reads the recipient, if a rendered payload names one.
 pub(crate) fn region(payload: &str) -> Option<Region> {
-    let mut fields = payload
-        .contains("\"region\"")
-        .then(|| neutral_fields(payload))??;
+    if !payload.contains("\"region\"") {
+        return None;
+    }
+
+    let mut fields = neutral_fields(payload)?;
     fields.text("region").ok()??.parse().ok()
 }
 
+/// The fields of a payload, if it has the neutral shape.
 pub(super) fn neutral_fields(payload: &str) -> Option<Fields<'_>> {
     let fields = Fields::parse("payload".to_owned(), payload).ok()?;
     let has_any = |keys: &[&str]| keys.iter().any(|key| fields.has(key));
-    ((has_any(&["text", "alimtalk", "template"]) || has_brand(&fields))
-        && !has_any(&["type", "content"]))
-    .then_some(fields)
+
+    let has_content = has_any(&["text", "alimtalk", "template"]) || has_brand(&fields);
+    let is_vendor_format = has_any(&["type", "content"]);
+    (has_content && !is_vendor_format).then_some(fields)
 }
 
-/// In an application's own format, `brand` is usually a name.
+/// Whether `brand` is an object. In an application's own format, it is usually a name.
+///
+/// Any object counts, so that an invalid brand message is refused instead of being passed on. The
+/// test in `src/model/recipient/payload.rs` is stricter, and explains the difference.
 fn has_brand(fields: &Fields<'_>) -> bool {
     fields
         .remaining()
         .any(|(key, json)| key == "brand" && json.starts_with('{'))
 }
 
-/// Also true of a brand message that is invalid.
+/// Whether a payload is neutral and has a brand part, valid or not.
 pub(crate) fn is_brand(payload: &str) -> bool {
     neutral_fields(payload).is_some_and(|fields| has_brand(&fields))
 }
@@ -149,6 +156,7 @@ impl Neutral {
                 "the template has not been rendered; release the message to render it",
             ));
         }
+
         let mut values = variables::read(&mut fields)?;
         let mut neutral = Self {
             text: fields.text("text")?,
@@ -158,16 +166,17 @@ impl Neutral {
             region: fields.text("region")?,
         };
         fields.finish("text, subject, alimtalk, brand and variables")?;
-        if let Some(alimtalk) = neutral
-            .alimtalk
-            .as_ref()
-            .filter(|alimtalk| !alimtalk.rendered)
+
+        if let Some(alimtalk) = &neutral.alimtalk
+            && !alimtalk.rendered
         {
             values
                 .get_or_insert_default()
                 .extend(alimtalk.variables.clone());
         }
-        if let Some(brand) = neutral.brand.as_ref().filter(|brand| !brand.rendered) {
+        if let Some(brand) = &neutral.brand
+            && !brand.rendered
+        {
             values
                 .get_or_insert_default()
                 .extend(brand.variables.clone());
@@ -175,6 +184,7 @@ impl Neutral {
         if let Some(values) = &values {
             neutral.fill(values)?;
         }
+
         neutral.validated()
     }
 
@@ -185,14 +195,17 @@ impl Neutral {
         if let Some(brand) = &mut self.brand {
             brand.fill(values)?;
         }
-        self.alimtalk
-            .as_mut()
-            .map_or(Ok(()), |alimtalk| alimtalk.fill(values))
+        if let Some(alimtalk) = &mut self.alimtalk {
+            alimtalk.fill(values)?;
+        }
+        Ok(())
     }
 
+    /// Drops a blank text or subject, and checks what is left.
     pub(super) fn validated(mut self) -> Result<Self, ContentError> {
         self.text.take_if(|text| is_blank(text));
         self.subject.take_if(|subject| is_blank(subject));
+
         match (&self.alimtalk, &self.brand) {
             (Some(_), Some(_)) => {
                 return Err(ContentError::invalid(

@@ -13,7 +13,7 @@ pub(crate) struct Number {
 }
 
 impl Number {
-    /// A number without a country code belongs to `region`.
+    /// Parses a recipient. A number without a country code belongs to `region`.
     pub(crate) fn parse(text: &str, region: Region) -> Result<Self, ContentError> {
         let number = recipient::for_sending(text, region).and_then(|e164| {
             Some(Self {
@@ -27,7 +27,7 @@ impl Number {
         })
     }
 
-    /// Such as `+821000000001`.
+    /// The number in E.164 form, such as `+821000000001`.
     pub(crate) fn e164(&self) -> &str {
         &self.e164
     }
@@ -37,17 +37,15 @@ impl Number {
         &self.e164[1..self.national_at]
     }
 
-    /// As Korean vendors take it beside the country: `01000000001` in Korea, and without a trunk
-    /// prefix elsewhere.
+    /// The national number, as Korean vendors take it beside the country: `01000000001` in Korea,
+    /// and without a trunk prefix elsewhere.
     pub(crate) fn national(&self) -> String {
-        format!(
-            "{}{}",
-            if self.is_korean() { "0" } else { "" },
-            &self.e164[self.national_at..]
-        )
+        let trunk_prefix = if self.is_korean() { "0" } else { "" };
+        format!("{}{}", trunk_prefix, &self.e164[self.national_at..])
     }
 
-    /// In Korea the national form, which people and Korean gateways expect. Otherwise E.164.
+    /// The spelling for a sender in `region`: within Korea the national form, which people and
+    /// Korean gateways expect, and otherwise E.164.
     pub(crate) fn for_region(&self, region: Region) -> String {
         if self.is_korean() && region == Region::KOREA {
             self.national()
@@ -56,7 +54,8 @@ impl Number {
         }
     }
 
-    /// Known only for Korea. Its 050 numbers forward to mobile phones.
+    /// Whether this is a Korean landline. The 050 numbers are not, because they forward to mobile
+    /// phones.
     pub(crate) fn is_landline(&self) -> bool {
         self.is_korean()
             && !["+821", "+8250"]

@@ -36,20 +36,28 @@ fn one() -> u32 {
     1
 }
 
+/// The character set in which a vendor measures a text.
+#[derive(Clone, Copy, PartialEq)]
+enum Charset {
+    EucKr,
+    GsmOrUcs2,
+}
+
 impl FinalText {
-    fn new(message_type: MessageType, text: &str, is_euc_kr: bool) -> Self {
+    fn new(message_type: MessageType, text: &str, charset: Charset) -> Self {
         let text = normalize::for_unicode(text);
-        let bytes = if is_euc_kr {
-            euckr::measure(&text).bytes
-        } else {
-            euckr::measure_abroad(&text)
+        let bytes = match charset {
+            Charset::EucKr => euckr::measure(&text).bytes,
+            Charset::GsmOrUcs2 => euckr::measure_abroad(&text),
         };
+        let segments = if message_type == MessageType::Sms && charset == Charset::GsmOrUcs2 {
+            euckr::segments_abroad(&text)
+        } else {
+            1
+        };
+
         Self {
-            segments: if message_type == MessageType::Sms && !is_euc_kr {
-                euckr::segments_abroad(&text)
-            } else {
-                1
-            },
+            segments,
             message_type: message_type.as_str().into(),
             fallback: false,
             subject: None,
@@ -64,7 +72,7 @@ impl FinalText {
         let buttons = brand.buttons.iter().map(Button::describe).collect();
         Self {
             buttons,
-            ..Self::new(MessageType::Brand, &brand.text, true)
+            ..Self::new(MessageType::Brand, &brand.text, Charset::EucKr)
         }
     }
 
@@ -78,7 +86,7 @@ impl FinalText {
         Self {
             buttons,
             parts: alimtalk.other_parts(),
-            ..Self::new(MessageType::Alimtalk, &alimtalk.text, true)
+            ..Self::new(MessageType::Alimtalk, &alimtalk.text, Charset::EucKr)
         }
     }
 }
@@ -94,19 +102,21 @@ impl fmt::Display for FinalText {
         if self.segments > 1 {
             write!(formatter, ", billed as {} parts", self.segments)?;
         }
-        self.subject
-            .iter()
-            .try_for_each(|subject| write!(formatter, ", subject {subject:?}"))?;
+        if let Some(subject) = &self.subject {
+            write!(formatter, ", subject {subject:?}")?;
+        }
+
         // Indented, so that no text can pass for the program's own output.
-        self.text
-            .lines()
-            .try_for_each(|line| write!(formatter, "\n  {line}"))?;
-        self.parts
-            .iter()
-            .try_for_each(|part| write!(formatter, "\nPart {part:?}"))?;
-        self.buttons
-            .iter()
-            .try_for_each(|button| write!(formatter, "\nButton {button:?}"))
+        for line in self.text.lines() {
+            write!(formatter, "\n  {line}")?;
+        }
+        for part in &self.parts {
+            write!(formatter, "\nPart {part:?}")?;
+        }
+        for button in &self.buttons {
+            write!(formatter, "\nButton {button:?}")?;
+        }
+        Ok(())
     }
 }
 
@@ -124,7 +134,8 @@ impl Neutral {
         }
     }
 
-    /// Includes a text that breaks a limit, so that an operator can see why it is parked.
+    /// The text on each channel. One that breaks a limit is included, so that an operator can see
+    /// why the message is parked.
     pub(crate) fn final_texts(
         &self,
         to: Option<&Number>,
@@ -137,12 +148,18 @@ impl Neutral {
             Some(sms) => (Some(sms.text), sms.subject),
             None => (self.text.clone(), limits.and(self.subject.clone())),
         };
-        let is_euc_kr = limits.is_some() && to.is_none_or(Number::is_korean);
+
+        let charset = if limits.is_some() && to.is_none_or(Number::is_korean) {
+            Charset::EucKr
+        } else {
+            Charset::GsmOrUcs2
+        };
         let text = text.map(|text| FinalText {
             subject,
             fallback: self.kakao_type().is_some(),
-            ..FinalText::new(self.text_type(to, limits), &text, is_euc_kr)
+            ..FinalText::new(self.text_type(to, limits), &text, charset)
         });
+
         self.alimtalk
             .iter()
             .map(FinalText::of_alimtalk)
@@ -154,7 +171,11 @@ impl Neutral {
 
 impl Native {
     pub(crate) fn final_texts(&self) -> Vec<FinalText> {
-        let is_euc_kr = frozen::abroad(self.0["country"].as_str()).is_none();
+        let charset = match frozen::abroad(self.0["country"].as_str()) {
+            None => Charset::EucKr,
+            Some(_) => Charset::GsmOrUcs2,
+        };
+
         let text_of = |(position, channel): (usize, &str)| {
             let part = self.part(channel);
             Some(FinalText {
@@ -163,10 +184,11 @@ impl Native {
                 ..FinalText::new(
                     MessageType::of_channel(channel),
                     part["message"].as_str()?,
-                    is_euc_kr,
+                    charset,
                 )
             })
         };
+
         self.channels().enumerate().filter_map(text_of).collect()
     }
 }

@@ -4,7 +4,7 @@ use crate::model::message::{Class, Message};
 
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Rendered {
-    /// `None` if the input is sent as it is.
+    /// The payload to send. `None` if the input is sent unchanged.
     pub payload: Option<String>,
     /// The strictest of the row's class, the template's class and what the content shows.
     pub class: Class,
@@ -80,7 +80,7 @@ impl MessageType {
         Self::ALL.into_iter().find(|known| known.as_str() == stored)
     }
 
-    /// From the `type` of a vendor-specific payload.
+    /// The type for a channel name in a vendor-specific payload.
     pub(super) fn of_channel(channel: &str) -> Self {
         match channel.to_ascii_lowercase().as_str() {
             "sms" => Self::Sms,

@@ -14,7 +14,8 @@ const LMS_BYTES_MAX: usize = 2_000;
 pub(crate) struct Limits {
     pub subject: usize,
     pub sms_abroad: usize,
-    /// `None` if the vendor sends no LMS abroad. The subject is then left out.
+    /// The size of an LMS abroad. `None` if the vendor sends none, in which case the subject is
+    /// left out.
     pub lms_abroad: Option<usize>,
 }
 
@@ -38,9 +39,9 @@ pub(crate) enum SmsType {
 pub(crate) struct Sms {
     pub kind: SmsType,
     pub text: String,
-    /// Only an LMS has one.
+    /// The subject, which only an LMS has.
     pub subject: Option<String>,
-    /// As the network counts `text`.
+    /// The size of `text`, as the network counts it.
     pub bytes: usize,
     pub bytes_max: usize,
 }
@@ -52,9 +53,10 @@ impl Sms {
         to: &Number,
         limits: &Limits,
     ) -> Result<Self, ContentError> {
-        let (sms_max, lms_max) = match to.is_korean() {
-            true => (SMS_BYTES_MAX, Some(LMS_BYTES_MAX)),
-            false => (limits.sms_abroad, limits.lms_abroad),
+        let (sms_max, lms_max) = if to.is_korean() {
+            (SMS_BYTES_MAX, Some(LMS_BYTES_MAX))
+        } else {
+            (limits.sms_abroad, limits.lms_abroad)
         };
         let normalize = if to.is_korean() {
             normalize::for_euc_kr
@@ -62,21 +64,25 @@ impl Sms {
             normalize::for_unicode
         };
         let text = normalize(text);
-        let subject = subject.filter(|_| lms_max.is_some()).map(normalize);
+
+        // Only an LMS can have a subject.
+        let subject = if lms_max.is_some() {
+            subject.map(normalize)
+        } else {
+            None
+        };
         if let Some(subject) = &subject {
-            check_size(
-                "the subject",
-                measure("the subject", subject, to)?,
-                "bytes",
-                limits.subject,
-            )?;
+            let bytes = measure("the subject", subject, to)?;
+            check_size("the subject", bytes, "bytes", limits.subject)?;
         }
+
         let bytes = measure("the text", &text, to)?;
         let (kind, bytes_max) = match lms_max {
             Some(lms_max) if bytes > sms_max || subject.is_some() => (SmsType::Lms, lms_max),
             _ => (SmsType::Sms, sms_max),
         };
         check_size("the text", bytes, "bytes", bytes_max)?;
+
         Ok(Self {
             kind,
             text,
@@ -86,29 +92,37 @@ impl Sms {
         })
     }
 
-    /// For a vendor that requires a subject: the message's own, or else as much of the first line
-    /// as fits.
+    /// The subject for a vendor that requires one: the message's own, or else as much of the first
+    /// line as fits.
     pub(crate) fn required_subject(&self, limits: &Limits) -> String {
-        self.subject.clone().unwrap_or_else(|| {
-            let mut bytes = 0;
-            let fits = |character: &char| {
-                bytes += if character.is_ascii() { 1 } else { 2 };
-                bytes <= limits.subject && !character.is_control()
-            };
-            self.text.trim_start().chars().take_while(fits).collect()
-        })
+        if let Some(subject) = &self.subject {
+            return subject.clone();
+        }
+
+        let mut bytes = 0;
+        let fits = |character: &char| {
+            bytes += if character.is_ascii() { 1 } else { 2 };
+            bytes <= limits.subject && !character.is_control()
+        };
+        self.text.trim_start().chars().take_while(fits).collect()
     }
 }
 
+/// The size of a text on the recipient's network. Fails for a character that the network cannot
+/// carry.
 fn measure(what: &str, text: &str, to: &Number) -> Result<usize, ContentError> {
     if !to.is_korean() {
         return Ok(euckr::measure_abroad(text));
     }
+
     let measured = euckr::measure(text);
-    // A NUL would end the text early in a gateway that is written in C.
-    let Some(character) = measured.unencodable.or(text.contains('\0').then_some('\0')) else {
-        return Ok(measured.bytes);
+    let character = match measured.unencodable {
+        Some(character) => character,
+        // A NUL would end the text early in a gateway that is written in C.
+        None if text.contains('\0') => '\0',
+        None => return Ok(measured.bytes),
     };
+
     let detail = format!(
         "{what} has U+{:04X}, which a Korean text message cannot carry",
         u32::from(character)

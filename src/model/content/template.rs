@@ -7,12 +7,12 @@ use crate::base::text::normalize;
 use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
 
-/// `[[template]]`
+/// A `[[template]]` in the settings.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Template {
     pub name: String,
     pub class: Class,
-    /// With placeholders.
+    /// The content, with placeholders.
     pub content: Neutral,
 }
 
@@ -27,6 +27,7 @@ impl Template {
             .unwrap_or_default();
         parts.extend(self.content.brand.iter().flat_map(Brand::parts));
         let texts = self.content.texts().chain(parts.iter().map(String::as_str));
+
         // Malformed placeholders are refused when the settings are loaded.
         let mut names: Vec<String> = texts
             .flat_map(|text| variables::names(text).unwrap_or_default())
@@ -54,15 +55,17 @@ impl Template {
             );
             return Err(ContentError::new(ReasonCode::MissingVariable, detail));
         }
+
         let mut content = self.content.clone();
         content.fill(values)?;
         content.validated()
     }
 }
 
+/// A neutral payload with its template and variables filled in.
 pub(crate) struct Expanded {
     pub content: Neutral,
-    /// According to its template, its channel or its marks.
+    /// Whether its template, its channel or its marks make it advertising.
     pub is_advertising: bool,
 }
 
@@ -78,6 +81,7 @@ pub(crate) fn expand(
     let Some(mut fields) = neutral_fields(payload) else {
         return Ok(None);
     };
+
     let (content, class) = match fields.text("template")? {
         None => (Neutral::read(fields)?, Class::Transactional),
         Some(name) => {
@@ -87,6 +91,7 @@ pub(crate) fn expand(
             (template.fill(&values)?, template.class)
         }
     };
+
     let is_advertising = class == Class::Advertising
         || content.brand.is_some()
         || content.texts().any(super::advertising::is_marked);

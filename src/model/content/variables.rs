@@ -8,7 +8,8 @@ use super::{ContentError, check_size, quoted_name};
 use crate::base::text::normalize;
 use crate::model::reason::ReasonCode;
 
-/// Far above any channel's limit. Bounds the memory of a text that repeats a long value many times.
+/// The maximum size of a filled text, far above any channel's limit. It bounds the memory of a text
+/// that repeats a long value many times.
 const FILLED_BYTES_MAX: usize = 64 * 1024;
 
 /// Values by name, without `#{}`.

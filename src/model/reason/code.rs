@@ -59,6 +59,7 @@ impl ReasonCode {
     }
 }
 
+// Alerts show the first line of each doc comment below, through `ReasonCode::meaning`.
 codes! {
     // Rules and routing
     /// The recipient has opted out.
@@ -180,8 +181,8 @@ codes! {
     Withdrawn = "WITHDRAWN",
     /// An update of its list no longer has the message's row. A later update can bring it back.
     RowRemoved = "ROW_REMOVED",
-/// A copy from `resend` was cancelled, because its original was delivered after all.
-OriginalDelivered = "ORIGINAL_DELIVERED",
+    /// A copy from `resend` was cancelled, because its original was delivered after all.
+    OriginalDelivered = "ORIGINAL_DELIVERED",
     /// A request to cancel or reschedule came after the message was, or may have been, passed to
     /// the vendor.
     AlreadyStarted = "ALREADY_STARTED",

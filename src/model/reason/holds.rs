@@ -11,7 +11,7 @@ use super::{Reason, ReasonCode};
 
 const SEPARATOR: &str = "; ";
 
-/// At most one reason for each code.
+/// The reasons for which a message waits, at most one for each code.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Holds<'a>(Vec<Reason<'a>>);
 
@@ -42,8 +42,8 @@ impl ReasonCode {
         matches!(self, Self::Hold | Self::Cancel | Self::Settle)
     }
 
-    /// Shared outboxes and earlier releases read only the first code, so it has to be the one that
-    /// warns of a duplicate.
+    /// The code's place in the list. Shared outboxes and earlier releases read only the first code,
+    /// so that has to be the one that warns of a duplicate.
     fn position(self) -> u8 {
         match self {
             Self::Adopted | Self::MayBeSent | Self::Reassigned => 0,
@@ -59,7 +59,11 @@ impl<'a> Holds<'a> {
         let mut rest = stored.unwrap_or_default();
         let mut reasons = Vec::new();
         while !rest.is_empty() {
-            let end = start_of_next(rest).filter(|_| !Reason::parse(rest).code.quotes_a_note());
+            let end = match start_of_next(rest) {
+                // A note extends to the end, whatever it contains.
+                Some(_) if Reason::parse(rest).code.quotes_a_note() => None,
+                end => end,
+            };
             reasons.push(Reason::parse(&rest[..end.unwrap_or(rest.len())]));
             rest = end.map_or("", |end| &rest[end + SEPARATOR.len()..]);
         }
@@ -97,6 +101,7 @@ impl<'a> Holds<'a> {
     }
 }
 
+/// The position of the first separator that a known code follows.
 fn start_of_next(stored: &str) -> Option<usize> {
     stored
         .match_indices(SEPARATOR)

@@ -31,14 +31,17 @@ pub(super) fn classify(text: &str) -> ReasonCode {
     {
         return code;
     }
+
     if text.starts_with("status ") || text.starts_with("code ") {
         return find(RESPONSES, |part| text.contains(part)).unwrap_or(UnclearResponse);
     }
+
     let field = text.split([' ', '.']).next().unwrap_or_default();
     if PAYLOAD_FIELDS.contains(&field) || text.starts_with('"') || text.starts_with("the main text")
     {
         return find(PAYLOADS, |part| text.contains(part)).unwrap_or(InvalidPayload);
     }
+
     if text.contains("certificate") {
         TlsFailed
     } else {

@@ -1,5 +1,18 @@
 //! Why a message, a destination or a source is in its state. A reason is stored as `CODE: detail`.
 //! The code is stable, and the detail is prose that may be reworded at any time.
+//!
+//! Write a reason with `ReasonCode::with`, and read one with `Reason::parse`. A waiting message's
+//! reason is a list, which `Holds` reads and writes.
+//!
+//! A new code needs a translation in `src/web/page/reasons.rs` and a row in
+//! `docs/reference/reason-codes.md`. The compiler checks the first, and a test the second.
+//!
+//! # Invariants
+//!
+//! - **Decisions in Rust and SQL use only the code,** so that details can be reworded freely.
+//! - **Codes never change their spelling.**
+//! - **`legacy.rs` is frozen.** It classifies the prose that 0.1.0 stored without a code, and holds
+//!   the few whole values that 0.1.0 agents on a shared outbox compare.
 
 mod code;
 pub(crate) mod damage;
@@ -62,9 +75,9 @@ impl<'a> Reason<'a> {
 
     /// The note that an operator wrote when holding or cancelling a message.
     pub(crate) fn note(self) -> Option<&'a str> {
+        let can_have_note = matches!(self.code, ReasonCode::Hold | ReasonCode::Cancel);
         let is_generated = self.detail == legacy::NO_NOTE || self == Self::parse(legacy::FETCHED);
-        (matches!(self.code, ReasonCode::Hold | ReasonCode::Cancel) && !is_generated)
-            .then_some(self.detail)
+        (can_have_note && !is_generated).then_some(self.detail)
     }
 
     pub(crate) fn settlement(self) -> Option<Settlement> {
@@ -108,6 +121,7 @@ pub(crate) fn detail(stored: &str) -> &str {
             .bytes()
             .all(|byte| byte.is_ascii_uppercase() || byte == b'_')
     };
+
     let reason = Reason::parse(stored);
     match (reason.code, stored.split_once(": ")) {
         (ReasonCode::Report, _) => Reason::parse(reason.detail).detail,

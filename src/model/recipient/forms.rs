@@ -10,24 +10,30 @@ pub(crate) fn stored_form(text: &str, region: Region) -> String {
     let Ok(Recipient::Phone(phone)) = Recipient::parse(text, region) else {
         return text.to_owned();
     };
+
     let is_plain = text
         .chars()
         .all(|character| character.is_ascii_digit() || "+-() ".contains(character));
     let is_korea = region == Region::KOREA;
-    let mut meaning = match is_korea && is_plain {
-        true => keys(text, region),
-        false => phone::all_readings(&spelling::clean(text), Origin::Region(region)),
+    let mut meaning = if is_korea && is_plain {
+        keys(text, region)
+    } else {
+        phone::all_readings(&spelling::clean(text), Origin::Region(region))
     };
     meaning.dedup();
+
     // Programs may select rows by the spelling that release 0.1.0 stored.
-    let earlier = [text, &phone.e164]
-        .map(frozen::canonical)
-        .into_iter()
-        .filter(|_| is_korea);
-    earlier
-        .chain([phone.e164])
-        .find(|form| keys(form, region) == meaning)
-        .unwrap_or_else(|| text.to_owned())
+    if is_korea {
+        for form in [text, &phone.e164].map(frozen::canonical) {
+            if keys(&form, region) == meaning {
+                return form;
+            }
+        }
+    }
+    if keys(&phone.e164, region) == meaning {
+        return phone.e164;
+    }
+    text.to_owned()
 }
 
 /// The spellings to replicate, so that agents of release 0.1.0 and agents in other regions match
@@ -45,11 +51,13 @@ pub(crate) fn replicated_forms(text: &str, region: Region) -> Vec<String> {
 /// Korean vendors read a number without a country code as Korean, or as belonging to the payload's
 /// `country`.
 pub(crate) fn for_korean_vendor(text: &str, country: Option<&str>) -> String {
-    let rewrite = || unmistakable(text, Origin::from_calling_code(country.unwrap_or("82"))?);
-    frozen::recipient(text, country)
-        .err()
-        .and_then(|_| rewrite())
-        .unwrap_or_else(|| text.to_owned())
+    if frozen::recipient(text, country).is_err()
+        && let Some(origin) = Origin::from_calling_code(country.unwrap_or("82"))
+        && let Some(e164) = unmistakable(text, origin)
+    {
+        return e164;
+    }
+    text.to_owned()
 }
 
 /// The E.164 form of a recipient that clearly means one phone number.
@@ -59,16 +67,18 @@ pub(crate) fn for_sending(text: &str, region: Region) -> Option<String> {
 
 /// A region in which `text` clearly means the number `e164`.
 pub(crate) fn region_that_reads(text: &str, e164: &str) -> Option<Region> {
-    let plans =
-        phonenumber::metadata::DATABASE.by_code(&calling_code(e164)?.parse::<u16>().ok()?)?;
+    let code = calling_code(e164)?.parse::<u16>().ok()?;
+    let plans = phonenumber::metadata::DATABASE.by_code(&code)?;
     let mut regions = plans.iter().filter_map(|plan| plan.id().parse().ok());
     regions.find(|region| for_sending(text, *region).as_deref() == Some(e164))
 }
 
+/// The E.164 form of a text that can mean only one phone number.
 fn unmistakable(text: &str, origin: Origin) -> Option<String> {
     let digits = spelling::digits(&spelling::clean(text)).ok()??;
     let phone =
         phone::best(&digits, origin).filter(|phone| phone.confidence > Confidence::Possible)?;
+
     // Without a prefix, only a mobile number is unmistakable. A wrong guess would send the message
     // to a stranger.
     let has_prefix = digits.has_plus || digits.text.starts_with('0');
@@ -80,6 +90,7 @@ pub(crate) fn calling_code(e164: &str) -> Option<&str> {
     if e164.starts_with("+82") {
         return Some("82"); // without loading the numbering plans
     }
+
     let is_assigned = |code: &&str| {
         code.parse()
             .is_ok_and(|code| Origin::CallingCode(code).plan().is_some())

@@ -33,6 +33,7 @@ pub fn in_country(text: &str, country: Option<&str>) -> String {
     let Some(digits) = digits_of(text) else {
         return text.to_owned();
     };
+
     let number = match (
         digits
             .strip_prefix('+')
@@ -52,9 +53,11 @@ pub fn in_country(text: &str, country: Option<&str>) -> String {
             return rest.map_or(digits.clone(), |rest| format!("0{rest}"));
         }
     };
+
     if let Some(rest) = number.strip_prefix("82") {
         return format!("0{}", rest.trim_start_matches('0'));
     }
+
     // The trunk prefix 0 is often left in. In Italy it is part of the number.
     match number.split_at(calling_code(&number).len()) {
         ("39", _) => number,
@@ -71,6 +74,7 @@ fn digits_of(text: &str) -> Option<String> {
     {
         return None;
     }
+
     let plain = |c: char| match c {
         // as Korean keyboards write them
         '\u{ff10}'..='\u{ff19}' => char::from_digit(u32::from(c) - 0xff10, 10),
@@ -93,7 +97,8 @@ fn is_korean(rest: &str) -> bool {
         }
 }
 
-/// Also accepts 1 with an area code. No calling code is a prefix of another.
+/// Whether a text is a calling code, or 1 with an area code. No calling code is a prefix of
+/// another.
 fn is_calling_code(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
         && match text.len() {
@@ -112,6 +117,7 @@ fn calling_code(digits: &str) -> &str {
         "47", "48", "49", "51", "52", "53", "54", "55", "56", "57", "58", "60", "61", "62", "63",
         "64", "65", "66", "81", "82", "84", "86", "90", "91", "92", "93", "94", "95", "98",
     ];
+
     let length = match digits.as_bytes().first() {
         Some(b'1' | b'7') => 1,
         _ if digits.get(..2).is_some_and(|two| TWO.contains(&two)) => 2,
@@ -150,6 +156,7 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
                 "is a foreign number; put \"country\": \"{code}\" into the payload"
             ));
         }
+
         let number = digits(&number)?;
         return match number.len() {
             _ if !number.starts_with('0') => Err("does not begin with 0, as numbers in Korea do (spreadsheets \
@@ -162,9 +169,11 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
             length => Err(format!("has {length} digits; numbers in Korea have 9 to 12")),
         };
     };
+
     if country.starts_with("82") || !is_calling_code(country) {
         return Err("needs a calling code as \"country\" in the payload, such as 1 or 81".into());
     }
+
     let national = match plain.strip_prefix('+').or_else(|| plain.strip_prefix("00")) {
         None => plain.as_str(),
         Some(rest) => rest
@@ -177,6 +186,7 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
 /// Checks that the text is a plausible phone number, in any spelling.
 pub fn check(text: &str) -> Result<(), String> {
     let number = canonical(text);
+
     // A canonical number without a leading 0 starts with a foreign calling code.
     let is_foreign = number.len() >= 9
         && number.len() <= DIGITS_MAX
@@ -203,6 +213,7 @@ pub fn country(payload: &str) -> Option<String> {
     if !payload.contains("\"country\"") && !payload.contains("\\u") {
         return None;
     }
+
     let payload: Value = serde_json::from_str(payload).ok()?;
     payload
         .get("country")

@@ -33,7 +33,7 @@ const CHARS_MAX: usize = 200;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Recipient {
     Phone(Phone),
-    /// In lower case, without a display name.
+    /// An address in lower case, without a display name.
     Email(String),
     /// Any other text, such as a store id. Case-sensitive.
     Id(String),
@@ -75,24 +75,27 @@ impl Recipient {
         if clean.is_empty() {
             return Err(RecipientError::Empty);
         }
+
         if let Some(address) = spelling::email(&clean) {
             return Ok(Self::Email(address));
         }
+
         let origin = Origin::Region(region);
         let digits = spelling::digits(&clean)?;
         let whole = digits
             .as_ref()
             .and_then(|digits| phone::best(digits, origin));
-        if let Some(phone) = whole
-            .as_ref()
-            .filter(|phone| phone.confidence > Confidence::Possible)
+        if let Some(phone) = &whole
+            && phone.confidence > Confidence::Possible
         {
             return Ok(Self::Phone(phone.clone()));
         }
+
         let mut embedded = phone::find_all(&clean, origin);
         if embedded.len() > 1 {
             return Err(RecipientError::SeveralNumbers);
         }
+
         match (whole.or(embedded.pop()), digits) {
             (Some(phone), _) => Ok(Self::Phone(phone)),
             (None, Some(digits)) if digits.is_meant_as_phone() => {
@@ -119,6 +122,7 @@ pub(crate) fn keys(text: &str, region: Region) -> Vec<String> {
 pub(crate) fn keys_in_country(text: &str, region: Region, country: Option<&str>) -> Vec<String> {
     let clean = spelling::clean(text);
     let mut keys = Vec::from_iter(spelling::email(&clean));
+
     if keys.is_empty() {
         let origin = country
             .and_then(Origin::from_calling_code)
@@ -129,20 +133,17 @@ pub(crate) fn keys_in_country(text: &str, region: Region, country: Option<&str>)
         for origin in [origin].into_iter().chain(named) {
             keys.extend(phone::all_readings(&clean, origin));
         }
+
         // Whatever release 0.1.0 matched still matches, in every region.
-        keys.extend(
-            frozen::forms(text, country)
-                .iter()
-                .map(|form| frozen_key(form)),
-        );
+        let old_forms = frozen::forms(text, country);
+        keys.extend(old_forms.iter().map(|form| frozen_key(form)));
+
         if clean.contains('@') {
-            keys.extend(
-                clean
-                    .split(|c: char| c.is_whitespace() || ",;()<>[]:/|?".contains(c))
-                    .filter_map(spelling::email),
-            );
+            let words = clean.split(|c: char| c.is_whitespace() || ",;()<>[]:/|?".contains(c));
+            keys.extend(words.filter_map(spelling::email));
         }
     }
+
     let mut seen = std::collections::BTreeSet::new();
     keys.retain(|key| seen.insert(key.clone()));
     keys
@@ -152,8 +153,11 @@ pub(crate) fn keys_in_country(text: &str, region: Region, country: Option<&str>)
 fn frozen_key(form: &str) -> String {
     let is_number =
         form.len() >= phone::DIGITS_MIN && form.bytes().all(|byte| byte.is_ascii_digit());
+    if !is_number {
+        return spelling::id(form);
+    }
+
     match form.strip_prefix('0') {
-        _ if !is_number => spelling::id(form),
         Some(national) => format!("+82{national}"),
         None => format!("+{form}"),
     }

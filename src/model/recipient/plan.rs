@@ -32,17 +32,17 @@ impl Origin {
 
     pub(super) fn plan(self) -> Option<Arc<Plan>> {
         static PLANS: LazyLock<Mutex<HashMap<Origin, Arc<Plan>>>> = LazyLock::new(Mutex::default);
+
         let metadata = match self {
             Self::Region(region) => DATABASE.by_id(region.as_str())?,
             Self::CallingCode(code) => *DATABASE.by_code(&code)?.first()?,
         };
+
         let mut plans = PLANS.lock().unwrap_or_else(PoisonError::into_inner);
-        Some(
-            plans
-                .entry(self)
-                .or_insert_with(|| Arc::new(Plan::new(metadata)))
-                .clone(),
-        )
+        let plan = plans
+            .entry(self)
+            .or_insert_with(|| Arc::new(Plan::new(metadata)));
+        Some(plan.clone())
     }
 }
 
@@ -71,6 +71,7 @@ impl Plan {
             .by_code(&metadata.country_code())
             .unwrap_or_default();
         let prefix = |pattern: &str| Regex::new(&format!("(?x)^(?:{pattern})")).ok();
+
         Self {
             metadata,
             exit_code: metadata
@@ -90,7 +91,8 @@ impl Plan {
 
     /// The digits after the prefix for international calls, such as 001 or 00700 in Korea.
     pub(super) fn strip_exit_code<'a>(&self, digits: &'a str) -> Option<&'a str> {
-        Some(&digits[self.exit_code.as_ref()?.find(digits)?.end()..])
+        let exit_code = self.exit_code.as_ref()?.find(digits)?;
+        Some(&digits[exit_code.end()..])
     }
 
     /// The national numbers that these digits may stand for: with and without trunk prefix and
@@ -104,10 +106,9 @@ impl Plan {
         if let Some(stripped) = stripped {
             numbers.insert(usize::from(!digits.starts_with('0')), stripped.to_owned());
         }
-        if let Some(groups) = self
-            .trunk_prefix
-            .as_ref()
-            .and_then(|prefix| prefix.captures(digits))
+
+        if let Some(prefix) = &self.trunk_prefix
+            && let Some(groups) = prefix.captures(digits)
         {
             let mut number = String::new();
             if let Some(rule) = self.metadata.national_prefix_transform_rule()
@@ -117,13 +118,15 @@ impl Plan {
             }
             numbers.push(number + &digits[groups[0].len()..]);
         }
+
         // Mexican mobile numbers had a 1 after the country code, and address books still have it.
         let obsolete_prefix = if self.calling_code() == 52 { '1' } else { '0' };
         // A leading 0 can also be part of the number, as in Italy.
-        let without_prefix = digits
-            .strip_prefix(obsolete_prefix)
-            .filter(|_| self.validity(digits) != Validity::Assigned);
-        numbers.extend(without_prefix.map(str::to_owned));
+        if let Some(without_prefix) = digits.strip_prefix(obsolete_prefix)
+            && self.validity(digits) != Validity::Assigned
+        {
+            numbers.push(without_prefix.to_owned());
+        }
         numbers
     }
 
@@ -133,10 +136,13 @@ impl Plan {
                 .as_ref()
                 .is_some_and(|pattern| pattern.is_match(national))
         };
-        match matches(&self.well_formed) {
-            true if matches(&self.assigned) => Validity::Assigned,
-            true => Validity::WellFormed,
-            false => Validity::Unknown,
+
+        if !matches(&self.well_formed) {
+            Validity::Unknown
+        } else if matches(&self.assigned) {
+            Validity::Assigned
+        } else {
+            Validity::WellFormed
         }
     }
 }

@@ -6,9 +6,10 @@ use super::{
     strict,
 };
 
-/// With fewer digits, a search may mean the end of a longer number.
+/// The minimum length of a whole number. With fewer digits, a search may mean the end of a longer
+/// one.
 const WHOLE_NUMBER_DIGITS: usize = 9;
-/// No country code or trunk prefix reaches into so few final digits.
+/// The length of the needle. No country code or trunk prefix reaches into so few final digits.
 const NEEDLE_CHARS: usize = 6;
 
 #[derive(Clone)]
@@ -17,14 +18,14 @@ pub(crate) struct RecipientSearch {
     keys: Vec<String>,
     /// The last four characters of the usual spellings.
     tail: String,
-    /// Every match contains this once it is [`folded`].
+    /// A text that every match contains once it is [`folded`].
     needle: String,
-    /// Also match recipients that end with this, apart from punctuation.
+    /// For a partial search: recipients that end with this also match, apart from punctuation.
     suffix: Option<String>,
 }
 
 impl RecipientSearch {
-    /// For a whole recipient or the end of one, such as the last four digits.
+    /// A search for a whole recipient or the end of one, such as the last four digits.
     pub(crate) fn new(text: &str, region: Region) -> Self {
         let plain = unpunctuated(text);
         let (normal, suffix) = match Recipient::parse(text, region) {
@@ -40,12 +41,11 @@ impl RecipientSearch {
                 let without_trunk = plain
                     .strip_prefix('0')
                     .filter(|rest| rest.len() >= NEEDLE_CHARS);
-                (
-                    plain.clone(),
-                    Some(without_trunk.unwrap_or(&plain).to_owned()),
-                )
+                let suffix = without_trunk.unwrap_or(&plain).to_owned();
+                (plain, Some(suffix))
             }
         };
+
         Self {
             region,
             keys: keys(text, region),
@@ -55,7 +55,7 @@ impl RecipientSearch {
         }
     }
 
-    /// For exactly one recipient.
+    /// A search for exactly one recipient.
     pub(crate) fn whole(text: &str, region: Region) -> Result<Self, RecipientError> {
         let mut search = Self {
             suffix: None,
@@ -72,17 +72,22 @@ impl RecipientSearch {
         &self.keys
     }
 
-    /// `payload` is the message's, which may name the country or region of the number.
+    /// Whether a message's recipient matches. Its `payload` may name the country or region of the
+    /// number.
     pub(crate) fn matches(&self, recipient: &str, payload: &str) -> bool {
         if recipient.is_empty() || !folded(recipient).contains(&self.needle) {
             return false;
         }
-        self.suffix
-            .as_ref()
-            .is_some_and(|suffix| !suffix.is_empty() && unpunctuated(recipient).ends_with(suffix))
-            || keys_with_payload(recipient, payload, self.region)
-                .iter()
-                .any(|key| self.keys.contains(key))
+        if let Some(suffix) = &self.suffix
+            && !suffix.is_empty()
+            && unpunctuated(recipient).ends_with(suffix)
+        {
+            return true;
+        }
+
+        keys_with_payload(recipient, payload, self.region)
+            .iter()
+            .any(|key| self.keys.contains(key))
     }
 
     /// Whether a name that an application chose, such as `customer-01012345678`, contains the
@@ -90,9 +95,10 @@ impl RecipientSearch {
     pub(crate) fn occurs_in(&self, name: &str) -> bool {
         let name = folded(name);
         self.keys.iter().any(|key| {
-            let national = super::calling_code(key)
-                .filter(|_| key.starts_with('+'))
-                .map_or(&key[..], |code| &key[1 + code.len()..]);
+            let national = match super::calling_code(key) {
+                Some(code) if key.starts_with('+') => &key[1 + code.len()..],
+                _ => key,
+            };
             let national = folded(national);
             !national.is_empty()
                 && (name == national || (national.len() > NEEDLE_CHARS && name.contains(&national)))
@@ -116,6 +122,7 @@ impl RecipientSearch {
         starts.extend(
             (1..4).flat_map(|from| (from + 1..=4).filter_map(move |to| tail.get(from..to))),
         );
+
         let mut ranges = vec![[tail.clone(), format!("{tail} ")]];
         for start in starts {
             ranges.push([start.to_owned(), format!("{start}0")]);
@@ -129,6 +136,7 @@ fn unpunctuated(text: &str) -> String {
     spelling::clean(text).replace(['-', ' ', '(', ')', '.'], "")
 }
 
+/// Only the ASCII letters and digits of a text, in lower case.
 fn folded(text: &str) -> String {
     spelling::clean(text)
         .chars()

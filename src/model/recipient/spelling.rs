@@ -42,7 +42,8 @@ pub(super) fn clean(text: &str) -> String {
     let plain = |character: char| match character {
         // Unicode classifies the last three as letters, but people type them as separators.
         '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{30fc}' | '\u{1173}' | '\u{119e}' => '-',
-        _ => (ZEROS.iter())
+        _ => ZEROS
+            .iter()
             .find_map(|zero| char::from_digit(u32::from(character).checked_sub(*zero)?, 10))
             .unwrap_or(character),
     };
@@ -50,18 +51,15 @@ pub(super) fn clean(text: &str) -> String {
         text.trim_matches(|c: char| c.is_whitespace() || "='\"`‘’“”".contains(c))
             .to_owned()
     };
+
     if text.is_ascii() {
         return trim(text);
     }
-    trim(
-        &text
-            .nfkc()
-            .filter(|character| !is_invisible(*character))
-            .map(plain)
-            .collect::<String>(),
-    )
+    let visible = text.nfkc().filter(|character| !is_invisible(*character));
+    trim(&visible.map(plain).collect::<String>())
 }
 
+/// Normalises an id: NFC, without spaces or invisible characters at its ends.
 pub(super) fn id(text: &str) -> String {
     text.trim_matches(|character: char| character.is_whitespace() || is_invisible(character))
         .nfc()
@@ -74,12 +72,14 @@ pub(super) fn email(clean: &str) -> Option<String> {
     if clean.matches('@').count() != 1 {
         return None;
     }
+
     let bracketed = clean
         .strip_suffix('>')
         .and_then(|text| text.rsplit_once('<'));
     if bracketed.is_some_and(|(name, _)| name.matches(char::is_numeric).count() >= DIGITS_MIN) {
         return None; // the display name may be a phone number
     }
+
     let address = bracketed
         .map_or(clean, |(_, address)| address)
         .trim()
@@ -87,6 +87,7 @@ pub(super) fn email(clean: &str) -> Option<String> {
     let address = address
         .trim_start_matches("mailto:")
         .trim_end_matches(['.', ',', ';']);
+
     let (local, domain) = address.split_once('@')?;
     let has_separator = address.contains(|c: char| c.is_whitespace() || ",;:/|()<>[]?".contains(c));
     (!local.is_empty() && domain.contains('.') && !has_separator).then(|| address.to_owned())
@@ -104,6 +105,7 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
             has_suffix: false,
         }));
     }
+
     let is_mask = |character: char| "*xX●○•?".contains(character);
     let Some(first) = text.find(|character: char| character.is_ascii_digit()) else {
         return Ok(None);
@@ -116,6 +118,7 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
     if text.contains(|character: char| character.is_alphabetic() || "@#:".contains(character)) {
         return Ok(None);
     }
+
     let digits: String = text.chars().filter(char::is_ascii_digit).collect();
     let groups: Vec<usize> = text
         .split(|c: char| !c.is_ascii_digit())
@@ -133,9 +136,13 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
 /// The number in a link such as `tel:%2B82-10-0000-0001;ext=2` (RFC 3966).
 fn from_uri(text: &str) -> Option<String> {
     let (scheme, rest) = text.split_once(':')?;
-    ["tel", "sms", "callto"]
+    let is_phone_scheme = ["tel", "sms", "callto"]
         .iter()
-        .find(|known| scheme.eq_ignore_ascii_case(known))?;
+        .any(|known| scheme.eq_ignore_ascii_case(known));
+    if !is_phone_scheme {
+        return None;
+    }
+
     let rest = percent_encoding::percent_decode_str(rest).decode_utf8_lossy();
     let mut parts = rest.split([';', '?']);
     let number = parts.next()?;
@@ -147,25 +154,30 @@ fn from_uri(text: &str) -> Option<String> {
 /// The integer behind `1000000001.0`, `1,000,000,001.00` or `1.000000001E+09`.
 fn from_numeric_cell(text: &str) -> Result<Option<String>, RecipientError> {
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+
     if let Some((mantissa, power)) = text.split_once(['e', 'E']) {
         let (whole, fraction) = mantissa.split_once(['.', ',']).unwrap_or((mantissa, ""));
         // Without a sign or a fraction, 1e10 is more likely a hexadecimal id.
         let is_notation = whole.len() == 1 && (power.starts_with('+') || !fraction.is_empty());
-        let power = power
-            .parse()
-            .ok()
-            .filter(|_| is_notation && is_digits(whole) && is_digits(fraction));
-        let Some(power) = power else { return Ok(None) };
+        if !(is_notation && is_digits(whole) && is_digits(fraction)) {
+            return Ok(None);
+        }
+        let Ok(power) = power.parse() else {
+            return Ok(None);
+        };
+
         let (kept, _) = fraction
             .split_at_checked(power)
             .ok_or(RecipientError::DigitsLost)?;
         return Ok(Some(format!("{whole}{kept}")));
     }
+
     let Some((whole, fraction)) = text.rsplit_once(['.', ',']) else {
         return Ok(None);
     };
     let whole = whole.replace(',', "");
     // Three or four zeros may be the last group of a number.
     let is_zero = !matches!(fraction.len(), 3 | 4) && fraction.bytes().all(|byte| byte == b'0');
-    Ok((is_zero && whole.len() >= DIGITS_MIN && is_digits(&whole)).then_some(whole))
+    let is_integer = is_zero && whole.len() >= DIGITS_MIN && is_digits(&whole);
+    Ok(is_integer.then_some(whole))
 }

@@ -6,13 +6,14 @@ use crate::base::text::pattern::captures;
 
 /// This many digits beside a phone number may be a second, mistyped one.
 const LEFTOVER_DIGITS: usize = 7;
-/// As in `+33 6 12 34 56 78`.
+/// The maximum number of words in one phone number, as in `+33 6 12 34 56 78`.
 const GROUPS_MAX: usize = 6;
 
 /// Like [`Recipient::parse`], but refuses abbreviated numbers, and ids that look like a damaged
 /// number.
 pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientError> {
     let parsed = Recipient::parse(text, region);
+
     // Fast path for nearly every row of a large list.
     if text.starts_with("010")
         && text.len() <= 13
@@ -22,6 +23,7 @@ pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientEr
     {
         return parsed;
     }
+
     let clean = spelling::clean(text);
     match parsed {
         Ok(_) if region == Region::KOREA && is_mangled_mobile(&clean) => {
@@ -66,6 +68,7 @@ pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec
         let is_list = !parts[0].starts_with(['0', '+']) && parts.iter().any(is_phone);
         !is_series && !is_list && is_phone(&parts.join(" "))
     };
+
     let mut kept = Vec::new();
     let mut split = Vec::new();
     for run in words.chunk_by(|word, next| is_part(word) && is_part(next)) {
@@ -75,11 +78,12 @@ pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec
             kept.extend_from_slice(run);
         }
     }
+
     *words = kept;
     split
 }
 
-/// A Korean mobile number without its 010, or with a doubled or wrong prefix.
+/// Whether a text is a Korean mobile number without its 010, or with a doubled or wrong prefix.
 fn is_mangled_mobile(clean: &str) -> bool {
     captures!(
         r"^[2-9]\d{3}[-. ]\d{4}$|^(\+?82\W*82\W*0?|00|\+)10\W?\d{4}\W?\d{4}$",
@@ -88,7 +92,7 @@ fn is_mangled_mobile(clean: &str) -> bool {
     .is_some()
 }
 
-/// A shortened or encoded number beside a name or label.
+/// Whether a text has a shortened or encoded number beside a name or label.
 fn has_damaged_phone(clean: &str) -> bool {
     captures!(
         r"(^|[^-\w])01\d-\d+-\d|\d[.,]\d+E\+\d|%2[Bb]\d{7}|[가-힣]: ?\d{9}",
@@ -103,8 +107,8 @@ pub(crate) fn is_date(text: &str) -> bool {
             .is_some()
 }
 
-/// A mistyped or partial number, one that is attached to a word, or half of `1,01E+09` after a
-/// split at the comma.
+/// Whether a text has a mistyped or partial number, one that is attached to a word, or half of
+/// `1,01E+09` after a split at the comma.
 pub(crate) fn resembles_phone(text: &str) -> bool {
     captures!(
         r"(^|[^-\da-f])([0Oo][\dOol]{1,3}[-. ][\dOol*]{3,4}[-. ][\dOol*]{3}|[0Oo]1[0Oo]\d{7})|^\d+E\+\d\d$|^\d{3,4}[- ]\d{4}$|^(?i:tel|hp|phone)\W?\d{7}",
@@ -113,6 +117,7 @@ pub(crate) fn resembles_phone(text: &str) -> bool {
     .is_some()
 }
 
+/// Whether a text has digits beyond the `found` numbers that may be a second, abbreviated number.
 pub(crate) fn has_leftover(text: &str, found: &[Phone]) -> bool {
     let words = text
         .split([' ', '(', ')', ','])
@@ -121,6 +126,7 @@ pub(crate) fn has_leftover(text: &str, found: &[Phone]) -> bool {
         .map(|word| word.matches(char::is_numeric).count())
         .sum();
     let explained: usize = found.iter().map(|phone| phone.e164.len() - 1).sum();
+
     digits >= explained + LEFTOVER_DIGITS
         || captures!(
             r"(-\d{4}|\d{9}) ?[/~,] ?(\d{3,4}-)?\d{1,4}($|[/,)]| \D)",

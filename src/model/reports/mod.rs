@@ -1,7 +1,14 @@
 //! Delivery reports: a vendor's later notices of whether a message reached the customer.
 //!
-//! Reports can be early, repeated, out of order or contradictory. The result does not depend on
-//! their order: "delivered" always wins.
+//! Reports can be early, repeated, out of order or contradictory. Everything that a vendor says
+//! about a message is therefore stored as a report, and `src/store/inbox/results/reports/apply.rs`
+//! derives the result from all of them.
+//!
+//! # Invariants
+//!
+//! - The result does not depend on the order of the reports: "delivered" always wins.
+//! - **A message with a report is not sent again,** whatever the report says and whenever it
+//!   arrives.
 
 mod vendor;
 

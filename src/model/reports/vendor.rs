@@ -55,21 +55,22 @@ impl Progress {
 }
 
 impl From<Report> for VendorReport {
-    fn from(
-        Report {
+    fn from(report: Report) -> Self {
+        let Report {
             item,
             message_id,
             delivery,
             code,
             text,
-        }: Report,
-    ) -> Self {
+        } = report;
+
         let progress = match delivery {
             Some(Delivery::Delivered) => Progress::Delivered,
             Some(Delivery::Undelivered) => Progress::FailedOn(""),
             None => Progress::Uncertain,
         };
         let message_id = Some(message_id).filter(|id| !id.as_str().is_empty());
+
         Self {
             item,
             message_id,
@@ -82,16 +83,16 @@ impl From<Report> for VendorReport {
 }
 
 impl From<VendorReport> for Report {
-    fn from(
-        VendorReport {
+    fn from(report: VendorReport) -> Self {
+        let VendorReport {
             item,
             message_id,
             progress,
             code,
             text,
             ..
-        }: VendorReport,
-    ) -> Self {
+        } = report;
+
         let delivery = progress.delivery();
         Self {
             item,
@@ -107,9 +108,9 @@ impl From<VendorReport> for Report {
 /// sender, not the vendor.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct OptOutScope {
-    /// As in `suppress`. Empty covers all channels.
+    /// The channel, spelled as in `suppress`. Empty covers all channels.
     pub channel: &'static str,
-    /// None covers all classes.
+    /// The message class. `None` covers all classes.
     pub class: Option<Class>,
 }
 
@@ -128,7 +129,7 @@ impl OptOutScope {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct VendorOptOut {
-    /// With `+` and the country code, so that it does not depend on `[agent] region`.
+    /// The number with `+` and the country code, so that it does not depend on `[agent] region`.
     pub recipient: String,
     pub scope: OptOutScope,
     /// The vendor's id or time for this entry; may be empty. An opt-out that a person removed
@@ -146,7 +147,7 @@ pub(crate) struct AwaitedReport {
 /// A message that the vendor may have.
 #[derive(Clone, Debug)]
 pub(crate) struct LookupQuery {
-    /// Its recipient and payload are redacted after `[retention] bodies`.
+    /// The message. Its recipient and payload are redacted after `[retention] bodies`.
     pub message: Message,
     /// The ids of its originals and of the copies that a restore may have lost. They have the same
     /// recipient.
