@@ -39,6 +39,8 @@ pub(crate) fn group_of(payload_type: &str) -> Option<&'static str> {
         .find(|group| members(group).contains(&normalize(payload_type).as_str()))
 }
 
+/// Whether an opt-out of the channel `name` covers a payload type, or any member of a group of
+/// types.
 pub(crate) fn covers(name: &str, payload_type: &str) -> bool {
     let name = normalize(name);
     let payload_type = normalize(payload_type);

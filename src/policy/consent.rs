@@ -72,7 +72,8 @@ pub(crate) fn judge_at(
     }
 }
 
-/// For a payload that is passed on untouched. A field named `text` does not make it an SMS.
+/// Like [`judge_at`], for a payload that is passed on unchanged. A field named `text` does not make
+/// it an SMS.
 pub(crate) fn judge(opt_outs: &[OptOut], message: &Message) -> Option<String> {
     first_reason(opt_outs, message, &native_channels(message))
 }
@@ -124,7 +125,8 @@ impl OptOut {
             && channel::normalize(&self.channel) == channel::normalize(&other.channel)
     }
 
-    /// Fallback channels count too. A payload that names no channel is covered.
+    /// Whether the opt-out covers any of a message's channels, including its fallbacks. A payload
+    /// that names no channel is covered.
     fn covers_channel(&self, channels: &[String]) -> bool {
         channels.is_empty()
             || channels

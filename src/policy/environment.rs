@@ -31,6 +31,7 @@ impl Environment {
             .iter()
             .map(|text| recipient::keys(text, region).swap_remove(0))
             .collect();
+
         Self {
             is_production: environment == "production",
             allowed,
@@ -40,25 +41,25 @@ impl Environment {
     }
 
     /// Like [`Environment::allows`], for the number that the message is sent to.
-    pub(super) fn allows_message(
-        &self,
-        Message {
-            recipient, payload, ..
-        }: &Message,
-    ) -> bool {
-        self.is_production
-            || self.allows(
-                recipient::number_in_other_region(recipient, payload, self.region)
-                    .as_ref()
-                    .unwrap_or(recipient),
-            )
+    pub(super) fn allows_message(&self, message: &Message) -> bool {
+        if self.is_production {
+            return true;
+        }
+
+        let number =
+            recipient::number_in_other_region(&message.recipient, &message.payload, self.region);
+        self.allows(number.as_ref().unwrap_or(&message.recipient))
     }
 
     /// Whether this recipient may receive messages.
     pub fn allows(&self, recipient: &str) -> bool {
-        self.is_production
-            || self.allowed.contains(&canonical(recipient))
-            || matches!(&recipient::keys(recipient, self.region)[..], [key, ..] if self.allowed_keys.contains(key))
+        if self.is_production || self.allowed.contains(&canonical(recipient)) {
+            return true;
+        }
+
+        let keys = recipient::keys(recipient, self.region);
+        keys.first()
+            .is_some_and(|key| self.allowed_keys.contains(key))
     }
 }
 

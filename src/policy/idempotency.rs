@@ -1,5 +1,15 @@
-//! When a request with an unknown outcome may be repeated: only at the receiver that may have it,
-//! with the same key, and while that receiver provably still remembers the key.
+//! Decides whether a request with an unknown outcome may be repeated.
+//!
+//! An unknown outcome is normally not retried. The exception is a vendor that deduplicates requests
+//! by a key. The message is then recorded as in doubt, with a `Doubt` that identifies the receiver
+//! and the end of its idempotency window. Before a retry, `Receiver::time_left` compares that
+//! record with the current settings and clocks.
+//!
+//! # Invariants
+//!
+//! - A retry goes only to the receiver that may have the request, with the same key.
+//! - A retry begins only while that receiver provably still remembers the key.
+//!
 //! `tests/model/doubt.rs` checks these rules in every order of events.
 
 use std::time::Duration;
@@ -9,7 +19,7 @@ use ring::digest::{SHA256, digest};
 use crate::base::clock;
 use crate::config::{DestinationSettings, Idempotency};
 
-/// For adapters that deduplicate and have no `idempotency_window` setting.
+/// The window for adapters that deduplicate and have no `idempotency_window` setting.
 const DEFAULT_WINDOW: Duration = Duration::from_secs(300);
 
 /// A destination's identity and window for idempotency keys.
@@ -24,6 +34,7 @@ pub(crate) struct Receiver {
     window: Duration,
 }
 
+/// One moment by both clocks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Moment {
     pub(crate) uptime_ms: i64,
@@ -56,10 +67,12 @@ impl Receiver {
             .chain(&identity)
             .map(String::as_str)
             .collect();
+
         let (window, request) = match settings.capabilities().idempotency {
             Some(Idempotency { header, window }) => (window, format!("{header} {window:?}")),
             None => (DEFAULT_WINDOW, String::new()),
         };
+
         let scope = hash(&[&[boot_id, &settings.name, &request], &account[..]].concat());
         Self {
             account: hash(&account) as u32,
@@ -68,6 +81,7 @@ impl Receiver {
         }
     }
 
+    /// The record for a request whose window began `elapsed` ago.
     pub(crate) fn doubt(&self, elapsed: Duration, now: Moment) -> Doubt {
         let left_ms = clock::ms(self.window) - clock::ms(elapsed);
         Doubt {
@@ -85,8 +99,10 @@ impl Receiver {
         if doubt.scope != self.scope {
             return Err(NoRetry::OtherScope);
         }
+
         let by_uptime = doubt.until.uptime_ms.saturating_sub(now.uptime_ms);
-        match by_uptime.min(doubt.until.wall_ms.saturating_sub(now.wall_ms)) {
+        let by_wall_clock = doubt.until.wall_ms.saturating_sub(now.wall_ms);
+        match by_uptime.min(by_wall_clock) {
             left_ms @ 1.. => Ok(Duration::from_millis(left_ms.unsigned_abs())),
             _ => Err(NoRetry::WindowOver),
         }

@@ -56,10 +56,10 @@ pub(super) fn judge(configured: &Window, due_ms: i64, stage: Stage, now_ms: i64)
         // Kakao does not care when the message was due, so any time that today's window covers will
         // do.
         let recently_ms = at_ms - 3_600_000;
-        match (
-            configured.judge(due_ms, stage, at_ms),
-            kakao.judge(recently_ms, stage, at_ms),
-        ) {
+        let configured_hours = configured.judge(due_ms, stage, at_ms);
+        let kakao_hours = kakao.judge(recently_ms, stage, at_ms);
+
+        match (configured_hours, kakao_hours) {
             (Hours::Over, _) | (_, Hours::Over) => return Hours::Over,
             (Hours::Opens(opens_ms), _) | (_, Hours::Opens(opens_ms)) => at_ms = opens_ms,
             (Hours::Open(_), Hours::Open(_)) if at_ms > now_ms => return Hours::Opens(at_ms),

@@ -22,7 +22,8 @@ pub(crate) fn age_ms(meant_ms: i64, now_ms: i64) -> i64 {
 }
 
 impl Policy {
-    /// Priority 0 is exempt, and advertising has its own hours.
+    /// Whether the quiet hours can apply to a message. Priority 0 is exempt, and advertising has
+    /// its own hours.
     fn has_quiet_hours(&self, message: &Message) -> bool {
         self.settings.agent.quiet_hours.is_some()
             && message.priority != 0
@@ -48,27 +49,33 @@ impl Policy {
     /// The reason to expire a message, if it is older than its route's `max_age` at this time.
     pub(crate) fn too_old(&self, kind: &str, meant_ms: i64, at_ms: i64) -> Option<String> {
         let max_ms = clock::ms(route::max_age(&self.settings, kind)?);
-        (age_ms(meant_ms, at_ms) >= max_ms).then(|| {
-            ReasonCode::MaxAge.with(format_args!(
-                "it was not sent within its route's max_age of {}",
-                format::span(max_ms)
-            ))
-        })
+        if age_ms(meant_ms, at_ms) < max_ms {
+            return None;
+        }
+
+        Some(ReasonCode::MaxAge.with(format_args!(
+            "it was not sent within its route's max_age of {}",
+            format::span(max_ms)
+        )))
     }
 
     /// When the quiet hours end, if they are in force now.
     pub(crate) fn quiet_until(&self, now_ms: i64) -> Option<i64> {
         let (from, until) = self.settings.agent.quiet_hours?;
         let now = clock::local(now_ms, &self.timezone);
+
         let has_begun = now.time() >= from;
         let is_before_end = now.time() < until;
-        if !(if from < until {
+        let is_quiet = if from < until {
             has_begun && is_before_end
         } else {
+            // The quiet hours span midnight.
             has_begun || is_before_end
-        }) {
+        };
+        if !is_quiet {
             return None;
         }
+
         let day = if is_before_end {
             now.date()
         } else {
@@ -82,32 +89,31 @@ impl Policy {
         Some(end.as_millisecond())
     }
 
-    /// `None` if the message's age does not keep it from being sent now.
+    /// Applies `max_age` and the quiet hours. Returns `None` if neither keeps the message from
+    /// being sent now.
     pub(super) fn judge_lateness(&self, message: &Message, now_ms: i64) -> Option<Verdict> {
         let too_old_at = |at_ms| self.too_old(&message.kind, message.meant_ms(), at_ms);
         if let Some(reason) = too_old_at(now_ms) {
             return Some(Verdict::Expire(reason));
         }
-        let until_ms = self
-            .waits_when_quiet(message, now_ms)
-            .then(|| self.quiet_until(now_ms))??;
+        if !self.waits_when_quiet(message, now_ms) {
+            return None;
+        }
+
+        let until_ms = self.quiet_until(now_ms)?;
         let has_time = message
             .expires_at_ms
             .is_none_or(|deadline_ms| until_ms < deadline_ms)
             && too_old_at(until_ms).is_none();
-        Some(if has_time {
-            Verdict::Wait {
-                until_ms,
-                reason: ReasonCode::QuietHours
-                    .with("it is more than an hour late, so it waits for the quiet hours to end"),
-            }
-        } else {
-            Verdict::Expire(
-                ReasonCode::QuietHours.with(
-                    "it is more than an hour late, and would expire before the quiet hours end",
-                ),
-            )
-        })
+        if !has_time {
+            let reason = ReasonCode::QuietHours
+                .with("it is more than an hour late, and would expire before the quiet hours end");
+            return Some(Verdict::Expire(reason));
+        }
+
+        let reason = ReasonCode::QuietHours
+            .with("it is more than an hour late, so it waits for the quiet hours to end");
+        Some(Verdict::Wait { until_ms, reason })
     }
 }
 

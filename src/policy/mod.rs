@@ -1,6 +1,18 @@
 //! Rules for whether a message may be sent now, where it goes, and when it is retried. They read
 //! neither the clock nor a database. Length limits are in the adapters, because each vendor counts
 //! differently.
+//!
+//! `Policy::judge` runs at ingest, before the claim and right before the request, because a message
+//! can wait between any two of them. It applies the rules in this order, and the first that objects
+//! decides:
+//!
+//! 1. Outside production, the recipient must be allowed (`environment.rs`).
+//! 2. A message that depends on the time waits until the clock is trusted.
+//! 3. Its deadline must not have passed.
+//! 4. A late message is subject to its route's `max_age` and the quiet hours (`lateness.rs`).
+//! 5. Advertising waits for its sending hours (`window.rs`, `kakao_hours.rs`).
+//!
+//! Opt-outs need the database, so callers look them up and pass them to `consent.rs`.
 
 pub(crate) mod channel;
 pub mod consent;
@@ -37,7 +49,7 @@ pub struct Policy {
 /// Where the check runs. Claims of advertising stop earlier in the day than requests do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stage {
-    /// The relay, before ingestion.
+    /// The relay, before ingest.
     TakeOver,
     /// The dispatcher, before its claim.
     Claim,
@@ -119,12 +131,14 @@ impl Policy {
                     .with("this is a test system, and the recipient is not in allowed_recipients"),
             );
         }
+
         let is_scheduled = message.not_before_ms > message.created_at_ms;
         let is_advertising = message.class == Class::Advertising;
         let depends_on_time = is_scheduled || is_advertising || message.expires_at_ms.is_some();
         if !now.trusted && (depends_on_time || self.is_late(message, now.ms)) {
             return wait_for_clock(now);
         }
+
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         if deadline_ms < SECONDS_MAX {
             return Verdict::Expire(
@@ -135,15 +149,18 @@ impl Policy {
         if deadline_ms <= now.ms {
             return Verdict::Expire(ReasonCode::Deadline.with("expires_at_ms has passed"));
         }
+
         if let Some(verdict) = self.judge_lateness(message, now.ms) {
             return verdict;
         }
+
         if !is_advertising {
             return Verdict::Go(message.expires_at_ms);
         }
         self.judge_hours(message, stage, now.ms)
     }
 
+    /// Applies the sending hours to an advertisement.
     fn judge_hours(&self, message: &Message, stage: Stage, now_ms: i64) -> Verdict {
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         let due_ms = wanted_ms(message, now_ms);
@@ -157,20 +174,21 @@ impl Policy {
         match hours {
             Hours::Open(until_ms) => Verdict::Go(Some(until_ms.min(deadline_ms))),
             Hours::Opens(at_ms) if at_ms < deadline_ms => {
-                let mut detail = format!(
-                    "advertising is sent only from {}",
-                    self.advertising.describe()
-                );
                 let is_window_open = matches!(
                     self.advertising.judge(due_ms, stage, now_ms),
                     Hours::Open(_)
                 );
-                if is_brand && is_window_open {
-                    detail = format!(
+                let detail = if is_brand && is_window_open {
+                    format!(
                         "a Kakao brand message is sent only from {}",
                         kakao_hours::DESCRIPTION
-                    );
-                }
+                    )
+                } else {
+                    format!(
+                        "advertising is sent only from {}",
+                        self.advertising.describe()
+                    )
+                };
                 Verdict::Wait {
                     until_ms: at_ms,
                     reason: ReasonCode::Window.with(detail),
@@ -186,13 +204,16 @@ impl Policy {
     }
 }
 
+/// Postpones a message until the clock may be trusted.
 pub(crate) fn wait_for_clock(now: Now) -> Verdict {
+    let until_ms = if now.trusted_from_ms > now.ms {
+        now.trusted_from_ms
+    } else {
+        now.ms + CLOCK_RETRY_MS
+    };
+
     Verdict::Wait {
-        until_ms: if now.trusted_from_ms > now.ms {
-            now.trusted_from_ms
-        } else {
-            now.ms + CLOCK_RETRY_MS
-        },
+        until_ms,
         reason: ReasonCode::Clock.with(
             "this server's clock is not synchronised, and the message depends on the time of day",
         ),

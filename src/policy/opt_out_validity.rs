@@ -55,6 +55,7 @@ pub(crate) enum Defect {
     CustomChannel,
 }
 
+/// What is wrong with an opt-out of this scope for this kind of recipient, if anything.
 pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -> Option<Defect> {
     let covered = || {
         settings
@@ -65,26 +66,39 @@ pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -
     let is_http = |one: &DestinationSettings| one.capabilities().any_recipient;
     let has_http = covered().any(is_http);
     let names_destination = !scope.destination.trim().is_empty();
-    match kind {
-        RecipientKind::Unreadable => Some(Defect::Unreadable),
-        _ if names_destination && covered().next().is_none() => Some(Defect::Destination),
-        RecipientKind::Other if !has_http => Some(Defect::NotAPhoneNumber),
-        RecipientKind::DamagedPhone if !(has_http && names_destination) => {
-            Some(Defect::NotAPhoneNumber)
-        }
-        _ if channel::is_built_in(&scope.channel) => None,
-        _ if !has_http
-            || scope
-                .channel
-                .contains([',', ';', char::REPLACEMENT_CHARACTER]) =>
-        {
-            Some(Defect::Channel)
-        }
-        _ if channel::is_common(&scope.channel)
-            || covered().all(is_http) && (names_destination || scope.channel.is_ascii()) =>
-        {
-            None
-        }
-        _ => Some(Defect::CustomChannel),
+
+    if kind == RecipientKind::Unreadable {
+        return Some(Defect::Unreadable);
+    }
+    if names_destination && covered().next().is_none() {
+        return Some(Defect::Destination);
+    }
+
+    let needs_phone_number = match kind {
+        RecipientKind::Other => !has_http,
+        RecipientKind::DamagedPhone => !(has_http && names_destination),
+        RecipientKind::Phone | RecipientKind::Unreadable => false,
+    };
+    if needs_phone_number {
+        return Some(Defect::NotAPhoneNumber);
+    }
+
+    if channel::is_built_in(&scope.channel) {
+        return None;
+    }
+    let is_malformed = scope
+        .channel
+        .contains([',', ';', char::REPLACEMENT_CHARACTER]);
+    if !has_http || is_malformed {
+        return Some(Defect::Channel);
+    }
+
+    // Any other channel can match only a payload type at an HTTP destination.
+    let is_plausible = channel::is_common(&scope.channel)
+        || covered().all(is_http) && (names_destination || scope.channel.is_ascii());
+    if is_plausible {
+        None
+    } else {
+        Some(Defect::CustomChannel)
     }
 }

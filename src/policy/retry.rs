@@ -10,8 +10,10 @@ pub fn pause(retry: &RetrySettings, attempt: u32) -> Option<Duration> {
     let RetrySettings { quick, later } = retry;
     if attempt <= quick.times {
         Some(quick.every)
+    } else if attempt <= quick.times.saturating_add(later.times) {
+        Some(later.every)
     } else {
-        (attempt <= quick.times.saturating_add(later.times)).then_some(later.every)
+        None
     }
 }
 

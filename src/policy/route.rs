@@ -14,17 +14,19 @@ pub(crate) const MANUAL_KIND: &str = "MANUAL";
 
 /// The destination of a kind, if a route names one.
 pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
-    routes
-        .iter()
-        .find(|route| matches(&route.kind, kind))
-        .map(|route| route.destination.as_str())
+    first_match(routes, kind).map(|route| route.destination.as_str())
+}
+
+fn first_match<'a>(routes: &'a [Route], kind: &str) -> Option<&'a Route> {
+    routes.iter().find(|route| matches(&route.kind, kind))
 }
 
 pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
-    let route = settings
-        .routes
-        .iter()
-        .find(|route| matches(&route.kind, kind) && kind != CHECK_KIND)?;
+    if kind == CHECK_KIND {
+        return None;
+    }
+
+    let route = first_match(&settings.routes, kind)?;
     settings
         .fallbacks
         .iter()
@@ -32,10 +34,7 @@ pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fal
 }
 
 pub(crate) fn max_age(settings: &Settings, kind: &str) -> Option<Duration> {
-    let route = settings
-        .routes
-        .iter()
-        .find(|route| matches(&route.kind, kind))?;
+    let route = first_match(&settings.routes, kind)?;
     settings
         .max_ages
         .iter()
@@ -43,15 +42,11 @@ pub(crate) fn max_age(settings: &Settings, kind: &str) -> Option<Duration> {
         .map(|one| one.age)
 }
 
+/// Whether a kind's route has `on_conflict = "keep_first"`.
 pub(crate) fn keeps_first(settings: &Settings, kind: &str) -> bool {
-    let route = || {
-        settings
-            .routes
-            .iter()
-            .find(|route| matches(&route.kind, kind))
-    };
     !settings.keeping_first.is_empty()
-        && route().is_some_and(|route| settings.keeping_first.contains(route))
+        && first_match(&settings.routes, kind)
+            .is_some_and(|route| settings.keeping_first.contains(route))
 }
 
 /// The destinations whose vendors may have a message, if part of its history is missing. A
@@ -75,10 +70,12 @@ fn matches(pattern: &str, text: &str) -> bool {
     let Some(mut rest) = text.strip_prefix(parts.next().unwrap_or_default()) else {
         return false;
     };
+
     let mut parts: Vec<&str> = parts.collect();
     let Some(last) = parts.pop() else {
         return rest.is_empty(); // no star at all
     };
+
     for part in parts {
         match rest.find(part) {
             Some(at) => rest = &rest[at + part.len()..],

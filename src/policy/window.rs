@@ -44,6 +44,7 @@ impl Window {
             relay_until,
         } = self.settings;
         let due = clock::local(due_ms, &self.zone).date();
+
         // The previous day's window may span midnight.
         for day in [
             due.saturating_sub(1.day()),
@@ -51,18 +52,17 @@ impl Window {
             due.saturating_add(1.day()),
         ] {
             let end = |time: Time| {
-                self.ends(
-                    if time <= opens {
-                        day.saturating_add(1.day())
-                    } else {
-                        day
-                    },
-                    time,
-                )
+                let end_day = if time <= opens {
+                    day.saturating_add(1.day())
+                } else {
+                    day
+                };
+                self.ends(end_day, time)
             };
             let opens_ms = self.begins(day, opens);
             let last_begin_ms = end(relay_until);
             let closes_ms = end(closes);
+
             let until_ms = if stage == Stage::Request {
                 closes_ms
             } else {
@@ -79,7 +79,7 @@ impl Window {
         Hours::Over
     }
 
-    /// For display: `08:00 to 20:50`.
+    /// The hours for display: `08:00 to 20:50`.
     pub fn describe(&self) -> String {
         let short = |time: Time| time.strftime("%H:%M").to_string();
         format!(
