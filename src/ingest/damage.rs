@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use crate::base::text::pattern::is_match;
 
-/// Damage from an earlier conversion: an escaped control character, question marks in place of a
-/// name's letters, or UTF-8 that was read as Western text.
+/// Whether a text has damage from an earlier conversion: an escaped control character, question
+/// marks in place of a name's letters, or UTF-8 that was read as Western text.
 pub(crate) fn is_garbled(text: &str) -> bool {
     has_escaped_control(text) || is_lost_name(text) || is_read_as_western(text)
 }
@@ -21,13 +21,15 @@ fn is_lost_name(text: &str) -> bool {
 }
 
 fn is_read_as_western(text: &str) -> bool {
-    text.contains(|c: char| ('\u{c2}'..='\u{ef}').contains(&c)) && {
-        let (bytes, _, is_lossy) = WINDOWS_1252.encode(text);
-        !is_lossy && str::from_utf8(&bytes).is_ok()
+    if !text.contains(|c: char| ('\u{c2}'..='\u{ef}').contains(&c)) {
+        return false;
     }
+
+    let (bytes, _, is_lossy) = WINDOWS_1252.encode(text);
+    !is_lossy && str::from_utf8(&bytes).is_ok()
 }
 
-/// What a database client with the wrong options makes of a text or a value.
+/// Whether a text has the damage that a database client with the wrong options causes.
 pub(crate) fn is_in_text(text: &str) -> bool {
     has_escaped_control(text)
         || is_lost_name(text)
@@ -38,15 +40,16 @@ pub(crate) fn is_in_text(text: &str) -> bool {
         || has_part_read_as_western(text)
 }
 
-/// Question marks that stand for a word, or inside one. Those of a question end a word or the text.
+/// Whether question marks stand for a word, or for letters inside one. Those of a real question end
+/// a word or the text.
 fn has_lost_letters(text: &str) -> bool {
     let stand_for_a_word = is_match!(r"^\?\?|[\s(\[\],]\?\?+(\s*[^\s?]|\s+\?)|:\s*\?\?", text);
     let stand_in_a_word = is_match!(r"\?(님|씨)|(^|\s)[A-Za-z]+\?[a-z]+([\s,.!]|$)", text);
     stand_for_a_word || stand_in_a_word
 }
 
-/// Only the beginnings of Latin and East Asian letters count, because `É®` and `ß…` are valid UTF-8
-/// too.
+/// Whether part of a text is UTF-8 that was read as Western text. Only the lead bytes of Latin and
+/// East Asian letters count, because `É®` and `ß…` are valid UTF-8 too.
 fn has_part_read_as_western(text: &str) -> bool {
     let mut parts = text.split(|c: char| c.is_ascii() || ('가'..='힣').contains(&c));
     parts.any(|part| {
@@ -58,7 +61,7 @@ fn has_part_read_as_western(text: &str) -> bool {
 pub(crate) fn is_in_payload(payload: &str) -> bool {
     fn is_in(json: &Value) -> bool {
         match json {
-            // A vendor's payload can have JSON in a string, whose escapes are meant.
+            // A vendor's payload can have JSON in a string, whose escapes are intentional.
             Value::String(text) if text.starts_with(['{', '[']) => is_in_payload(text),
             Value::String(text) => is_in_text(text),
             Value::Array(items) => items.iter().any(is_in),
@@ -67,7 +70,10 @@ pub(crate) fn is_in_payload(payload: &str) -> bool {
         }
     }
 
-    serde_json::from_str(payload).map_or_else(|_| is_in_text(payload), |json| is_in(&json))
+    match serde_json::from_str(payload) {
+        Ok(json) => is_in(&json),
+        Err(_) => is_in_text(payload),
+    }
 }
 
 #[cfg(test)]

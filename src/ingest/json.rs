@@ -11,10 +11,13 @@ use crate::base::text::limits;
 use crate::base::text::lines::{Line, Lines};
 
 pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
-    parse(text.as_bytes()).map_err(|error| match text.trim_start().starts_with('[') {
-        true => FieldError::new("", "is a JSON array; write one object per line"),
-        false => error,
-    })
+    match parse(text.as_bytes()) {
+        Err(_) if text.trim_start().starts_with('[') => Err(FieldError::new(
+            "",
+            "is a JSON array; write one object per line",
+        )),
+        parsed => parsed,
+    }
 }
 
 /// A message that cannot be parsed.
@@ -58,6 +61,8 @@ pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, Invalid>>, Str
         Ok(messages) => return Ok(messages),
         Err(error) => format!("not JSON: {error}"),
     };
+
+    // The body may be in another encoding than UTF-8.
     let lines: Vec<Line> = Lines::new(bytes, limits::MESSAGE_FILE)
         .and_then(Iterator::collect)
         .map_err(|_| &error)?;
@@ -65,6 +70,8 @@ pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, Invalid>>, Str
     if let Ok(Ok(messages)) = decoded.map(|lines| objects(lines.join("\n").as_bytes())) {
         return Ok(messages);
     }
+
+    // Read each line separately, so that one bad line does not affect the others.
     let messages: Vec<_> = lines.iter().filter_map(line).collect();
     if messages.iter().any(Result::is_ok) {
         Ok(messages)
@@ -81,30 +88,30 @@ fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, Invalid>>>
 }
 
 pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FieldError> {
-    let mut json = serde_json::Deserializer::from_slice(
-        bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes),
-    );
+    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
+    let mut json = serde_json::Deserializer::from_slice(bytes);
+
     let value = serde_path_to_error::deserialize(&mut json).map_err(|error| explain(&error))?;
     json.end()
         .map_err(|_| FieldError::new("", "has more text after the JSON value"))?;
     Ok(value)
 }
 
-/// serde describes an error only as text, with Rust's type names and the offending value.
+/// Rewrites serde's error, which is available only as text, with Rust's type names and the
+/// offending value.
 fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError {
     let text = error.inner().to_string();
     let text = text
         .rsplit_once(" at line ")
         .map_or(text.as_str(), |(text, _)| text);
     if !error.inner().is_data() {
-        return FieldError::new(
-            "",
-            format!(
-                "is not a JSON object: {text} at column {}",
-                error.inner().column()
-            ),
+        let problem = format!(
+            "is not a JSON object: {text} at column {}",
+            error.inner().column()
         );
+        return FieldError::new("", problem);
     }
+
     let expected = text
         .rsplit_once(", expected ")
         .map_or("", |(_, expected)| expected);
@@ -117,6 +124,7 @@ fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError 
     } else {
         format!("{name:.60}")
     };
+
     match text.split(" `").next() {
         Some("missing field") => FieldError::new(&field, "is missing"),
         Some("duplicate field") => FieldError::new(&field, "appears twice"),

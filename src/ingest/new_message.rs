@@ -66,8 +66,8 @@ pub struct NewMessage {
     pub traceparent: Option<String>,
 }
 
-/// Also one that is written like `1798642800000.000000`, as PostgreSQL prints the result of a
-/// calculation.
+/// Deserializes a whole number in any notation, such as `1798642800000.000000`, which is how
+/// PostgreSQL prints the result of a calculation.
 fn whole_number<'de, D: Deserializer<'de>>(json: D) -> Result<Option<i64>, D::Error> {
     const EXACT_MAX: f64 = (1_u64 << 53) as f64;
 
@@ -75,6 +75,7 @@ fn whole_number<'de, D: Deserializer<'de>>(json: D) -> Result<Option<i64>, D::Er
     let Some(text) = Option::<Box<RawValue>>::deserialize(json)? else {
         return Ok(None);
     };
+
     if let Ok(number) = text.get().parse() {
         return Ok(Some(number));
     }
@@ -128,8 +129,9 @@ impl NewMessage {
 
     pub(crate) fn to_message(&self, now_ms: i64) -> Result<Message, FieldError> {
         validate::name("dedup_key", &self.dedup_key)?;
+
         let message = Message {
-            // the outbox makes one of this length
+            // A placeholder with the length of the id that the outbox generates.
             message_id: MessageId::new("ow-000000000000000000000000000"),
             dedup_key: self.dedup_key.clone(),
             kind: self.kind.clone(),
@@ -144,77 +146,87 @@ impl NewMessage {
             created_at_ms: now_ms,
             traceparent: self.traceparent.clone(),
         };
-        validate::content(&message).map(|()| message)
+
+        validate::content(&message)?;
+        Ok(message)
     }
 
     /// Checks every rule, including the route and the destination's own limits.
     pub(crate) fn accept(&self, settings: &Settings, now_ms: i64) -> Result<Accepted, FieldError> {
-        let bad = |field: &str, problem: String| FieldError::new(field, problem);
         let mut message = self.to_message(now_ms)?;
-        if self.expires_at_ms.is_some_and(|ms| ms <= now_ms) {
-            return Err(bad("expires_at_ms", "is in the past".into()));
-        }
-        if self
-            .expires_at_ms
-            .is_some_and(|ms| ms <= message.not_before_ms)
-        {
-            return Err(bad(
-                "expires_at_ms",
-                "is not after the send time, so the message could never be sent".into(),
-            ));
-        }
-        let given = message.destination.clone();
+        self.check_deadline(&message, now_ms)?;
+
+        let given_destination = message.destination.clone();
         route::assign(&mut message, &settings.routes);
-        match message.destination.as_str() {
-            "" => {
-                return Err(bad(
-                    "kind",
-                    format!("has no [[route]] in the settings: {}", self.kind),
-                ));
-            }
-            name if settings.destination(name).is_none() => {
-                return Err(bad(
-                    "destination",
-                    format!("is not in the settings: {name:?}"),
-                ));
-            }
-            _ => {}
-        }
-        let refusal = |unfit: Unfit| {
-            let Reason { code, detail } = Reason::parse(&unfit.reason);
-            match code {
-                ReasonCode::InvalidRecipient => {
-                    bad("recipient", number::without_label(detail).to_owned())
-                }
-                // The field's name is printed before the detail, so it is not repeated.
-                _ => bad(
-                    "payload",
-                    detail.strip_prefix("payload ").unwrap_or(detail).to_owned(),
-                ),
-            }
-        };
+        check_destination(settings, &message)?;
+
         let outgoing = render::render(settings, &message)
             .map_err(refusal)?
             .apply(message.clone());
         let fit = fitness::check(settings, &outgoing).map_err(refusal)?;
+
         // A Korean vendor's spelling would mean another number in another region.
         let region = content::region(&outgoing.payload).unwrap_or(settings.agent.region);
         let may_respell = region == Region::KOREA || !render::is_neutral(settings, &message);
-        message.destination = given; // routes may change until it is taken over
-        message.recipient = fit
-            .recipient
-            .filter(|_| may_respell)
-            .unwrap_or(message.recipient);
-        let odd = fit
+        if may_respell && let Some(recipient) = fit.recipient {
+            message.recipient = recipient;
+        }
+        // The routes may change before the message is ingested.
+        message.destination = given_destination;
+
+        let rare_characters = fit
             .sizes
             .iter()
             .filter(|size| size.outside_ksx1001 > 0)
             .map(ToString::to_string);
-        let remarks = odd.chain(render::warnings(settings, &outgoing)).collect();
+        let remarks = rare_characters
+            .chain(render::warnings(settings, &outgoing))
+            .collect();
         Ok(Accepted {
             message,
             outgoing,
             remarks,
         })
+    }
+
+    /// Checks that the deadline leaves time to send the message.
+    fn check_deadline(&self, message: &Message, now_ms: i64) -> Result<(), FieldError> {
+        let Some(deadline_ms) = self.expires_at_ms else {
+            return Ok(());
+        };
+
+        if deadline_ms <= now_ms {
+            return Err(FieldError::new("expires_at_ms", "is in the past"));
+        }
+        if deadline_ms <= message.not_before_ms {
+            let problem = "is not after the send time, so the message could never be sent";
+            return Err(FieldError::new("expires_at_ms", problem));
+        }
+        Ok(())
+    }
+}
+
+/// Checks that a routed message has a destination, and that the settings have it too.
+fn check_destination(settings: &Settings, message: &Message) -> Result<(), FieldError> {
+    match message.destination.as_str() {
+        "" => {
+            let problem = format!("has no [[route]] in the settings: {}", message.kind);
+            Err(FieldError::new("kind", problem))
+        }
+        name if settings.destination(name).is_none() => {
+            let problem = format!("is not in the settings: {name:?}");
+            Err(FieldError::new("destination", problem))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Attributes a destination's objection to the recipient or the payload. The field's name is
+/// printed before the detail, so it is removed from the detail.
+fn refusal(unfit: Unfit) -> FieldError {
+    let Reason { code, detail } = Reason::parse(&unfit.reason);
+    match code {
+        ReasonCode::InvalidRecipient => FieldError::new("recipient", number::without_label(detail)),
+        _ => FieldError::new("payload", detail.strip_prefix("payload ").unwrap_or(detail)),
     }
 }

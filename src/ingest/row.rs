@@ -32,7 +32,7 @@ pub(crate) enum Key {
 }
 
 pub(crate) struct ParsedRow {
-    /// Has placeholders for invalid values.
+    /// The message, with stand-ins for invalid values.
     pub(crate) message: Message,
     /// The reason to park the message.
     pub(crate) damage: Option<String>,
@@ -58,6 +58,7 @@ impl RawRow {
                 key,
             ),
         };
+
         let created_at_ms = self.created_at_ms.unwrap_or_else(clock::wall_ms);
         let message = Message {
             message_id: self.message_id,
@@ -74,6 +75,7 @@ impl RawRow {
             created_at_ms,
             traceparent: self.traceparent,
         };
+
         // The key comes last: it is the only fault that still allows a release, so it must not hide
         // another.
         let errors = [
@@ -84,13 +86,10 @@ impl RawRow {
             validate::content(&message).err(),
             key_error,
         ];
+        let first_error = errors.into_iter().flatten().next();
         ParsedRow {
             message,
-            damage: errors
-                .into_iter()
-                .flatten()
-                .next()
-                .map(|error| ReasonCode::Damaged.with(error)),
+            damage: first_error.map(|error| ReasonCode::Damaged.with(error)),
         }
     }
 }

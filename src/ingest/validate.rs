@@ -42,10 +42,11 @@ pub(super) fn class(text: Option<&str>) -> Result<Class, FieldError> {
 
 pub(super) fn priority(number: Option<i64>) -> Result<u8, FieldError> {
     let number = number.unwrap_or(5);
-    require((0..=9).contains(&number), "priority", "must be 0 to 9").map(|()| number as u8)
+    require((0..=9).contains(&number), "priority", "must be 0 to 9")?;
+    Ok(number as u8)
 }
 
-/// A key or a kind.
+/// Checks a key or a kind.
 pub(crate) fn name(field: &str, text: &str) -> Result<(), FieldError> {
     require(
         (1..=TEXT_CHARS_MAX).contains(&text.chars().count()),
@@ -59,9 +60,10 @@ pub(crate) fn name(field: &str, text: &str) -> Result<(), FieldError> {
     )
 }
 
-/// All columns except `dedup_key`, whose stored form may be longer than the original.
+/// Checks all columns except `dedup_key`, whose stored form may be longer than the original.
 pub(super) fn content(message: &Message) -> Result<(), FieldError> {
     name("kind", &message.kind)?;
+
     let recipient = &message.recipient;
     require(
         recipient.chars().count() <= TEXT_CHARS_MAX,
@@ -73,15 +75,16 @@ pub(super) fn content(message: &Message) -> Result<(), FieldError> {
         "recipient",
         "must not contain a NUL",
     )?;
+
     require(
         message.payload.len() <= PAYLOAD_BYTES_MAX,
         "payload",
         "must be JSON text of at most 64 KiB",
     )?;
-    message
-        .ordering_key
-        .iter()
-        .try_for_each(|key| name("ordering_key", key))?;
+    if let Some(key) = &message.ordering_key {
+        name("ordering_key", key)?;
+    }
+
     let id = message.message_id.as_str();
     let is_valid_id =
         (1..=32).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic());
@@ -101,6 +104,7 @@ pub(super) fn content(message: &Message) -> Result<(), FieldError> {
     )
 }
 
+/// Whether a number can be meant as milliseconds since 1970.
 fn is_epoch_ms(ms: i64, created_at_ms: i64) -> bool {
     // A machine that boots with its clock at 1970 computes small but consistent times.
     let follows_writers_clock = ms.abs_diff(created_at_ms) <= YEAR_MS;
@@ -110,7 +114,7 @@ fn is_epoch_ms(ms: i64, created_at_ms: i64) -> bool {
     is_plausible_date || follows_writers_clock || means_long_ago || means_never(ms)
 }
 
-/// Programs write a date between the years 2999 and 9999, or a row of nines, for "never".
+/// Whether a time stands for "never": a date between the years 2999 and 9999, or a row of nines.
 fn means_never(ms: i64) -> bool {
     let is_far_future = (32_472_000_000_000..253_402_400_000_000).contains(&ms);
     is_far_future || (ms >= THIRTEEN_DIGITS.end && ms.to_string().starts_with('9'))

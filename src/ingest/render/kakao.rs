@@ -1,5 +1,5 @@
-//! Who gets a Kakao message's fallback, where that is not what its sender would expect. These only
-//! warn.
+//! Warns when a Kakao message's fallback reaches customers whom its sender would not expect. No
+//! warning stops a message.
 
 use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
@@ -7,11 +7,15 @@ use crate::model::content::{self, Audience, MessageType, Native, Neutral};
 use crate::model::message::{Class, Message};
 use crate::policy::route;
 
-/// For a dry run. `input` has its destination, and is not rendered.
+/// The warnings for a dry run. `input` has its destination, and is not rendered.
 pub(crate) fn notes(settings: &Settings, input: &Message) -> Vec<Remark> {
     if !super::is_neutral(settings, input) {
-        return Vec::from_iter(has_native_brand_fallback(input).then(fallback_needs_consent));
+        if has_native_brand_fallback(input) {
+            return vec![fallback_needs_consent()];
+        }
+        return Vec::new();
     }
+
     let Ok(Some(expanded)) = content::expand(&input.payload, &settings.templates) else {
         return Vec::new();
     };
@@ -57,8 +61,8 @@ pub(super) fn audience_warning(settings: &Settings, outgoing: &Message) -> Optio
     partial_audience(&content).map(|remark| remark.text)
 }
 
-/// Kakao delivers a brand message only to its audience, and the vendor then sends the fallback to
-/// everybody else.
+/// Warns that Kakao delivers a brand message only to its audience, and that the vendor then sends
+/// the fallback to everybody else.
 pub(crate) fn partial_audience(content: &Neutral) -> Option<Remark> {
     let audience = content.brand.as_ref()?.audience;
     if content.text.is_none() || audience == Audience::Consenting {

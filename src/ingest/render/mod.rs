@@ -1,5 +1,18 @@
 //! Turns a producer's input into what its destination sends. Needs no secret and no I/O, so any
 //! thread or command can call it.
+//!
+//! A neutral payload is rendered in steps: its template and variables are expanded, the channels
+//! that the destination lacks are dropped, and the advertising marks and the default subject are
+//! added. Any other payload is passed on unchanged, and only inspected for its type and class. A
+//! message is rendered at ingest, and again on release.
+//!
+//! # Invariants
+//!
+//! - **`inbox.payload` stays the producer's input,** which fingerprints cover. The result is stored
+//!   beside it.
+//! - **Policies and adapters see only the rendered message.** The claim renders any row that has no
+//!   result yet.
+//! - Rendering can make a message advertising, but never the reverse.
 
 pub(crate) mod kakao;
 
@@ -10,8 +23,7 @@ use serde_json::Value;
 use crate::adapters::Unfit;
 use crate::config::{DestinationSettings, Settings};
 use crate::model::content::{
-    self, Expanded, FinalText, MessageType, Native, Neutral, Number, Rendered, Template,
-    advertising,
+    self, Expanded, FinalText, MessageType, Native, Neutral, Rendered, Template, advertising,
 };
 use crate::model::message::{Class, DestinationName, Message};
 use crate::model::reason::ReasonCode;
@@ -33,6 +45,7 @@ pub(crate) fn render(settings: &Settings, input: &Message) -> Result<Rendered, U
     {
         return render_neutral(input, expanded, destination, settings.agent.region);
     }
+
     let native = Native::parse(&input.payload);
     Ok(Rendered {
         payload: None,
@@ -61,6 +74,7 @@ pub(crate) fn moved(
         ..input.clone()
     };
     require_neutral(settings, &moved)?;
+
     // The input is the better source while it yields the queued text, because it still has the
     // channels that were dropped.
     let is_edited = |queued: &&Message| {
@@ -74,18 +88,17 @@ pub(crate) fn moved(
     else {
         return checked(settings, &moved);
     };
+
+    // The template has changed since, so start from the queued text.
     let mut content = Neutral::required(queued)?;
     let is_advertising = queued.class == Class::Advertising;
     remove_additions(&mut content, from, is_advertising);
-    let rendered = render_neutral(
-        &moved,
-        Expanded {
-            content,
-            is_advertising,
-        },
-        destination,
-        settings.agent.region,
-    )?;
+
+    let expanded = Expanded {
+        content,
+        is_advertising,
+    };
+    let rendered = render_neutral(&moved, expanded, destination, settings.agent.region)?;
     fitness::check(settings, &rendered.apply(moved))?;
     Ok(rendered)
 }
@@ -95,20 +108,22 @@ pub(crate) fn moved(
 pub(crate) fn without_additions<'a>(settings: &Settings, rendered: &'a Message) -> Cow<'a, str> {
     let is_advertising = rendered.class == Class::Advertising;
     let strip = || {
-        let destination = settings
-            .neutral_destination(rendered.destination.as_str())
-            .filter(|one| {
-                is_advertising
-                    || one.content.default_subject.is_some()
-                    || !one.content.alimtalk_templates.is_empty()
-            })?;
+        let destination = settings.neutral_destination(rendered.destination.as_str())?;
+        let may_have_additions = is_advertising
+            || destination.content.default_subject.is_some()
+            || !destination.content.alimtalk_templates.is_empty();
+        if !may_have_additions {
+            return None;
+        }
+
         let mut content = Neutral::of(rendered).ok()??;
         remove_additions(&mut content, destination, is_advertising);
-        if let (Some(text), true) = (&mut content.text, is_advertising) {
+        if is_advertising && let Some(text) = &mut content.text {
             *text = advertising::without_mark(text).to_owned();
         }
         serde_json::to_string(&content).ok()
     };
+
     strip().map_or(Cow::Borrowed(&rendered.payload), Cow::Owned)
 }
 
@@ -124,11 +139,14 @@ fn remove_additions(
             subject == default || *subject == advertising::mark_subject(default)
         });
     }
-    if let (Some(text), Some(advertiser), true) =
-        (&mut content.text, &own.advertiser, is_advertising)
+
+    if is_advertising
+        && let Some(text) = &mut content.text
+        && let Some(advertiser) = &own.advertiser
     {
         *text = advertiser.unmark(text);
     }
+
     if let Some(alimtalk) = &mut content.alimtalk
         && let Some((name, _)) = own
             .alimtalk_templates
@@ -162,6 +180,7 @@ pub(crate) fn require_neutral(settings: &Settings, input: &Message) -> Result<()
     if is_neutral(settings, input) {
         return Ok(());
     }
+
     let detail = format!(
         "the payload is neutral, but the destination {} does not have payload = \"neutral\"",
         input.destination
@@ -191,6 +210,7 @@ pub(crate) fn invalid(settings: &Settings, input: &Message) -> Rendered {
         Err(_) => Template::named_in(&input.payload, &settings.templates)
             .is_some_and(|template| template.class == Class::Advertising),
     };
+
     Rendered {
         payload: None,
         class: strictest(input, is_advertising),
@@ -206,16 +226,14 @@ pub(crate) fn predict(settings: &Settings, input: &mut Message) -> Rendered {
 
 /// The texts of a rendered message. Empty if the format of its payload is unknown.
 pub(crate) fn final_texts(settings: &Settings, message: &Message) -> Vec<FinalText> {
-    match (
-        settings.neutral_destination(message.destination.as_str()),
-        Neutral::of(message),
-    ) {
-        (Some(destination), Ok(Some(content))) => content.final_texts(
-            content.recipient(message).ok().as_ref(),
-            destination.adapter().text_limits().as_ref(),
-        ),
-        _ => Native::parse(&message.payload).final_texts(),
-    }
+    let destination = settings.neutral_destination(message.destination.as_str());
+    let (Some(destination), Ok(Some(content))) = (destination, Neutral::of(message)) else {
+        return Native::parse(&message.payload).final_texts();
+    };
+
+    let to = content.recipient(message).ok();
+    let limits = destination.adapter().text_limits();
+    content.final_texts(to.as_ref(), limits.as_ref())
 }
 
 /// What is wrong with a rendered message, but does not stop it.
@@ -233,13 +251,17 @@ fn missing_marks(settings: &Settings, message: &Message) -> Vec<String> {
     }
 
     let is_abroad = frozen::abroad(frozen::country(&message.payload).as_deref()).is_some();
-    let may_be_korean = recipient::keys(&message.recipient, settings.agent.region)
-        .iter()
-        .any(|key| key.starts_with("+82"));
-    if is_abroad || !may_be_korean {
+    if is_abroad || !may_be_korean(&message.recipient, settings.agent.region) {
         return Vec::new();
     }
     Native::parse(&message.payload).missing_marks()
+}
+
+/// Whether any reading of a recipient is a Korean number.
+fn may_be_korean(text: &str, region: Region) -> bool {
+    recipient::keys(text, region)
+        .iter()
+        .any(|key| key.starts_with("+82"))
 }
 
 fn strictest(input: &Message, is_advertising: bool) -> Class {
@@ -250,32 +272,31 @@ fn strictest(input: &Message, is_advertising: bool) -> Class {
     }
 }
 
+/// Fits expanded content to a destination, and adds the advertising marks and the default subject.
 fn render_neutral(
     input: &Message,
-    Expanded {
-        mut content,
-        is_advertising,
-    }: Expanded,
+    expanded: Expanded,
     destination: &DestinationSettings,
     region: Region,
 ) -> Result<Rendered, Unfit> {
-    let class = strictest(input, is_advertising);
+    let class = strictest(input, expanded.is_advertising);
+    let mut content = expanded.content;
     if region != Region::KOREA && !input.recipient.starts_with('+') {
         content.region.get_or_insert_with(|| region.to_string());
     }
     fit_channels(&mut content, destination)?;
+
     let to = content.recipient(input).ok();
-    // An HTTP destination may accept a spelling that is too vague for `Number`.
-    let may_be_korean = || {
-        recipient::keys(&input.recipient, region)
-            .iter()
-            .any(|key| key.starts_with("+82"))
-    };
-    let needs_marks =
-        class == Class::Advertising && to.as_ref().map_or_else(may_be_korean, Number::is_korean);
+    let needs_marks = class == Class::Advertising
+        && match &to {
+            Some(to) => to.is_korean(),
+            // An HTTP destination may accept a spelling that is too vague for `Number`.
+            None => may_be_korean(&input.recipient, region),
+        };
     if needs_marks {
         advertising::add_marks(&mut content, destination.content.advertiser.as_ref())?;
     }
+
     let text_type = content.text_type(to.as_ref(), destination.adapter().text_limits().as_ref());
     if text_type == MessageType::Lms && content.subject.is_none() {
         let complete = if needs_marks {
@@ -285,6 +306,7 @@ fn render_neutral(
         };
         content.subject = destination.content.default_subject.as_deref().map(complete);
     }
+
     let message_type = content.kakao_type().unwrap_or(text_type);
     Ok(Rendered {
         payload: changed_payload(&content, &input.payload),
@@ -297,9 +319,16 @@ fn render_neutral(
 /// template.
 fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Result<(), Unfit> {
     if let Some(channels) = destination.capabilities().neutral {
-        content.alimtalk.take_if(|_| !channels.alimtalk);
-        content.brand.take_if(|_| !channels.brand);
-        content.text.take_if(|_| !channels.text);
+        if !channels.alimtalk {
+            content.alimtalk = None;
+        }
+        if !channels.brand {
+            content.brand = None;
+        }
+        if !channels.text {
+            content.text = None;
+        }
+
         if content.kakao_type().is_none() && content.text.is_none() {
             let field = if channels.text { "text" } else { "alimtalk" };
             let detail = format!(
@@ -309,6 +338,7 @@ fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Res
             return Err(Unfit::new(ReasonCode::MissingField.with(detail)));
         }
     }
+
     if let Some(alimtalk) = &mut content.alimtalk
         && let Some(code) = destination
             .content
