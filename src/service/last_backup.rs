@@ -12,7 +12,7 @@ use crate::base::clock;
 use crate::model::fingerprint::random;
 
 const FILE: &str = "last-backup";
-/// A daily backup has been missed by then.
+/// The age at which the last backup is too old. A daily backup has been missed by then.
 pub(crate) const AGE_MAX_MS: i64 = 48 * 3_600_000;
 
 /// Records that a backup has just completed. The backup is good even if this fails.
@@ -30,20 +30,22 @@ pub(crate) fn record(state_dir: &Path) {
 pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
     let new = path.with_added_extension(random::<4>());
     let mut file = File::create_new(&new)?;
-    file.set_permissions(Permissions::from_mode(0o644))
+
+    let replaced = file
+        .set_permissions(Permissions::from_mode(0o644))
         .and_then(|()| writeln!(file, "{text}"))
         .and_then(|()| file.sync_all())
-        .and_then(|()| fs::rename(&new, path))
-        .inspect_err(|_| drop(fs::remove_file(&new)))
+        .and_then(|()| fs::rename(&new, path));
+    if replaced.is_err() {
+        let _ = fs::remove_file(&new);
+    }
+    replaced
 }
 
-/// `None` if no backup is recorded. A time in the future counts by its distance, so that a wrong
-/// clock cannot hide missing backups.
+/// The age of the last backup, or `None` if none is recorded. A time in the future counts by its
+/// distance, so that a wrong clock cannot hide missing backups.
 pub(crate) fn age_ms(state_dir: &Path) -> Option<i64> {
-    let time: Timestamp = fs::read_to_string(state_dir.join(FILE))
-        .ok()?
-        .trim()
-        .parse()
-        .ok()?;
+    let text = fs::read_to_string(state_dir.join(FILE)).ok()?;
+    let time: Timestamp = text.trim().parse().ok()?;
     Some((clock::wall_ms() - time.as_millisecond()).abs())
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::service::last_start;
 
-/// Exists from a start until a clean stop, and is locked while the process lives.
+/// The file that exists from a start until a clean stop, and is locked while the process lives.
 const RUNNING: &str = "running";
 const CRASH: &str = "last-crash.json";
 /// A crash is a problem for this long. Each further one extends it, so a crash loop is one problem.
@@ -26,11 +26,13 @@ pub(crate) struct Run {
 }
 
 impl Run {
-    /// `None` if another agent is running, or the state directory cannot be written. The start then
-    /// reports that.
+    /// Marks the start of a run, and records a crash if the previous mark is still there. Returns
+    /// `None` if another agent is running or the state directory cannot be written, which the start
+    /// then reports.
     pub(crate) fn begin(state_dir: &Path) -> Option<Self> {
         let path = state_dir.join(RUNNING);
         let was_left = path.exists();
+
         let lock = File::options()
             .append(true)
             .create(true)
@@ -38,6 +40,7 @@ impl Run {
             .open(&path)
             .ok()?;
         flock(&lock, FlockOperation::NonBlockingLockExclusive).ok()?;
+
         if was_left {
             Crash::record(state_dir);
         }
@@ -59,8 +62,11 @@ pub(crate) struct Crash {
 
 impl Crash {
     pub(crate) fn recent(state_dir: &Path) -> Option<Self> {
-        let crash: Self = serde_json::from_slice(&fs::read(state_dir.join(CRASH)).ok()?).ok()?;
-        ((clock::wall_ms() - crash.restarted_ms).abs() < RECENT_MS).then_some(crash)
+        let bytes = fs::read(state_dir.join(CRASH)).ok()?;
+        let crash: Self = serde_json::from_slice(&bytes).ok()?;
+
+        let is_recent = (clock::wall_ms() - crash.restarted_ms).abs() < RECENT_MS;
+        is_recent.then_some(crash)
     }
 
     /// Whether it closely follows another crash.
@@ -70,15 +76,16 @@ impl Crash {
 
     fn record(state_dir: &Path) {
         let now_ms = clock::wall_ms();
-        let series_ms = Self::recent(state_dir).map(|earlier| earlier.series_ms);
-        let series_ms = series_ms
-            .filter(|ms| (now_ms - ms).abs() < SERIES_MS)
-            .unwrap_or(now_ms);
-        let text = serde_json::json!(Self {
+        let series_ms = match Self::recent(state_dir) {
+            Some(earlier) if (now_ms - earlier.series_ms).abs() < SERIES_MS => earlier.series_ms,
+            _ => now_ms,
+        };
+        let crash = Self {
             restarted_ms: now_ms,
-            series_ms
-        })
-        .to_string();
+            series_ms,
+        };
+
+        let text = serde_json::json!(crash).to_string();
         if let Err(error) = last_start::replace(&state_dir.join(CRASH), &text) {
             log::error!(
                 "the last run did not stop cleanly, which cannot be recorded in {}: {error}",

@@ -1,5 +1,5 @@
 //! Two files in the state directory that describe the last start: the settings that worked, or why
-//! it failed. They are no part of a database, because a start can fail before it opens one.
+//! it failed. They are not in a database, because a start can fail before it opens one.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ const FAILURE: &str = "failed-start.json";
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Failure {
-    /// Quotes no value from the settings.
+    /// The cause of the failed start. It quotes no value from the settings.
     pub(crate) why: String,
     /// When an alert about it was delivered, in UTC milliseconds.
     pub(crate) told_ms: Option<i64>,
@@ -36,6 +36,7 @@ impl Failure {
 pub(crate) fn record_success(settings: &Settings) {
     let state_dir = &settings.agent.state_dir;
     let _ = fs::remove_file(state_dir.join(FAILURE));
+
     let text = settings.text.as_str();
     if working_settings(state_dir, &settings.file).as_deref() != Some(text)
         && let Err(error) = replace(&state_dir.join(SETTINGS), &(heading(&settings.file) + text))
@@ -49,12 +50,8 @@ pub(crate) fn record_success(settings: &Settings) {
 
 /// The text that `file` had when the agent last started or reloaded with it.
 pub(crate) fn working_settings(state_dir: &Path, file: &Path) -> Option<String> {
-    Some(
-        fs::read_to_string(state_dir.join(SETTINGS))
-            .ok()?
-            .strip_prefix(&heading(file))?
-            .to_owned(),
-    )
+    let copy = fs::read_to_string(state_dir.join(SETTINGS)).ok()?;
+    copy.strip_prefix(&heading(file)).map(str::to_owned)
 }
 
 fn heading(file: &Path) -> String {
@@ -63,9 +60,11 @@ fn heading(file: &Path) -> String {
     )
 }
 
+/// Replaces a file with one that only its owner can read.
 pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
     let new = path.with_extension("new");
     let _ = fs::remove_file(&new);
+
     let mut file = File::options()
         .write(true)
         .create_new(true)
@@ -73,5 +72,6 @@ pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
         .open(&new)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
+
     fs::rename(&new, path)
 }

@@ -1,5 +1,6 @@
-//! The running process: [`agent`] starts and stops the engine, and the other modules are its
-//! background threads.
+//! The running process. [`agent`] starts, reloads and stops everything, and `problems` finds what
+//! is wrong. `alert`, `event_webhook` and `maintenance` are background threads. The other modules
+//! keep the small records that `problems` reads.
 
 pub mod agent;
 pub mod alert;

@@ -15,10 +15,10 @@ use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::unused::Notes;
 use crate::store::outbox::sqlite::{self, put};
 
-/// Keeps a second reader from bringing back what was handled or erased.
+/// Allows one collection at a time. A second one could bring back input that was handled or erased.
 static COLLECTING: Mutex<()> = Mutex::new(());
 
-/// Moves them into the inbox. If that cannot be written, they stay for the next call.
+/// Moves the noted refusals into the inbox. If that cannot be written, they stay for the next call.
 pub(crate) fn collect(state_dir: &Path, dispatcher: &ToDispatcher) -> Result<(), DbError> {
     let _alone = COLLECTING.lock().unwrap_or_else(PoisonError::into_inner);
     let path = sqlite::own_path(state_dir);
@@ -30,10 +30,8 @@ pub(crate) fn collect(state_dir: &Path, dispatcher: &ToDispatcher) -> Result<(),
     }
 
     let inputs = Vec::from_iter(found.notes.iter().map(|note| note.input.clone()));
-    if dispatcher
-        .write(move |turn| turn.note_unused(OWN, &inputs))
-        .is_ok()
-    {
+    let stored = dispatcher.write(move |turn| turn.note_unused(OWN, &inputs));
+    if stored.is_ok() {
         found.delete(&db::open(&path, Use::Own)?).map_err(failed)?;
     }
     Ok(())
@@ -51,16 +49,17 @@ pub(crate) fn all(
         return Ok(stored);
     }
 
-    let mut keys = BTreeSet::new();
     // An unreadable outbox is a problem of its own.
-    let all = uncollected(state_dir, now_ms)
-        .unwrap_or_default()
-        .into_iter()
-        .chain(stored);
+    let noted = uncollected(state_dir, now_ms).unwrap_or_default();
+
+    // Keep only the latest record of each key.
+    let mut keys = BTreeSet::new();
+    let all = noted.into_iter().chain(stored);
     let latest = all.filter(|input| input.dedup_key.clone().is_none_or(|key| keys.insert(key)));
     Ok(latest.take(KEPT_MAX).collect())
 }
 
+/// The recent refusals in `outbox.db` whose keys have not been accepted since, the latest first.
 fn uncollected(state_dir: &Path, now_ms: i64) -> Option<Vec<UnusedInput>> {
     let outbox = db::open(&sqlite::own_path(state_dir), Use::Reading).ok()?;
     let is_open = |input: &UnusedInput| {
@@ -70,13 +69,8 @@ fn uncollected(state_dir: &Path, now_ms: i64) -> Option<Vec<UnusedInput>> {
             .is_some_and(|key| put::status(&outbox, key).is_ok());
         !is_accepted && (now_ms - input.at_ms).abs() < SHOWN_MS
     };
+
     let notes = Notes::read(&outbox).ok()?.notes;
-    Some(
-        notes
-            .into_iter()
-            .rev()
-            .map(|note| note.input)
-            .filter(is_open)
-            .collect(),
-    )
+    let latest_first = notes.into_iter().rev().map(|note| note.input);
+    Some(latest_first.filter(is_open).collect())
 }

@@ -14,13 +14,14 @@ use crate::config::{AlertSettings, Settings};
 use crate::service::last_start::{self, Failure};
 use crate::store::lock::{Lock, LockError};
 
-/// Identifies the alert in a hook's history.
+/// The headline, which identifies the alert in a hook's history.
 pub(super) const HEADLINE: &str = "The agent cannot start";
-/// At boot, the network may come up after the agent.
+/// How long delivery is retried under systemd. At boot, the network may come up after the agent.
 const RETRY_FOR: Duration = Duration::from_secs(30);
 
-/// `why` must quote no value from the settings. `is_retried` means that systemd will start the
-/// agent again within seconds.
+/// Raises the alert, unless the same cause was reported within the last day. `why` must quote no
+/// value from the settings. `is_retried` means that systemd will start the agent again within
+/// seconds.
 pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     let current = Settings::salvage(path);
     let state_dir = &current.agent.state_dir;
@@ -31,6 +32,7 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     {
         return;
     }
+
     let now_ms = clock::wall_ms();
     let is_recent = |told_ms: i64| (now_ms - told_ms).abs() < clock::ms(REPEAT_EVERY);
     if Failure::read(state_dir)
@@ -38,16 +40,18 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     {
         return;
     }
+
     let record = |told_ms| {
-        Failure {
+        let failure = Failure {
             why: why.to_owned(),
             told_ms,
-        }
-        .write(state_dir)
+        };
+        failure.write(state_dir)
     };
     if record(None).is_err() && is_retried {
         return; // without a record, every attempt would raise an alert
     }
+
     let text = last_start::working_settings(state_dir, &current.file);
     let alert = AlertSettings::from_text(path, text.as_deref().unwrap_or(current.text.as_str()));
     let line = format!("{HEADLINE}, so nothing is sent: {why}. Run `onceward check`");
@@ -56,26 +60,30 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     }
 }
 
-/// Returns whether a hook has accepted the alert.
+/// Delivers the alert to every hook but the log, and returns whether any has accepted it.
 fn tell(alert: &AlertSettings, line: &str) -> bool {
     // A webhook with an unreadable CA file must not silence the command.
     let mut hooks = Hook::all(alert)
         .or_else(|_| {
-            Hook::all(&AlertSettings {
+            let without_webhook = AlertSettings {
                 webhook: None,
                 ..alert.clone()
-            })
+            };
+            Hook::all(&without_webhook)
         })
         .unwrap_or_default();
     hooks.retain(|hook| !matches!(hook, Hook::Log));
+
+    let is_under_systemd = std::env::var_os("NOTIFY_SOCKET").is_some();
+    let retry_for = if is_under_systemd {
+        RETRY_FOR
+    } else {
+        Duration::ZERO
+    };
+    let end = clock::mono() + retry_for;
+
     let (_running, stop) = bounded(0);
     let mut is_told = false;
-    let end = clock::mono()
-        + if std::env::var_os("NOTIFY_SOCKET").is_some() {
-            RETRY_FOR
-        } else {
-            Duration::ZERO
-        };
     loop {
         hooks.retain(|hook| match hook.tell(&[line], &stop) {
             Ok(()) => {

@@ -21,24 +21,23 @@ use crate::store::inbox;
 /// The hook's name in `inbox.db` and in the list of problems.
 pub(super) const NAME: &str = "heartbeat";
 
+/// The external service that receives the heartbeat.
 pub(super) struct Monitor {
     client: Client,
     url: Secret,
 }
 
 impl Monitor {
-    /// `None` without a heartbeat in the settings.
+    /// The configured monitor, or `None` without a heartbeat in the settings.
     pub(super) fn new(alert: &AlertSettings) -> Result<Option<Self>, String> {
-        alert
-            .heartbeat
-            .clone()
-            .map(|url| {
-                Ok(Self {
-                    client: hook::client(alert)?,
-                    url,
-                })
-            })
-            .transpose()
+        let Some(url) = &alert.heartbeat else {
+            return Ok(None);
+        };
+
+        Ok(Some(Self {
+            client: hook::client(alert)?,
+            url: url.clone(),
+        }))
     }
 
     /// Makes one GET request, which is what both Healthchecks and Uptime Kuma accept. An error
@@ -49,12 +48,14 @@ impl Monitor {
                 "its URL is a secret that only a running agent can read. Start the agent".into(),
             );
         }
+
         let answer = match self.client.get_once(self.url.reveal(), &[]).0 {
             Exchange::Answered(answer) => answer,
             Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
                 return Err(reason::detail(&reason).to_owned());
             }
         };
+
         // Healthchecks ignores a call with status 200 and one of these bodies.
         match (answer.status, answer.body.trim_ascii()) {
             (200, b"OK (not found)") => Err("the monitor does not know this URL".into()),
@@ -88,13 +89,14 @@ impl Heartbeat {
                 // While calls are withheld, look again soon, so that the monitor learns of the
                 // recovery.
                 let has_called = self.dispatcher.health.guard(Thread::Alert, || self.beat());
-                next = now
-                    + if has_called == Some(true) {
-                        interval
-                    } else {
-                        interval.min(POLL_EVERY)
-                    };
+                let pause = if has_called == Some(true) {
+                    interval
+                } else {
+                    interval.min(POLL_EVERY)
+                };
+                next = now + pause;
             }
+
             let wait = next
                 .saturating_duration_since(clock::mono())
                 .min(POLL_EVERY);
@@ -104,10 +106,12 @@ impl Heartbeat {
         }
     }
 
+    /// Calls the monitor if the agent is well, and returns whether it did.
     fn beat(&self) -> bool {
         if !self.is_well() {
             return false;
         }
+
         // The call has its own thread, so that a monitor that hangs delays neither a stop nor a
         // reload.
         let (done, result) = bounded(1);
@@ -115,6 +119,7 @@ impl Heartbeat {
         let _ = std::thread::Builder::new()
             .name(NAME.into())
             .spawn(move || done.send(monitor.call()));
+
         select! {
             recv(result) -> result => self.record(result.unwrap_or_else(|_| Err("the call could not be made".into()))),
             recv(self.stop) -> _ => {}
@@ -122,7 +127,8 @@ impl Heartbeat {
         true
     }
 
-    /// Waits for a turn, so a stuck dispatcher stops the heartbeat.
+    /// Whether the agent can send messages and deliver alerts. This waits for a turn, so a stuck
+    /// dispatcher stops the heartbeat.
     fn is_well(&self) -> bool {
         let problems = || {
             let inbox = self.inbox.get().ok()?;
@@ -130,6 +136,7 @@ impl Heartbeat {
                 .all(&inbox::sources(&inbox).ok()?)
                 .ok()
         };
+
         self.dispatcher.write(|_| Ok(())).is_ok()
             && problems().is_some_and(|problems| {
                 allow_sending(&problems, &self.settings) && !lose_alerts(&problems, &self.settings)
@@ -145,6 +152,7 @@ impl Heartbeat {
             .ok()
             .and_then(|inbox| inbox::heard(&inbox, NAME).ok())
             .flatten();
+
         if stored.as_ref() != Some(&history) && (stored.is_some() || result.is_err()) {
             let _ = self
                 .dispatcher
@@ -153,6 +161,7 @@ impl Heartbeat {
     }
 }
 
+/// Whether messages can be sent in spite of these problems.
 fn allow_sending(problems: &[Problem], settings: &Settings) -> bool {
     use ProblemKind::{FailingOver, OffsiteFailing, OptOutsInvalid, Paused};
     let has = |kind, name: &str| {
@@ -167,11 +176,14 @@ fn allow_sending(problems: &[Problem], settings: &Settings) -> bool {
                 .destination()
                 .is_some_and(|name| has(FailingOver, name) || has(Paused, name))
     };
-    !problems.iter().any(stops_messages)
-        && !settings
+
+    let is_all_paused = || {
+        settings
             .destinations
             .iter()
             .all(|one| has(Paused, &one.name))
+    };
+    !problems.iter().any(stops_messages) && !is_all_paused()
 }
 
 /// Whether every hook for alerts is failing. As long as one works, it reports the other.

@@ -20,7 +20,7 @@ const POLL_EVERY: Duration = Duration::from_millis(50);
 /// Time for a running command to finish when the agent stops. If it is killed, its alert is
 /// repeated after the restart.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
-/// The program gets nothing else of the agent's environment, which may hold secrets.
+/// The command's `PATH`. It inherits nothing from the agent's environment, which may hold secrets.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// The only response bodies that are quoted. Any other could echo the webhook's secret URL.
@@ -37,9 +37,9 @@ const SLACK_ERRORS: [&str; 7] = [
 /// Why a hook did not accept an alert.
 #[derive(Debug)]
 pub struct DeliveryError {
-    /// For the log; contains no secret.
+    /// The cause, for the log. It contains no secret.
     pub reason: String,
-    /// Repeating the request cannot succeed.
+    /// Whether repeating the request cannot succeed.
     pub is_permanent: bool,
     /// The delay that the receiver asks for before the next request.
     pub retry_after: Option<Duration>,
@@ -60,6 +60,7 @@ impl DeliveryError {
             .iter()
             .find(|code| code.as_bytes() == response.body.trim_ascii());
         let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
+
         Self {
             reason: format!("the webhook returned status {status}{code}"),
             is_permanent: is_permanent(status),
@@ -68,7 +69,8 @@ impl DeliveryError {
     }
 }
 
-/// Client errors other than timeouts and rate limits, and redirects, which are never followed.
+/// Whether a retry cannot succeed: after a redirect, which is never followed, or a client error
+/// other than a timeout or a rate limit.
 fn is_permanent(status: u16) -> bool {
     (300..500).contains(&status) && !matches!(status, 408 | 425 | 429)
 }
@@ -109,9 +111,12 @@ impl Hook {
     /// Delivers an alert. `stop` shortens a command's timeout.
     pub fn tell(&self, lines: &[&str], stop: &Receiver<()>) -> Result<(), DeliveryError> {
         if let Self::Log = self {
-            lines.iter().for_each(|line| log::error!("alert: {line}"));
+            for line in lines {
+                log::error!("alert: {line}");
+            }
             return Ok(());
         }
+
         let host = rustix::system::uname()
             .nodename()
             .to_string_lossy()
@@ -120,6 +125,7 @@ impl Hook {
             "Onceward on {host}:\n{}\nRun `onceward status` on that host.\n",
             lines.join("\n")
         );
+
         match self {
             Self::Log => Ok(()),
             Self::Webhook(client, url) => post(client, url.reveal(), &text),
@@ -148,20 +154,16 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
             "the webhook's URL is a secret that only a running agent can read. Start the agent",
         ));
     }
-    // Slack's only control characters.
+
+    // These are Slack's only control characters.
     let text = text
         .replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;");
     let body = serde_json::json!({ "text": text }).to_string();
-    match client
-        .post_once(
-            url,
-            &[("Content-Type", "application/json")],
-            body.as_bytes(),
-        )
-        .0
-    {
+    let headers = [("Content-Type", "application/json")];
+
+    match client.post_once(url, &headers, body.as_bytes()).0 {
         Exchange::Answered(answer) if (200..300).contains(&answer.status) => Ok(()),
         Exchange::Answered(answer) => Err(DeliveryError::from_response(&answer)),
         // The status decides, even if the body is cut off or too long.
@@ -181,16 +183,19 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
     }
 }
 
-/// Every pipe holds at least a page.
+/// The capacity that every pipe has: one page.
 const PIPE_BYTES_MIN: usize = 4_096;
 
+/// Runs a command with `text` as its input, and kills its process group after the timeout.
 fn run(words: &[String], timeout: Duration, text: &str, stop: &Receiver<()>) -> Result<(), String> {
     let cannot_start = |error| format!("cannot start {}: {error}", words[0]);
+
     // A write after the command has exited raises SIGPIPE, which would end `check --alerts`. So
     // fill the pipe first.
     let (reader, mut writer) = std::io::pipe().map_err(cannot_start)?;
     let (head, rest) = text.as_bytes().split_at(text.len().min(PIPE_BYTES_MIN));
     writer.write_all(head).map_err(cannot_start)?;
+
     let mut child = Command::new(&words[0])
         .args(&words[1..])
         .current_dir("/")
@@ -204,6 +209,7 @@ fn run(words: &[String], timeout: Duration, text: &str, stop: &Receiver<()>) -> 
         .map_err(cannot_start)?;
     let _ = writer.write_all(rest); // the command need not read its input
     drop(writer);
+
     let mut end = clock::mono() + timeout;
     loop {
         match child.try_wait() {
@@ -212,6 +218,7 @@ fn run(words: &[String], timeout: Duration, text: &str, stop: &Receiver<()>) -> 
             Ok(None) => {}
             Err(error) => return Err(error.to_string()),
         }
+
         if clock::mono() >= end {
             kill(&mut child);
             return Err(format!("{} did not exit in time and was killed", words[0]));

@@ -55,14 +55,14 @@ pub struct Memory {
 struct Known {
     /// When the last alert was delivered, in UTC milliseconds.
     told_ms: Option<i64>,
-    /// The number of affected messages not reported yet.
+    /// The number of affected messages that are not reported yet.
     untold: u32,
     /// What has happened to them, in sentences.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     meaning: String,
     #[serde(default)]
     examples: Examples,
-    /// Reported as ongoing, and not yet as resolved.
+    /// Whether the problem was reported as ongoing, and not yet as resolved.
     lasts: bool,
 }
 
@@ -91,9 +91,8 @@ impl Memory {
 
     /// Adds the summary of an outage, unless that outage has been added before.
     pub fn add_summary(&mut self, began_ms: i64, line: String) {
-        if self.last_outage_ms.replace(began_ms) != Some(began_ms)
-            && self.summaries.len() < SUMMARIES_MAX
-        {
+        let is_new = self.last_outage_ms.replace(began_ms) != Some(began_ms);
+        if is_new && self.summaries.len() < SUMMARIES_MAX {
             self.summaries.push(line);
         }
     }
@@ -111,11 +110,13 @@ impl Memory {
             let told_ms = known.and_then(|known| known.told_ms);
             told_ms.is_none_or(|told_ms| (now_ms - told_ms).abs() >= ms(interval))
         };
-        for (what, known) in self
-            .known
-            .iter()
-            .filter(|(_, known)| known.untold > 0 && is_quiet(Some(known)))
-        {
+
+        // Messages in trouble, by cause.
+        for (what, known) in &self.known {
+            if known.untold == 0 || !is_quiet(Some(known)) {
+                continue;
+            }
+
             let messages = if known.untold == 1 {
                 "message"
             } else {
@@ -131,6 +132,8 @@ impl Memory {
                 lasts: false,
             });
         }
+
+        // Summaries of outages.
         if is_quiet(self.known.get(OUTAGE)) {
             news.extend(self.summaries.iter().map(|line| News {
                 what: OUTAGE.into(),
@@ -138,6 +141,8 @@ impl Memory {
                 lasts: false,
             }));
         }
+
+        // Problems that have begun, still last or have ended.
         let known_to_last = self
             .known
             .iter()
@@ -148,15 +153,20 @@ impl Memory {
             .cloned()
             .collect();
         self.differs.retain(|what, _| all.contains(what));
+
         for what in all {
             let known = self.known.get(&what);
             let lasts = lasting.iter().find(|one| one.what == what);
-            if known.is_some_and(|known| known.lasts) == lasts.is_some() {
+
+            let is_unchanged = known.is_some_and(|known| known.lasts) == lasts.is_some();
+            if is_unchanged {
                 self.differs.remove(&what);
                 let silent_ms = known
                     .and_then(|known| known.told_ms)
                     .map_or(0, |told_ms| (now_ms - told_ms).abs());
-                if let Some(one) = lasts.filter(|_| silent_ms >= ms(REPEAT_EVERY.max(interval))) {
+                if let Some(one) = lasts
+                    && silent_ms >= ms(REPEAT_EVERY.max(interval))
+                {
                     news.push(News {
                         line: format!("Not resolved: {what}: {}", one.why),
                         what,
@@ -165,6 +175,7 @@ impl Memory {
                 }
                 continue;
             }
+
             let since = *self.differs.entry(what.clone()).or_insert(now);
             let elapsed = now.saturating_duration_since(since);
             match lasts {
@@ -193,6 +204,7 @@ impl Memory {
         if news.iter().any(|one| one.what == OUTAGE) {
             self.summaries.clear();
         }
+
         for one in news {
             let known = self.known.entry(one.what.clone()).or_default();
             let is_over = known.lasts && !one.lasts;
@@ -202,6 +214,7 @@ impl Memory {
                 ..Known::default()
             };
         }
+
         self.known.retain(|_, known| {
             let is_recent = known
                 .told_ms

@@ -4,6 +4,11 @@
 //! Each hook has its own thread and history, so one that hangs blocks no other, and undelivered
 //! alerts are retried. An alert that a webhook rejects permanently is logged instead, and the hook
 //! is reported as failing.
+//!
+//! In each round, a thread counts the messages whose status has changed since its last round, and
+//! surveys the problems. `ongoing.rs` decides which of those become alerts, and `memory.rs` which
+//! alerts are due. The thread delivers them together, and then stores its history in `inbox.db`. An
+//! alert can therefore be repeated after a crash.
 
 mod failed_start;
 mod heartbeat;
@@ -52,6 +57,7 @@ impl Alerts {
         let (stop, stopped) = bounded(0);
         let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
         let follows_failed_start = Failure::read(&settings.agent.state_dir).is_some();
+
         let mut notifiers = Vec::new();
         for hook in Hook::all(&settings.alert)? {
             notifiers.push(Notifier {
@@ -71,13 +77,15 @@ impl Alerts {
                 hook,
             });
         }
+
         // Load all histories before any thread starts, or a new hook would skip what the log has
         // just reported. After a failure, the thread loads its own.
         if let Ok(inbox) = inbox.get() {
-            notifiers
-                .iter_mut()
-                .for_each(|notifier| drop(notifier.load_memory(&inbox)));
+            for notifier in &mut notifiers {
+                let _ = notifier.load_memory(&inbox);
+            }
         }
+
         let mut threads = Vec::new();
         for notifier in notifiers {
             let thread = std::thread::Builder::new()
@@ -85,6 +93,7 @@ impl Alerts {
                 .spawn(|| notifier.run());
             threads.push(thread.map_err(|error| error.to_string())?);
         }
+
         if let Some(monitor) = Monitor::new(&settings.alert)? {
             let heartbeat = Heartbeat {
                 monitor: Arc::new(monitor),
@@ -98,6 +107,7 @@ impl Alerts {
                 .spawn(|| heartbeat.run());
             threads.push(thread.map_err(|error| error.to_string())?);
         }
+
         Ok(Self {
             stop: Some(stop),
             threads,
@@ -107,10 +117,10 @@ impl Alerts {
     /// Fails if these settings would make [`Alerts::start`] fail, for example because of an
     /// unreadable CA file.
     pub(crate) fn validate(alert: &AlertSettings) -> Result<(), String> {
-        Hook::all(alert)
-            .and_then(|_| Monitor::new(alert))
-            .map(drop)
-            .map_err(|why| format!("[alert]: {why}"))
+        match Hook::all(alert).and_then(|_| Monitor::new(alert)) {
+            Ok(_) => Ok(()),
+            Err(why) => Err(format!("[alert]: {why}")),
+        }
     }
 
     /// Asks the threads to stop. Dropping `self` waits for them.
@@ -122,12 +132,13 @@ impl Alerts {
 impl Drop for Alerts {
     fn drop(&mut self) {
         self.stop();
-        self.threads
-            .drain(..)
-            .for_each(|thread| drop(thread.join()));
+        for thread in self.threads.drain(..) {
+            let _ = thread.join();
+        }
     }
 }
 
+/// The state of one hook's thread.
 struct Notifier {
     settings: Arc<Settings>,
     dispatcher: ToDispatcher,
@@ -138,12 +149,14 @@ struct Notifier {
     /// `memory` as stored in `inbox.db`. `None` until it is loaded.
     stored: Option<String>,
     problems: Vec<Lasting>,
-    /// Only the log, which every agent has, stores the list for SQL and follows outages.
+    /// Stores the list of problems for SQL. Only the log's thread, which every agent has, has this
+    /// and `outages`.
     recorder: Option<Recorder>,
     outages: Option<OutageTracker>,
     backoff: Duration,
     next_try: Instant,
-    /// The last request of this run failed permanently, so only a new alert causes another.
+    /// Whether the last request of this run failed permanently. Only a new alert then causes
+    /// another.
     was_rejected: bool,
     follows_failed_start: bool,
 }
@@ -151,10 +164,9 @@ struct Notifier {
 impl Notifier {
     fn run(mut self) {
         loop {
-            self.dispatcher
-                .health
-                .clone()
-                .guard(Thread::Alert, || self.round());
+            let health = self.dispatcher.health.clone();
+            health.guard(Thread::Alert, || self.round());
+
             if channel::stops_within(&self.stop, POLL_EVERY) {
                 return;
             }
@@ -164,32 +176,39 @@ impl Notifier {
     fn round(&mut self) {
         let _ = crate::base::kill::point("alert-before-round");
         if let Err(error) = self.find_problems() {
-            // Assume that the earlier problems persist.
-            let known = Survey::without_inbox(&self.dispatcher);
-            self.problems.retain(|one| {
-                one.what != UNREADABLE && known.iter().all(|problem| problem.headline != one.what)
-            });
-            let state_dir = &self.settings.agent.state_dir;
-            self.problems.extend(
-                known
-                    .iter()
-                    .filter_map(|one| ongoing::alert(one, state_dir)),
-            );
-            self.problems.push(Lasting {
-                what: UNREADABLE.into(),
-                why: error.to_string(),
-                after: Duration::ZERO,
-            });
+            self.note_unreadable_inbox(&error);
         }
+
         self.deliver();
         self.store_memory();
     }
 
-    /// A new hook starts from the log's history, so that it skips old alerts.
+    /// Updates the problems that are known without `inbox.db`, and assumes that the others persist.
+    fn note_unreadable_inbox(&mut self, error: &DbError) {
+        let known = Survey::without_inbox(&self.dispatcher);
+        self.problems.retain(|one| {
+            one.what != UNREADABLE && known.iter().all(|problem| problem.headline != one.what)
+        });
+
+        let state_dir = &self.settings.agent.state_dir;
+        let alerts = known
+            .iter()
+            .filter_map(|one| ongoing::alert(one, state_dir));
+        self.problems.extend(alerts);
+        self.problems.push(Lasting {
+            what: UNREADABLE.into(),
+            why: error.to_string(),
+            after: Duration::ZERO,
+        });
+    }
+
+    /// Loads the hook's history. A new hook starts from the log's history, so that it skips old
+    /// alerts.
     fn load_memory(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
         let of_log = inbox::heard(inbox, Hook::Log.name())?.unwrap_or_default();
         let own = inbox::heard(inbox, self.hook.name())?;
         self.memory = serde_json::from_str(own.as_ref().unwrap_or(&of_log)).unwrap_or_default();
+
         // A new hook's history is stored at once, so that it is not new again after a restart.
         let is_new = own.is_none() && !matches!(self.hook, Hook::Log);
         self.stored = Some(if is_new {
@@ -197,6 +216,7 @@ impl Notifier {
         } else {
             serde_json::to_string(&self.memory).unwrap_or_default()
         });
+
         if self.follows_failed_start {
             self.memory.add_reported(failed_start::HEADLINE);
         }
@@ -207,57 +227,67 @@ impl Notifier {
         let path = inbox::path(&self.settings.agent.state_dir);
         let pool = self.inbox.clone();
         let inbox = pool.get()?;
-        let mut find_problems = || {
-            if self.stored.is_none() {
-                self.load_memory(&inbox)?;
-            }
-            let (troubles, seen) = inbox::explained_trouble(&inbox, self.memory.seen)?;
-            self.memory.seen = seen;
-            let is_wanted = |group: &Explained| {
-                group.trouble.status != Status::Failed || self.settings.alert.failed
-            };
-            for Explained {
+
+        self.survey(&inbox)
+            .map_err(|error| DbError::new(&path, error))
+    }
+
+    fn survey(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
+        if self.stored.is_none() {
+            self.load_memory(inbox)?;
+        }
+        self.count_troubled_messages(inbox)?;
+        if let Some(outages) = &mut self.outages {
+            outages.follow(&self.settings, inbox, &self.dispatcher)?;
+        }
+
+        let problems = Survey::new(&self.settings, inbox, Some(&self.dispatcher))
+            .all(&inbox::sources(inbox)?)?;
+        if let Some(summary) = problems
+            .iter()
+            .find(|one| one.kind == ProblemKind::OutageEnded)
+        {
+            let line = format!("{}. {}", summary.what(), summary.action);
+            self.memory.add_summary(summary.since_ms, line);
+        }
+
+        // A hook is not told of its own failure.
+        let is_this_hook = |one: &&Problem| {
+            one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name()
+        };
+        let alert = |one| ongoing::alert(one, &self.settings.agent.state_dir);
+        self.problems = problems
+            .iter()
+            .filter(|one| !is_this_hook(one))
+            .filter_map(alert)
+            .collect();
+
+        if let Some(recorder) = &mut self.recorder {
+            recorder.record(&problems, inbox, &self.dispatcher)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the messages that have got into trouble since the last round to the history, by cause.
+    fn count_troubled_messages(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
+        let (groups, seen) = inbox::explained_trouble(inbox, self.memory.seen)?;
+        self.memory.seen = seen;
+
+        for group in groups {
+            let Explained {
                 trouble,
                 code,
                 examples,
-            } in troubles.into_iter().filter(is_wanted)
-            {
-                self.memory.add(
-                    words::headline(&self.settings, &trouble),
-                    trouble.count,
-                    words::meaning(trouble.status, code),
-                    &examples,
-                );
+            } = group;
+            if trouble.status == Status::Failed && !self.settings.alert.failed {
+                continue;
             }
-            if let Some(outages) = &mut self.outages {
-                outages.follow(&self.settings, &inbox, &self.dispatcher)?;
-            }
-            let problems = Survey::new(&self.settings, &inbox, Some(&self.dispatcher))
-                .all(&inbox::sources(&inbox)?)?;
-            if let Some(summary) = problems
-                .iter()
-                .find(|one| one.kind == ProblemKind::OutageEnded)
-            {
-                self.memory.add_summary(
-                    summary.since_ms,
-                    format!("{}. {}", summary.what(), summary.action),
-                );
-            }
-            let is_this_hook = |one: &&Problem| {
-                one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name()
-            };
-            let alert = |one| ongoing::alert(one, &self.settings.agent.state_dir);
-            self.problems = problems
-                .iter()
-                .filter(|one| !is_this_hook(one))
-                .filter_map(alert)
-                .collect();
-            if let Some(recorder) = &mut self.recorder {
-                recorder.record(&problems, &inbox, &self.dispatcher)?;
-            }
-            Ok(())
-        };
-        find_problems().map_err(|error| DbError::new(&path, error))
+
+            let headline = words::headline(&self.settings, &trouble);
+            let meaning = words::meaning(trouble.status, code);
+            self.memory.add(headline, trouble.count, meaning, &examples);
+        }
+        Ok(())
     }
 
     fn deliver(&mut self) {
@@ -266,6 +296,7 @@ impl Notifier {
         let interval = self.settings.alert.interval;
         let news = self.memory.news(&self.problems, interval, now, now_ms);
         let rejected = self.memory.rejected;
+
         if news.is_empty() && rejected == 0 {
             self.memory.failure = None; // nothing is left to deliver
             return;
@@ -273,6 +304,7 @@ impl Notifier {
         if now < self.next_try || (news.is_empty() && self.was_rejected) {
             return;
         }
+
         let missed = (rejected > 0)
             .then(|| format!("Earlier alerts that this webhook rejected: {rejected}. See the log"));
         let lines: Vec<&str> = news
@@ -280,6 +312,7 @@ impl Notifier {
             .map(|news| news.line.as_str())
             .chain(missed.as_deref())
             .collect();
+
         match self.hook.tell(&lines, &self.stop) {
             Ok(()) => {
                 self.memory.heard(&news, interval, now_ms);
@@ -313,6 +346,7 @@ impl Notifier {
             }
             "Delivery will be retried"
         };
+
         self.memory.failure = Some(format!("{reason}. {next_step}"));
         self.was_rejected = error.is_permanent;
         self.backoff = (self.backoff * 2).clamp(POLL_EVERY, BACKOFF_MAX);
@@ -320,22 +354,23 @@ impl Notifier {
         self.next_try = clock::mono() + self.backoff.max(error.retry_after.unwrap_or_default());
     }
 
-    /// After a failure, the next round retries.
+    /// Stores the history if it has changed. After a failure, the next round retries.
     fn store_memory(&mut self) {
         let Some(stored) = &mut self.stored else {
             return;
         };
         let memory = serde_json::to_string(&self.memory).unwrap_or_default();
-        if memory != *stored {
-            let name = self.hook.name();
-            let text = memory.clone();
-            if self
-                .dispatcher
-                .write(move |turn| turn.note_heard(name, &text))
-                .is_ok()
-            {
-                *stored = memory;
-            }
+        if memory == *stored {
+            return;
+        }
+
+        let name = self.hook.name();
+        let text = memory.clone();
+        let written = self
+            .dispatcher
+            .write(move |turn| turn.note_heard(name, &text));
+        if written.is_ok() {
+            *stored = memory;
         }
     }
 }
@@ -352,6 +387,7 @@ pub fn try_hooks(
         let result = hook.tell(&["This is a test alert. No action is needed"], &stopped);
         found(hook.name(), result.map_err(|error| error.reason));
     }
+
     if let Some(monitor) = Monitor::new(&settings.alert)? {
         let inbox = inbox::Inbox::open_reader(&inbox::path(&settings.agent.state_dir));
         let is_copy =

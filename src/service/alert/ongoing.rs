@@ -11,19 +11,20 @@ use crate::service::last_backup;
 use crate::service::last_crash::Crash;
 use crate::service::offsite::{Record, Step};
 
-/// Brief outages of vendors, outboxes and hooks are normal.
+/// The delay for vendors, outboxes and hooks, whose brief outages are normal.
 const GRACE: Duration = Duration::from_secs(30);
-/// Longer than the ten minutes after which an unsynchronised clock is trusted, than an ordinary
-/// backup or report reads, and than it takes to correct a typo.
+/// The delay for problems that often end by themselves. It outlasts the ten minutes after which an
+/// unsynchronised clock is trusted, the read of an ordinary backup or report, and correcting a
+/// typo.
 const SLOW: Duration = Duration::from_secs(15 * 60);
-/// Vendors keep reports and opt-outs for some days.
+/// The delay for failing polls, which can wait because vendors keep reports and opt-outs for days.
 const POLLS: Duration = Duration::from_secs(3_600);
-/// After a boot, the timer makes up for a missed backup within a quarter of an hour, and the backup
-/// takes time.
+/// The delay for a missed backup. After a boot, the timer makes up for it within a quarter of an
+/// hour, and the backup takes time.
 const CATCH_UP: Duration = Duration::from_secs(3_600);
 
-/// `None` if the problem is not reported as an ongoing one. The headline identifies an alert in the
-/// stored history, so it must be stable.
+/// The alert for a problem, or `None` if it is not reported as an ongoing one. The headline
+/// identifies an alert in the stored history, so it must be stable.
 pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     use ProblemKind::*;
     let after = match problem.kind {
@@ -73,6 +74,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         Stopping | NotRunning | Paused | Throttled | SandboxVendor => return None,
         BackupMissing | FallbackIncomplete => return None,
     };
+
     Some(Lasting {
         what: problem.headline.clone(),
         why: problem.explanation(),

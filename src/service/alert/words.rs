@@ -5,8 +5,8 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::NewTrouble;
 
-/// Such as `ERROR at gateway, no answer within 15 s`. Omits an unknown destination, whose name
-/// comes from an application and could contain anything.
+/// A group's headline, such as `ERROR at gateway, no answer within 15 s`. It omits an unknown
+/// destination, whose name comes from an application and could contain anything.
 pub(super) fn headline(settings: &Settings, trouble: &NewTrouble) -> String {
     let NewTrouble {
         status,
@@ -20,6 +20,7 @@ pub(super) fn headline(settings: &Settings, trouble: &NewTrouble) -> String {
     } else {
         String::new()
     };
+
     if *status == Status::Sent {
         return format!("Undelivered{place}");
     }
@@ -42,6 +43,7 @@ pub(super) fn meaning(status: Status, code: Option<ReasonCode>) -> String {
         Status::Expired => "Not sent in time.",
         _ => return "The vendor reports that the delivery has failed.".to_owned(),
     };
+
     match code {
         None | Some(ReasonCode::Other) => consequence.to_owned(),
         Some(code @ ReasonCode::OtherContent) => {

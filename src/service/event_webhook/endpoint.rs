@@ -11,7 +11,7 @@ use crate::net::pace;
 use crate::settings::proxy;
 use crate::store::inbox::events::ResultEvent;
 
-/// Shorter than the idle timeout of common application servers.
+/// How long an idle connection is kept: less than the idle timeout of common application servers.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
 pub(crate) struct Endpoint {
@@ -21,7 +21,7 @@ pub(crate) struct Endpoint {
 }
 
 pub(super) struct PushError {
-    /// Quotes neither the URL's path nor the response body.
+    /// The cause. It quotes neither the URL's path nor the response body.
     pub(super) reason: String,
     pub(super) retry_after: Option<Duration>,
 }
@@ -48,6 +48,7 @@ impl Endpoint {
                 settings.proxy_password.as_ref(),
             ),
         })?;
+
         Ok(Self {
             client,
             url: settings.url.clone(),
@@ -66,6 +67,7 @@ impl Endpoint {
         let signed = self.key.sign(&event.id, clock::wall_ms(), &body);
         let mut headers = vec![("Content-Type", "application/json")];
         headers.extend(signed.iter().map(|(name, value)| (*name, value.as_str())));
+
         match self.client.post_once(&self.url, &headers, &body).0 {
             Exchange::Answered(response) if (200..300).contains(&response.status) => Ok(()),
             Exchange::Answered(response) => Err(PushError {

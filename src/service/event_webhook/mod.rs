@@ -22,14 +22,14 @@ use crate::store::inbox;
 use crate::store::inbox::events::{self, Entry, Feed, Gap, Progress};
 
 const BATCH: u32 = 100;
-/// Storing the progress costs a commit. After a crash, the events since the last one are pushed
-/// again.
+/// How often the progress is stored, which costs a commit. After a crash, the events since the last
+/// one are pushed again.
 const STORE_EVERY: Duration = Duration::from_secs(1);
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) struct EventWebhook {
-    /// A reload can replace it.
+    /// The receiver, which a reload can replace.
     pub(crate) endpoint: Current<Endpoint>,
     tracker: Arc<Tracker>,
     /// Dropping it stops the thread.
@@ -37,7 +37,7 @@ pub(crate) struct EventWebhook {
 }
 
 impl EventWebhook {
-    /// `inbox` is a read-only connection.
+    /// Starts the thread. `inbox` is a read-only connection.
     pub(crate) fn start(
         endpoint: Endpoint,
         inbox: Connection,
@@ -55,6 +55,7 @@ impl EventWebhook {
             state: Mutex::new(state),
             dispatcher,
         });
+
         let (running, stop) = bounded(0);
         let endpoint = Current::new(Arc::new(endpoint));
         let pusher = Pusher {
@@ -67,6 +68,7 @@ impl EventWebhook {
         std::thread::Builder::new()
             .name("events".into())
             .spawn(|| pusher.run())?;
+
         Ok(Self {
             endpoint,
             tracker,
@@ -74,7 +76,7 @@ impl EventWebhook {
         })
     }
 
-    /// Call this while the dispatcher still runs.
+    /// Stops the thread and stores the progress. Call this while the dispatcher still runs.
     pub(crate) fn stop(self) {
         drop(self.running);
         self.tracker.store_after(Duration::ZERO);
@@ -130,18 +132,19 @@ impl Tracker {
         if state.current == state.stored || state.stored_at.elapsed() < interval {
             return;
         }
+
         let progress = state.current.clone();
-        if self
+        let written = self
             .dispatcher
-            .write(move |turn| turn.store_webhook_progress(&progress))
-            .is_ok()
-        {
+            .write(move |turn| turn.store_webhook_progress(&progress));
+        if written.is_ok() {
             state.stored = state.current.clone();
         }
         state.stored_at = Instant::now();
     }
 }
 
+/// The state of the thread that pushes events.
 struct Pusher {
     endpoint: Current<Endpoint>,
     inbox: Connection,
@@ -173,17 +176,20 @@ impl Pusher {
         let batch = self
             .next_batch()
             .map_err(|error| PushError::new(format!("inbox.db: {error}")))?;
+
         if batch.is_empty() {
             self.tracker.lock().current.failure = None;
             self.tracker.store_after(STORE_EVERY);
             signal.wait(version, STORE_EVERY);
         }
+
         for entry in batch {
             if self.is_stopped() {
                 break;
             }
             self.endpoint.get().post(&entry.event)?;
             let _ = kill::point("event-after-push");
+
             self.backoff = Duration::ZERO;
             self.tracker.acknowledge(entry.position.seq);
             self.tracker.store_after(STORE_EVERY);
@@ -197,6 +203,7 @@ impl Pusher {
         if inbox::needs_adopt(&self.inbox)?.is_some() {
             return Ok(Vec::new());
         }
+
         let snapshot = self.inbox.unchecked_transaction()?;
         let acknowledged = self.tracker.skip_expired(Feed::read(&snapshot)?.start.seq);
         events::after(&snapshot, acknowledged, BATCH)
@@ -209,12 +216,12 @@ impl Pusher {
                 error.reason
             );
         }
+
         self.tracker.lock().current.failure = Some(error.reason);
         self.tracker.store_after(Duration::ZERO);
+
         self.backoff = (self.backoff * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
-        channel::stops_within(
-            &self.stop,
-            self.backoff.max(error.retry_after.unwrap_or_default()),
-        );
+        let pause = self.backoff.max(error.retry_after.unwrap_or_default());
+        channel::stops_within(&self.stop, pause);
     }
 }

@@ -21,8 +21,10 @@ pub(super) fn copy_reported(
     if batch.is_empty() {
         return Ok(());
     }
+
     copy(&OUTBOX.open(&files.outbox, Use::Own)?, &batch)
         .map_err(|error| DbError::new(&files.outbox, error))?;
+
     // The dispatcher reports its own failure, and the next round repeats the copy.
     let _ = dispatcher.write(move |turn| turn.mark_opt_outs_copied(&batch));
     Ok(())
@@ -30,9 +32,10 @@ pub(super) fn copy_reported(
 
 fn copy(outbox: &Connection, batch: &[ReportedOptOut]) -> rusqlite::Result<()> {
     let tx = Transaction::new_unchecked(outbox, TransactionBehavior::Immediate)?;
-    batch
-        .iter()
-        .try_for_each(|one| rows::insert(&tx, &one.row()).map(drop))?;
+    for opt_out in batch {
+        rows::insert(&tx, &opt_out.row())?;
+    }
+
     force_sync_on_commit(&tx)?;
     tx.commit()
 }

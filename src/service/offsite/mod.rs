@@ -1,5 +1,9 @@
-//! What `backup --offsite` has done on this server. That command writes the file, and the agent
-//! finds its problems and metrics there.
+//! `offsite.json`, the record of what `backup --offsite` has done on this server.
+//!
+//! # Invariants
+//!
+//! - **Only `backup --offsite` and `restore --offsite` write the file.** The agent reads it for its
+//!   problems and metrics.
 
 mod running_time;
 
@@ -49,17 +53,18 @@ impl Step {
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Record {
-    /// A step that has never succeeded is overdue counting from here.
+    /// The time from which a step that has never succeeded becomes overdue.
     began_ms: i64,
     succeeded_ms: BTreeMap<Step, i64>,
     /// Why the last attempt failed. It has no secret.
     failures: BTreeMap<Step, String>,
     /// A digest of the place in which this server has found a repository.
     location: Option<String>,
-    /// This file was unreadable, so the server may have had a repository in any place.
+    /// Whether this file was unreadable, so that the server may have had a repository in any place.
     has_lost_location: bool,
     pub(crate) is_on_local_disk: bool,
-    /// `check` cannot read `restic.env`, which belongs to root.
+    /// Whether the repository has the manual's password. `check` cannot read `restic.env`, which
+    /// belongs to root.
     pub(crate) has_sample_password: bool,
     /// The newest snapshot of this server's branch, as of its last run or restore.
     newest: Option<String>,
@@ -79,7 +84,7 @@ pub(crate) struct Record {
     pub(crate) merged: Option<String>,
     /// The snapshot that was read back last.
     pub(crate) proven: Option<String>,
-    /// Snapshots may have been removed, but not their data.
+    /// Whether snapshots may have been removed without their data.
     pub(crate) must_prune: bool,
 }
 
@@ -91,20 +96,19 @@ impl Record {
         })
     }
 
-    /// `None` if the command has never run. An unreadable file counts as long overdue.
+    /// Reads the record, or returns `None` if the command has never run. An unreadable file counts
+    /// as long overdue.
     pub(crate) fn read(state_dir: &Path) -> Option<Self> {
-        match std::fs::read(state_dir.join(FILE)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            bytes => {
-                let record = bytes
-                    .ok()
-                    .and_then(|bytes| serde_json::from_slice(&bytes).ok());
-                Some(record.unwrap_or_else(|| Self {
-                    has_lost_location: true,
-                    ..Self::default()
-                }))
-            }
-        }
+        let record = match std::fs::read(state_dir.join(FILE)) {
+            Ok(bytes) => serde_json::from_slice(&bytes).ok(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return None,
+            Err(_) => None,
+        };
+
+        Some(record.unwrap_or_else(|| Self {
+            has_lost_location: true,
+            ..Self::default()
+        }))
     }
 
     pub(crate) fn write(&self, state_dir: &Path) -> io::Result<()> {
@@ -120,7 +124,8 @@ impl Record {
         self.failures.insert(step, why.to_owned());
     }
 
-    /// The repository works, but the state is not one to be stored.
+    /// Restarts every step's deadline, because the repository works but this state must not be
+    /// stored.
     pub(crate) fn postpone(&mut self) {
         self.began_ms = clock::wall_ms();
         self.succeeded_ms.clear();
@@ -132,6 +137,8 @@ impl Record {
         self.has_lost_location || self.location.as_deref() == Some(location)
     }
 
+    /// Records the newest snapshot of this server's branch, and where both the repository and the
+    /// state are.
     pub(crate) fn continue_from(
         &mut self,
         snapshot: &str,
@@ -139,24 +146,27 @@ impl Record {
         location: String,
         state_dir: &Path,
     ) {
-        if self
-            .location
-            .as_ref()
-            .is_some_and(|former| *former != location)
+        if let Some(former) = &self.location
+            && *former != location
         {
-            // The proof was one of the former repository.
+            // The proof applied to the former repository.
             self.succeeded_ms.remove(&Step::Proof);
-            (self.began_ms, self.proven) = (clock::wall_ms(), None);
+            self.began_ms = clock::wall_ms();
+            self.proven = None;
         }
-        (self.newest, self.branch) = (Some(snapshot.to_owned()), Some(branch.to_owned()));
-        (self.home, self.location, self.has_lost_location) =
-            (home(state_dir), Some(location), false);
+
+        self.newest = Some(snapshot.to_owned());
+        self.branch = Some(branch.to_owned());
+        self.home = home(state_dir);
+        self.location = Some(location);
+        self.has_lost_location = false;
     }
 
+    /// The snapshot that this server continues. `None` if the record was copied from another
+    /// machine or folder.
     pub(crate) fn continues(&self, state_dir: &Path) -> Option<&str> {
-        self.newest
-            .as_deref()
-            .filter(|_| self.home == home(state_dir))
+        let newest = self.newest.as_deref()?;
+        (self.home == home(state_dir)).then_some(newest)
     }
 
     pub(crate) fn fork_from(&mut self, branch: &str) {
@@ -177,6 +187,7 @@ impl Record {
             [only] => format!(" {only}"),
             _ => String::new(), // the command lists them
         };
+
         Some(format!(
             "If this server replaces that one, run `sudo systemctl stop onceward` and `sudo onceward restore --offsite{argument}`. \
              If it is a new branch, name a repository of its own in restic.env, and run `sudo onceward backup --offsite`"
@@ -187,8 +198,8 @@ impl Record {
         self.newest.is_some()
     }
 
-    /// A time in the future counts by its distance, so that a wrong clock cannot hide missing
-    /// copies.
+    /// The time since a step last succeeded. A time in the future counts by its distance, so that a
+    /// wrong clock cannot hide missing copies.
     pub(crate) fn age_ms(&self, step: Step) -> Option<i64> {
         self.succeeded_ms.get(&step).map(|ms| distance_ms(*ms))
     }
@@ -202,16 +213,16 @@ impl Record {
     }
 
     pub(crate) fn is_due(&self, step: Step) -> bool {
-        self.has_failed(step)
-            || self
-                .age_ms(step)
-                .is_none_or(|age_ms| age_ms >= step.limits_ms().0)
+        let (due_ms, _) = step.limits_ms();
+        self.has_failed(step) || self.age_ms(step).is_none_or(|age_ms| age_ms >= due_ms)
     }
 
     pub(crate) fn is_overdue(&self, step: Step) -> bool {
-        self.age_ms(step)
-            .unwrap_or_else(|| distance_ms(self.began_ms))
-            > step.limits_ms().1
+        let (_, overdue_ms) = step.limits_ms();
+        let age_ms = self
+            .age_ms(step)
+            .unwrap_or_else(|| distance_ms(self.began_ms));
+        age_ms > overdue_ms
     }
 }
 

@@ -36,18 +36,18 @@ impl RunningTime {
     }
 
     fn advance(&mut self, boot: &str, uptime_ms: i64, trusted_wall_ms: Option<i64>) -> i64 {
-        match self.boot.replace((boot.to_owned(), uptime_ms)) {
-            Some((same, then_ms)) if same == boot => {
-                self.ms = self
-                    .ms
-                    .saturating_add(uptime_ms.saturating_sub(then_ms).max(0));
-            }
-            _ => {}
+        let previous = self.boot.replace((boot.to_owned(), uptime_ms));
+        if let Some((previous_boot, then_ms)) = previous
+            && previous_boot == boot
+        {
+            let elapsed_ms = uptime_ms.saturating_sub(then_ms).max(0);
+            self.ms = self.ms.saturating_add(elapsed_ms);
         }
+
         if let Some(wall_ms) = trusted_wall_ms {
-            self.ms = self
-                .trusted_lead_ms
-                .map_or(self.ms, |lead| self.ms.max(wall_ms.saturating_sub(lead)));
+            if let Some(lead_ms) = self.trusted_lead_ms {
+                self.ms = self.ms.max(wall_ms.saturating_sub(lead_ms));
+            }
             self.trusted_lead_ms = Some(wall_ms.saturating_sub(self.ms));
         }
         self.ms

@@ -50,15 +50,22 @@ impl Survey<'_> {
                 ),
                 (_, true) => continue,
             };
+
+            let since_ms = if source.reason.is_some() {
+                source.since_ms
+            } else {
+                None
+            };
             self.add(kind, severity, name, headline)
                 .because(source.reason.as_ref().unwrap_or(&source.state))
-                .since(source.since_ms.filter(|_| source.reason.is_some()))
+                .since(since_ms)
                 .advise(action)
                 .reason_code = source.reason_code;
         }
     }
 
-    /// Only the count, because a key can contain a phone number.
+    /// Input that was refused or partly ignored. It gives only the count, because a key can contain
+    /// a phone number.
     pub(super) fn unused_input(&mut self) -> rusqlite::Result<()> {
         let inputs = unused::all(self.inbox, &self.settings.agent.state_dir, self.dispatcher)?;
         let Some(oldest) = inputs.last() else {
@@ -128,6 +135,7 @@ impl Survey<'_> {
             let Some((count, since_ms)) = views::troubled(self.inbox, kind, self.now_ms)? else {
                 continue;
             };
+
             let headline = match count {
                 COUNT_MAX => format!("At least {count} messages {many}"),
                 _ => format::count(
@@ -137,6 +145,7 @@ impl Survey<'_> {
                 ),
             };
             let action = self.special_advice(kind)?.unwrap_or(action);
+
             self.add(kind, Warning, "", headline)
                 .since(Some(since_ms))
                 .advise(action)
@@ -145,15 +154,15 @@ impl Survey<'_> {
         Ok(())
     }
 
-    /// Judges by a sample, because every `status` asks.
+    /// Advice that fits the messages better than the usual one for their kind. It judges by a
+    /// sample, because every `status` asks.
     fn special_advice(&self, kind: ProblemKind) -> rusqlite::Result<Option<&'static str>> {
         if !matches!(kind, Held | Rejected | Undelivered) {
             return Ok(None);
         }
-        let sample = inbox::records(
-            self.inbox,
-            &attention::still_current(self.inbox, kind, self.now_ms, 20)?,
-        )?;
+
+        let current = attention::still_current(self.inbox, kind, self.now_ms, 20)?;
+        let sample = inbox::records(self.inbox, &current)?;
 
         // A file that has not been migrated has no proof to read.
         let can_resend = || {
@@ -166,6 +175,7 @@ impl Survey<'_> {
                 .iter()
                 .any(|record| matches!(has_invalid_number(self.inbox, record), Ok(true)))
         };
+
         Ok(Some(match kind {
             Held if sample.iter().any(Record::is_held_conflict) => {
                 "Use `onceward release --replace` for a correction, and otherwise `release` or `cancel`. See `onceward queue --trouble`"
@@ -188,6 +198,7 @@ impl Survey<'_> {
         let Some(period) = MissingPeriod::read(self.inbox)? else {
             return Ok(());
         };
+
         let words = period.in_words(&self.settings.agent.timezone);
         self.add(PeriodMissing, Warning, "", "New rows of lists are put on hold")
             .because(format!("the period {words} is missing. New messages of jobs are held too"))
@@ -202,6 +213,7 @@ impl Survey<'_> {
         if !self.inbox.table_exists(None, "opt_out")? {
             return Ok(()); // written by 0.1.0, and not migrated yet
         }
+
         for rows in inbox::opt_outs::defective_rows(self.inbox, self.settings)? {
             let (subject, severity) = match rows.defect {
                 Defect::Unreadable => ("recipient", Critical),

@@ -31,11 +31,12 @@ pub(crate) fn is_paused_everywhere(
         .sources
         .iter()
         .filter_map(|source| applied(inbox, &source.name).ok());
+
     let names = Names::read(inbox).unwrap_or_default();
-    let orders = orders
-        .flatten()
-        .filter(|order| names.current(&order.destination) == scope.as_str());
+
     orders
+        .flatten()
+        .filter(|order| names.current(&order.destination) == scope.as_str())
         .max_by_key(|order| order.revision)
         .is_some_and(|order| order.is_paused)
 }
@@ -59,6 +60,7 @@ impl Survey<'_> {
         let Some(paused_at_ms) = row.paused_at_ms else {
             return;
         };
+
         let scope = Scope::parse(&row.name);
         let shared = self
             .settings
@@ -68,6 +70,7 @@ impl Survey<'_> {
             .collect::<Vec<_>>()
             .join(", ");
         let everywhere = is_paused_everywhere(self.settings, self.inbox, scope);
+
         let (what, argument) = match scope {
             Scope::One(name) => (name, format!(" {name}")),
             Scope::All if everywhere => ("Sending", String::new()),
@@ -79,26 +82,24 @@ impl Survey<'_> {
         } else {
             ("", "")
         };
+
         let mut action = format!("To resume, run `onceward resume{argument}{flag}`");
         if !everywhere && !shared.is_empty() {
             action += &format!(
                 ". Other servers that share {shared} keep sending until they are paused, too: add --all-servers"
             );
         }
+
         let since = format::time(paused_at_ms, self.now_ms, &self.settings.agent.timezone);
         let note = row
             .paused_note
             .as_ref()
             .map(|note| format!(" ({note})"))
             .unwrap_or_default();
-        self.add(
-            Paused,
-            Warning,
-            &row.name,
-            format!("{what} has been paused{extent} since {since}{note}"),
-        )
-        .since(Some(paused_at_ms))
-        .advise(action);
+        let headline = format!("{what} has been paused{extent} since {since}{note}");
+        self.add(Paused, Warning, &row.name, headline)
+            .since(Some(paused_at_ms))
+            .advise(action);
     }
 
     fn state(&mut self, row: &DestinationRow) {
@@ -114,6 +115,7 @@ impl Survey<'_> {
         } else {
             "Its messages stay queued"
         };
+
         let problem = match row.condition() {
             Some(DestinationCondition::Closed) if code.is_some_and(ReasonCode::is_about_the_account) => {
                 let fix = if code == Some(ReasonCode::NoBalance) { "Top up" } else { "Fix" };
@@ -134,6 +136,7 @@ impl Survey<'_> {
                 .advise("Inspect one of them with `onceward show`"),
             _ => return,
         };
+
         let cause = match problem.kind {
             // The stored reason names the kinds. An application has chosen them, so they must not
             // reach an alert.
@@ -146,62 +149,61 @@ impl Survey<'_> {
         problem.because(cause).reason_code = code;
     }
 
-    /// What the vendors do not deliver or say, although sending may work.
+    /// Problems with each destination's account, reports and backlog, which can occur while sending
+    /// works.
     pub(super) fn vendor_accounts(&mut self) -> rusqlite::Result<()> {
         let rows = inbox::destinations(self.inbox)?;
         for destination in &self.settings.destinations {
             let name = &destination.name;
-            let facts = AccountFacts::read(self.inbox, destination)?;
-            if let Some(balance) = facts.balance.filter(|balance| balance.low) {
-                self.add(
-                    BalanceLow,
-                    Warning,
-                    name,
-                    format!("The balance of {name} is low"),
-                )
-                .because(format!("{balance} left"))
-                .advise("Top up the account, or lower `low_balance`");
+            self.account(destination)?;
+
+            let row = rows.iter().find(|row| row.name == *name);
+            if let Some(why) = row.and_then(|row| row.reports.as_ref()) {
+                let headline = format!("Delivery reports from {name} cannot be fetched");
+                self.add(ReportsFailing, Warning, name, headline)
+                    .because(reason::detail(why))
+                    .advise("If this lasts while the vendor is reachable, ask it whether polling is enabled for the account");
             }
-            let errors = [
-                (BalanceUnknown, "balance", facts.balance_error),
-                (VendorOptOutsFailing, "opt-out list", facts.opt_out_error),
-            ];
-            for (kind, what, error) in errors {
-                if let Some(why) = error {
-                    self.add(
-                        kind,
-                        Warning,
-                        name,
-                        format!("The {what} of {name} cannot be fetched"),
-                    )
-                    .because(reason::detail(&why))
-                    .advise("Check that the credentials may read it");
-                }
-            }
-            if let Some(why) = rows
-                .iter()
-                .find(|row| row.name == *name)
-                .and_then(|row| row.reports.as_ref())
-            {
-                self.add(
-                    ReportsFailing,
-                    Warning,
-                    name,
-                    format!("Delivery reports from {name} cannot be fetched"),
-                )
-                .because(reason::detail(why))
-                .advise("If this lasts while the vendor is reachable, ask it whether polling is enabled for the account");
-            }
-            if let Some((what, action)) = PRACTICE
-                .split_once(". ")
-                .filter(|_| destination.is_practice())
+
+            if destination.is_practice()
+                && let Some((what, action)) = PRACTICE.split_once(". ")
             {
                 self.add(SandboxVendor, Warning, name, format!("{name} is {what}"))
                     .advise(action);
             }
+
             self.overdue_results(name)?;
             self.html_responses(destination)?;
             self.lateness(name)?;
+        }
+        Ok(())
+    }
+
+    /// A low balance, and a balance or an opt-out list that cannot be fetched.
+    fn account(&mut self, destination: &DestinationSettings) -> rusqlite::Result<()> {
+        let name = &destination.name;
+        let facts = AccountFacts::read(self.inbox, destination)?;
+
+        if let Some(balance) = facts.balance
+            && balance.low
+        {
+            let headline = format!("The balance of {name} is low");
+            self.add(BalanceLow, Warning, name, headline)
+                .because(format!("{balance} left"))
+                .advise("Top up the account, or lower `low_balance`");
+        }
+
+        let errors = [
+            (BalanceUnknown, "balance", facts.balance_error),
+            (VendorOptOutsFailing, "opt-out list", facts.opt_out_error),
+        ];
+        for (kind, what, error) in errors {
+            if let Some(why) = error {
+                let headline = format!("The {what} of {name} cannot be fetched");
+                self.add(kind, Warning, name, headline)
+                    .because(reason::detail(&why))
+                    .advise("Check that the credentials may read it");
+            }
         }
         Ok(())
     }
@@ -243,6 +245,7 @@ impl Survey<'_> {
                     format!("{sent} of them count as SENT, but may never have reached the vendor")
                 }
             };
+
             self.add(HtmlResponses, severity, name, format!("{name} has responded with web pages"))
                 .because(format!("{count} since {since} got an HTML document, as from a captive portal. {fate}"))
                 .since(Some(series.since_ms))
@@ -255,6 +258,7 @@ impl Survey<'_> {
     fn lateness(&mut self, name: &str) -> rusqlite::Result<()> {
         let due_ms = inbox::next_due_ms(self.inbox, &DestinationName::new(name))?;
         let late_ms = due_ms.map_or(0, |due_ms| self.now_ms.saturating_sub(due_ms));
+
         if late_ms > clock::ms(self.settings.alert.backlog_age)
             && self.has_workers()
             && clock::now().trusted
@@ -273,18 +277,19 @@ impl Survey<'_> {
     pub(super) fn routes(&mut self) -> rusqlite::Result<()> {
         // Without a running agent, the stored failovers are those of the last run.
         let is_running = self.has_workers();
-        for failover in ActiveFailover::read_all(self.inbox)?
-            .into_iter()
-            .filter(|_| is_running)
-        {
-            self.add(FailingOver, Warning, &failover.from, failover.headline())
-                .because(format!("{} is down", failover.from))
-                .advise(format!(
-                    "Run `onceward check {}`. It takes over again when it recovers",
-                    failover.from
-                ))
-                .fallback = Some(failover.to.clone());
+        let failovers = ActiveFailover::read_all(self.inbox)?;
+        if is_running {
+            for failover in failovers {
+                self.add(FailingOver, Warning, &failover.from, failover.headline())
+                    .because(format!("{} is down", failover.from))
+                    .advise(format!(
+                        "Run `onceward check {}`. It takes over again when it recovers",
+                        failover.from
+                    ))
+                    .fallback = Some(failover.to.clone());
+            }
         }
+
         let settings = self.settings;
         let advertises = |name: &str| {
             settings
@@ -296,16 +301,12 @@ impl Survey<'_> {
             let first = &fallback.route.destination;
             let second = &fallback.destination;
             if advertises(first) && !advertises(second) {
-                self.add(
-                    FallbackIncomplete,
-                    Notice,
-                    kind,
-                    format!("The fallback of the route {kind} is incomplete"),
-                )
-                .because(format!(
-                    "advertising cannot fail over from {first} to {second}"
-                ))
-                .advise(format!("Add `advertising` to the settings of {second}"));
+                let headline = format!("The fallback of the route {kind} is incomplete");
+                self.add(FallbackIncomplete, Notice, kind, headline)
+                    .because(format!(
+                        "advertising cannot fail over from {first} to {second}"
+                    ))
+                    .advise(format!("Add `advertising` to the settings of {second}"));
             }
         }
         Ok(())

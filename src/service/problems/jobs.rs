@@ -11,11 +11,11 @@ use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
 use crate::store::inbox::jobs::{self, Job};
 
-/// After a start, a timer makes up for a missed run by then. A longer wait would never end on a
-/// server that is off each night.
+/// The longest time that a timer gets after a start to make up for a missed run. A longer wait
+/// would never end on a server that is off each night.
 const CATCH_UP_MAX_MS: i64 = 3_600_000;
 
-/// A night without power is no long gap.
+/// Whether a job has recently had a gap of over a day. A night without power does not count.
 pub(crate) fn shows_gap(job: &Job, now_ms: i64) -> bool {
     job.gap_ms() > Some(DAY_MS) && is_recent(job.gap_until_ms, now_ms)
 }
@@ -39,27 +39,19 @@ impl Survey<'_> {
         let retire = format!("If the job is retired, run `onceward source remove --job {name}`");
 
         if let Some(why) = &job.failure {
-            self.add(
-                JobFailed,
-                Warning,
-                name,
-                format!("The job {name} has failed"),
-            )
-            .because(why)
-            .advise(format!(
-                "The output of its last run has the details, as has a --dry-run. {retire}"
-            ));
+            let headline = format!("The job {name} has failed");
+            self.add(JobFailed, Warning, name, headline)
+                .because(why)
+                .advise(format!(
+                    "The output of its last run has the details, as has a --dry-run. {retire}"
+                ));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
-            self.add(
-                JobOverdue,
-                Warning,
-                name,
-                format!("The job {name} is overdue"),
-            )
-            .because(format!("it last succeeded at {last}"))
-            .since(Some(job.since_ms + job.overdue_ms))
-            .advise(format!("Check its timer. {retire}"));
+            let headline = format!("The job {name} is overdue");
+            self.add(JobOverdue, Warning, name, headline)
+                .because(format!("it last succeeded at {last}"))
+                .since(Some(job.since_ms + job.overdue_ms))
+                .advise(format!("Check its timer. {retire}"));
         }
         Ok(())
     }
@@ -72,16 +64,10 @@ impl Survey<'_> {
         };
 
         let name = &job.name;
-        self.add(
-            JobOutputDamaged,
-            Warning,
-            name,
-            format!("The output of the job {name} seems damaged"),
-        )
-        .because(&job_warning::explain(code))
-        .advise(
-            "Look at it with --dry-run, and correct the data, the query or the client's options",
-        );
+        let headline = format!("The output of the job {name} seems damaged");
+        self.add(JobOutputDamaged, Warning, name, headline)
+            .because(&job_warning::explain(code))
+            .advise("Look at it with --dry-run, and correct the data, the query or the client's options");
     }
 
     fn is_overdue(&self, job: &Job) -> rusqlite::Result<bool> {
@@ -100,7 +86,7 @@ impl Survey<'_> {
             return Ok(true);
         }
 
-        // A restart does not end it.
+        // A job that was stored as overdue stays so after a restart.
         let due_ms = job.since_ms + job.overdue_ms;
         let stored = stored_problems(self.inbox)?;
         Ok(stored.iter().any(|one| {
@@ -108,13 +94,12 @@ impl Survey<'_> {
         }))
     }
 
-    /// A headline has the time, so that each event raises an alert of its own.
+    /// Gaps and mass cancellations. Each headline has the time, so that each event raises an alert
+    /// of its own.
     fn recent_events(&mut self, job: &Job) {
         let name = &job.name;
-        if let Some((gap_ms, until_ms)) = job
-            .gap_ms()
-            .zip(job.gap_until_ms)
-            .filter(|_| shows_gap(job, self.now_ms))
+        if let Some((gap_ms, until_ms)) = job.gap_ms().zip(job.gap_until_ms)
+            && shows_gap(job, self.now_ms)
         {
             let headline = format!(
                 "The job {name} had a gap of {}, until {}",
@@ -125,9 +110,9 @@ impl Survey<'_> {
                 "If its query covers a shorter period, it has missed events. This is shown for a day",
             );
         }
-        if let Some(at_ms) = job
-            .cancelled_at_ms
-            .filter(|_| is_recent(job.cancelled_at_ms, self.now_ms))
+
+        if let Some(at_ms) = job.cancelled_at_ms
+            && is_recent(job.cancelled_at_ms, self.now_ms)
         {
             let headline = format!(
                 "The job {name} cancelled most of its waiting messages at {}",

@@ -1,12 +1,25 @@
-//! Finds what is wrong now. Every view of the agent's health renders this one list.
+//! Finds every `Problem`, from stored facts and from the `Suspension` that the dispatcher
+//! publishes.
 //!
-//! To add a problem, add a [`ProblemKind`] and detect it here. The compiler then asks how `check`,
-//! the alerts and the page render it, and the tests ask for its row in the manual and for a
-//! scenario that causes it. Detection only reads stored facts; probes belong in `check`.
+//! A `Survey` runs one detector after another, and sorts what they find. `check`, the alerts and
+//! the page render that list with exhaustive matches, and the agent copies it into `inbox.db` for
+//! SQL (`recorder.rs`).
+//!
+//! To add a problem, add a [`ProblemKind`] and detect it here. The compiler then asks how each view
+//! renders it, and `tests/operator/one_answer` fails until it has a scenario that causes it and a
+//! row in the manual.
+//!
+//! # Invariants
+//!
+//! - **Every view of the agent's health renders this one list.**
+//! - Detection only reads facts. Probes belong in `check`.
+//! - The view `troubled_message` in `schema.sql` alone decides which messages are a problem. Rust
+//!   runs its text (`src/store/inbox/queries/views.rs`), so SQL and the agent cannot disagree.
 
 mod agent;
 mod data;
 mod destinations;
+mod host;
 mod jobs;
 mod offsite;
 mod outages;
@@ -31,7 +44,7 @@ use crate::store::inbox::inspection::stored_problems;
 pub(crate) struct Survey<'a> {
     settings: &'a Settings,
     inbox: &'a Connection,
-    /// `None` if no agent is running.
+    /// The running agent's dispatcher. `None` if no agent is running.
     dispatcher: Option<&'a ToDispatcher>,
     now_ms: i64,
     found: Vec<Problem>,
@@ -67,11 +80,12 @@ impl<'a> Survey<'a> {
     /// something more recent.
     pub(crate) fn all(mut self, sources: &[SourceState]) -> rusqlite::Result<Vec<Problem>> {
         // One read lock instead of one for each query.
-        let _snapshot = self
-            .inbox
-            .is_autocommit()
-            .then(|| self.inbox.unchecked_transaction())
-            .transpose()?;
+        let _snapshot = if self.inbox.is_autocommit() {
+            Some(self.inbox.unchecked_transaction()?)
+        } else {
+            None
+        };
+
         self.suspensions()?;
         self.destination_states()?;
         self.vendor_accounts()?;
@@ -100,19 +114,20 @@ impl<'a> Survey<'a> {
         add(&mut self.found, kind, severity, subject, headline)
     }
 
-    /// A problem whose start is not recorded elsewhere began when it was first stored, or else now.
+    /// Fills in unknown start times, and sorts the list. A problem whose start is not recorded
+    /// elsewhere began when it was first stored, or else now.
     fn finish(mut self) -> rusqlite::Result<Vec<Problem>> {
         let stored = stored_problems(self.inbox)?;
-        for problem in self
-            .found
-            .iter_mut()
-            .filter(|problem| problem.since_ms == UNKNOWN_START)
-        {
+        for problem in &mut self.found {
+            if problem.since_ms != UNKNOWN_START {
+                continue;
+            }
             let earlier = stored
                 .iter()
                 .find(|one| one.kind == problem.kind.as_str() && one.subject == problem.subject);
             problem.since_ms = earlier.map_or(self.now_ms, |one| one.since_ms);
         }
+
         self.found
             .sort_by_key(|problem| (problem.severity, problem.kind));
         Ok(self.found)

@@ -13,7 +13,8 @@ const LOOK: &str = "Run `sudo onceward backup --offsite`, and see `journalctl -u
 const REPAIR: &str = "If that lasts, the repository is damaged: name a new one in restic.env, and run `sudo onceward backup --offsite`";
 
 impl Survey<'_> {
-    /// Only the first step that is in trouble, because the later ones wait for it.
+    /// Problems of the repository, and of the first step that is in trouble. Later steps wait for
+    /// that one.
     pub(super) fn offsite(&mut self) -> rusqlite::Result<()> {
         let Some(record) = Record::read(&self.settings.agent.state_dir) else {
             return Ok(());
@@ -21,35 +22,33 @@ impl Survey<'_> {
         if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {
             return Ok(());
         }
+
         if let Some(advice) = record.advice_on_namesakes() {
             self.add(OffsiteFailing, Critical, "restore", NOT_RESTORED)
                 .because("this server sends without that one's opt-outs and keys")
                 .advise(&advice);
         }
+
         if let Some(branch) = record.recent_fork() {
-            self.add(
-                OffsiteFailing,
-                Warning,
-                "branch",
-                "Another server was restored from this one's off-site copy",
-            )
-            .because(format!(
-                "it has continued the branch {branch}. {TWO_SERVERS}"
-            ))
-            .advise("Stop one of them. This is shown for a week");
+            let headline = "Another server was restored from this one's off-site copy";
+            self.add(OffsiteFailing, Warning, "branch", headline)
+                .because(format!(
+                    "it has continued the branch {branch}. {TWO_SERVERS}"
+                ))
+                .advise("Stop one of them. This is shown for a week");
         }
+
         if let Some(id) = record.unreadable.first() {
-            self.add(
-                OffsiteFailing,
-                Warning,
-                "snapshot",
-                "An off-site snapshot is damaged",
-            )
-            .because(format!(
-                "restic cannot read the file snapshots/{id}* of the repository"
-            ))
-            .advise("If that lasts, delete that file, and run `sudo onceward backup --offsite`");
+            let headline = "An off-site snapshot is damaged";
+            self.add(OffsiteFailing, Warning, "snapshot", headline)
+                .because(format!(
+                    "restic cannot read the file snapshots/{id}* of the repository"
+                ))
+                .advise(
+                    "If that lasts, delete that file, and run `sudo onceward backup --offsite`",
+                );
         }
+
         for (step, subject, failing, overdue) in [
             (
                 Step::Copy,
@@ -76,12 +75,12 @@ impl Survey<'_> {
                     .advise(action);
                 break;
             }
+
             if record.is_overdue(step) {
-                let last = record
-                    .age_ms(step)
-                    .map_or("it has never succeeded".into(), |ms| {
-                        format!("it last succeeded {} ago", format::span(ms))
-                    });
+                let last = match record.age_ms(step) {
+                    Some(ms) => format!("it last succeeded {} ago", format::span(ms)),
+                    None => "it has never succeeded".into(),
+                };
                 self.add(OffsiteOverdue, Warning, subject, overdue)
                     .because(record.failure(step).unwrap_or(&last))
                     .advise(LOOK);

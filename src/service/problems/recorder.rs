@@ -15,7 +15,7 @@ use crate::store::inbox;
 use crate::store::inbox::inspection::{self, StoredProblem, stored_problems};
 use crate::store::lock::Lock;
 
-/// Each write is a synced commit, so a mere change of wording or of a notice waits this long.
+/// How often a mere change of wording or of a notice is stored. Each write is a synced commit.
 const MINOR_CHANGES_EVERY: Duration = Duration::from_secs(60);
 
 pub(crate) struct Recorder {
@@ -40,43 +40,43 @@ impl Recorder {
         let stored = stored_problems(inbox)?;
         let is_minor_due =
             clock::mono().saturating_duration_since(self.last_write) >= MINOR_CHANGES_EVERY;
-        if (essence(&new) != essence(&stored) || is_minor_due && new != stored)
-            && dispatcher
-                .write(move |turn| inspection::store_problems(turn, &new))
-                .is_ok()
-        {
+        let is_write_due = essence(&new) != essence(&stored) || is_minor_due && new != stored;
+        if !is_write_due {
+            return Ok(());
+        }
+
+        let written = dispatcher.write(move |turn| inspection::store_problems(turn, &new));
+        if written.is_ok() {
             self.last_write = clock::mono();
         }
         Ok(())
     }
 
-    /// The last write of an agent, or of a command that has changed data while no agent runs.
+    /// Stores the list as the last write of an agent, or of a command that has changed data while
+    /// no agent runs.
     pub(crate) fn record_stop(
         settings: &Settings,
         inbox: &Pool,
         dispatcher: &ToDispatcher,
     ) -> Result<(), DbError> {
         let reader = inbox.get()?;
-        let read = || {
-            Ok((
-                Survey::new(settings, &reader, None).all(&inbox::sources(&reader)?)?,
-                stored_problems(&reader)?,
-            ))
-        };
-        let (problems, stored) =
-            read().map_err(|error| DbError::new(&inbox::path(&settings.agent.state_dir), error))?;
+        let failed = |error| DbError::new(&inbox::path(&settings.agent.state_dir), error);
+        let problems = Survey::new(settings, &reader, None)
+            .all(&inbox::sources(&reader).map_err(failed)?)
+            .map_err(failed)?;
+        let stored = stored_problems(&reader).map_err(failed)?;
         let new = rows(&problems);
+
         let was_running = dispatcher.suspension() != Some(Suspension::NoWorkers);
         let _ = dispatcher.write(move |turn| {
             if was_running {
                 inspection::store_heartbeat(turn, turn.now_ms)?; // the time of the stop
             }
             inspection::mark_stopped(turn)?;
-            if new == stored {
-                Ok(())
-            } else {
-                inspection::store_problems(turn, &new)
+            if new != stored {
+                inspection::store_problems(turn, &new)?;
             }
+            Ok(())
         });
         Ok(())
     }
@@ -88,9 +88,11 @@ impl Recorder {
         let Ok(_lock) = Lock::take(&settings.agent.state_dir) else {
             return Ok(());
         };
+
         let path = inbox::path(&settings.agent.state_dir);
         db::boot::record(&path)?;
         let mut connection = db::open(&path, Use::Own)?;
+
         let mut record = || {
             let tx = connection.transaction()?;
             inspection::fill_missing_phones(&tx, settings.agent.region)?;
@@ -103,14 +105,15 @@ impl Recorder {
     }
 }
 
-/// In the order of [`stored_problems`]. `v_problem` derives from the heartbeat whether the agent
-/// runs, so that is not stored.
+/// The problems as rows, in the order of [`stored_problems`]. NOT_RUNNING is left out, because
+/// `v_problem` derives it from the heartbeat.
 fn rows(problems: &[Problem]) -> Vec<StoredProblem> {
     let mut rows: Vec<StoredProblem> = problems
         .iter()
         .filter(|one| one.kind != ProblemKind::NotRunning)
         .map(Into::into)
         .collect();
+
     rows.sort_by(|one, other| (&one.kind, &one.subject).cmp(&(&other.kind, &other.subject)));
     rows.dedup_by(|one, other| (&one.kind, &one.subject) == (&other.kind, &other.subject));
     rows
