@@ -1,5 +1,15 @@
 //! Applies an operator's action to messages: plans each change, then writes the changes in short
 //! turns.
+//!
+//! Planning may ask a vendor, so it runs on the caller's thread, with read-only connections. The
+//! plans are then written in turns of at most [`BATCH`] messages, so that sending goes on between
+//! them.
+//!
+//! # Invariants
+//!
+//! - **A plan is written only if it still holds.** The turn tests the message's status, its holds
+//!   and the other versions of its key again. Otherwise the message is reported as unchanged.
+//! - **A message that returns to the queue is rendered again,** in the same turn.
 
 use std::collections::HashSet;
 
@@ -21,6 +31,7 @@ use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 
 /// Messages per turn of the dispatcher, which delays other events.
 pub(super) const BATCH: usize = 256;
+/// How many unchanged messages a response lists.
 const REFUSED_MAX: usize = 100;
 pub(super) const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
 
@@ -110,14 +121,11 @@ impl Changes<'_> {
         source: Option<&str>,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
-        self.named_under(
-            &Versions::new(VersionRule::Independent),
-            names,
-            source,
-            done,
-        )
+        let versions = Versions::new(VersionRule::Independent);
+        self.named_under(&versions, names, source, done)
     }
 
+    /// [`Self::named`], under a rule for the other versions of each key.
     pub(super) fn named_under(
         &self,
         versions: &Versions,
@@ -131,17 +139,19 @@ impl Changes<'_> {
             let mut moves = Vec::new();
             for name in names {
                 match self.operator.find_taken(&reader, name, source) {
-                    Err(refusal) => done.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                    Err(refusal) => done.refuse_with(name, refusal),
                     Ok(record) if !seen.insert(record.id) => {}
                     Ok(record) => moves.extend(self.plan_one(&record, name, versions, done)?),
                 }
             }
             drop(reader);
+
             self.write(moves, versions.rule, done)?;
         }
         Ok(())
     }
 
+    /// Applies the action to the messages that match both `filter` and `is_meant`.
     pub(crate) fn all_where(
         &self,
         versions: &Versions,
@@ -152,17 +162,15 @@ impl Changes<'_> {
         for_each_match(self.operator, filter, |records| {
             let mut moves = Vec::new();
             for record in records.iter().filter(|record| is_meant(record)) {
-                moves.extend(self.plan_one(
-                    record,
-                    record.message.message_id.as_str(),
-                    versions,
-                    done,
-                )?);
+                let name = record.message.message_id.as_str();
+                moves.extend(self.plan_one(record, name, versions, done)?);
             }
             self.write(moves, versions.rule, done)
         })
     }
 
+    /// Plans the change of one message, and counts its caveats in `done`. `None` if it is refused,
+    /// or passed over for another version.
     fn plan_one(
         &self,
         record: &Record,
@@ -173,7 +181,7 @@ impl Changes<'_> {
         let plan = match (self.plan)(record) {
             Ok(plan) => plan,
             Err(why) => {
-                done.refuse(name, false, why);
+                done.refuse(name, why);
                 return Ok(None);
             }
         };
@@ -194,13 +202,13 @@ impl Changes<'_> {
 
         if plan.to == Status::Pending && record.has_incomplete_history() {
             done.may_repeat += 1;
-            done.unverified += u32::from(
-                !self
-                    .operator
-                    .read()
-                    .is_ok_and(|reader| can_be_verified(&self.operator.settings, &reader, record)),
-            );
+            let is_verifiable = self
+                .operator
+                .read()
+                .is_ok_and(|reader| can_be_verified(&self.operator.settings, &reader, record));
+            done.unverified += u32::from(!is_verifiable);
         }
+
         if plan.to == Status::Pending {
             let due_ms = record
                 .message
@@ -216,6 +224,7 @@ impl Changes<'_> {
             .starts_with(inbox::lists::batches::PREFIX);
         done.has_list_rows |=
             is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
+
         let is_partial = match plan.to {
             Status::Pending => !record.dormant_holds().is_empty(),
             _ => self.by.did == Did::Release.as_str(),
@@ -228,6 +237,7 @@ impl Changes<'_> {
         }))
     }
 
+    /// Writes the plans in one turn, and counts the results in `done`.
     fn write(
         &self,
         moves: Vec<Planned>,
@@ -248,6 +258,7 @@ impl Changes<'_> {
                     .collect()
             })?
         };
+
         for (one, outcome) in moves.iter().zip(outcomes) {
             let id = one.change.message_id.as_str();
             if matches!(outcome, Written::Done) {
@@ -258,15 +269,12 @@ impl Changes<'_> {
                 Written::Done => done.changed += 1,
                 Written::RetriesStopped => {
                     done.retries_stopped += 1;
-                    done.refuse(id, false, RETRIES_STOPPED.into());
+                    done.refuse(id, RETRIES_STOPPED.into());
                 }
                 Written::Outdated => {
-                    done.refuse(
-                        id,
-                        false,
-                        "its state has just changed. Check it with `onceward show`, then try again"
-                            .into(),
-                    );
+                    let why =
+                        "its state has just changed. Check it with `onceward show`, then try again";
+                    done.refuse(id, why.into());
                 }
             }
         }
@@ -274,19 +282,16 @@ impl Changes<'_> {
     }
 }
 
+/// Visits all messages that match a filter, newest first, in chunks of at most [`BATCH`].
 pub(super) fn for_each_match(
     operator: &Operator,
     filter: &Selection,
     mut visit: impl FnMut(Vec<Record>) -> Result<(), Refusal>,
 ) -> Result<(), Refusal> {
+    let region = operator.settings.agent.region;
     let mut before = Some(i64::MAX);
     while let Some(last) = before {
-        let found = filter.find_in(
-            operator.settings.agent.region,
-            &*operator.read()?,
-            last,
-            u32::MAX,
-        )?;
+        let found = filter.find_in(region, &*operator.read()?, last, u32::MAX)?;
         for ids in found.ids.chunks(BATCH) {
             let records = inbox::records(&*operator.read()?, ids)?;
             visit(records)?;
@@ -309,7 +314,9 @@ struct Planned {
 
 enum Written {
     Done,
+    /// The message was in doubt, and became ERROR instead.
     RetriesStopped,
+    /// The message has changed since the plan.
     Outdated,
 }
 
@@ -322,12 +329,12 @@ impl Planned {
         versions: &Versions,
     ) -> rusqlite::Result<Written> {
         let change = &self.change;
-        let Some(record) = inbox::records(turn, &[change.id])?
-            .pop()
-            .filter(|record| record.holds().to_string() == self.holds)
-        else {
+        let Some(record) = inbox::records(turn, &[change.id])?.pop() else {
             return Ok(Written::Outdated);
         };
+        if record.holds().to_string() != self.holds {
+            return Ok(Written::Outdated);
+        }
 
         // Another version may have been claimed or released since the plan.
         let is_replacement = matches!(versions.rule, VersionRule::Replace);
@@ -352,8 +359,11 @@ impl Planned {
             if change.at_once && change.to == Status::Pending && is_overdue(record.outgoing()) {
                 turn.reschedule_to_now(change, by)?;
             }
-            return render_again(turn, change, policy.settings()).map(|()| Written::Done);
+
+            render_again(turn, change, policy.settings())?;
+            return Ok(Written::Done);
         }
+
         if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
             return Ok(Written::Outdated);
         }
@@ -367,27 +377,32 @@ impl Planned {
     }
 }
 
-/// A message that returns to the queue gets the current template and marks. If that fails, the
-/// claim parks it.
+/// Renders a message that returns to the queue with the current template and marks. If that fails,
+/// the claim parks it.
 fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite::Result<()> {
     if change.to != Status::Pending || change.from == Status::Pending {
         return Ok(());
     }
+
     let settings = turn.settings_to_render(change.id, settings)?;
-    turn.store_rendered(
-        change.id,
-        &render::predict(&settings, &mut turn.input(change.id)?),
-    )
+    let rendered = render::predict(&settings, &mut turn.input(change.id)?);
+    turn.store_rendered(change.id, &rendered)
 }
 
 impl Changed {
-    pub(super) fn refuse(&mut self, name: &str, unknown: bool, why: String) {
+    /// Counts a message that stays unchanged.
+    pub(super) fn refuse(&mut self, name: &str, why: String) {
+        self.refuse_with(name, Refusal::new(Kind::No, why));
+    }
+
+    /// Counts a name that stays unchanged because of an error, such as that no message has it.
+    pub(super) fn refuse_with(&mut self, name: &str, refusal: Refusal) {
         self.left += 1;
         if self.refused.len() < REFUSED_MAX {
             self.refused.push(Unchanged {
                 message: name.to_owned(),
-                unknown,
-                why,
+                unknown: refusal.kind == Kind::NotFound,
+                why: refusal.text,
             });
         }
     }
@@ -410,11 +425,10 @@ impl Changed {
                 )
             }
         };
+
         if self.retries_stopped > 0 {
-            self.text.insert_str(
-                0,
-                &format!(" {} became ERROR instead.", self.retries_stopped),
-            );
+            let stopped = format!(" {} became ERROR instead.", self.retries_stopped);
+            self.text.insert_str(0, &stopped);
         }
         self.text.insert_str(0, &said);
         if self.has_list_rows {

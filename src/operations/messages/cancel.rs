@@ -1,4 +1,8 @@
 //! `cancel`: finds the selected messages, and reports what [`Turn::cancel`] did to each.
+//!
+//! A cancellation applies to a message's *event*: the message, and the copies and conflicts that
+//! its name stands for. A held key conflict is left alone unless it is the target itself, because
+//! it may be a correction.
 
 use std::collections::HashSet;
 
@@ -16,6 +20,7 @@ use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
 use crate::store::inbox::{self, By, Filter, Record, Selection, Turn};
 
+/// One `cancel` command, and the counts for its summary.
 pub(super) struct Canceller<'a> {
     operator: &'a Operator,
     by: By,
@@ -24,6 +29,7 @@ pub(super) struct Canceller<'a> {
     pub(super) is_impersonal: bool,
     /// A message that is reached twice counts once.
     seen: HashSet<i64>,
+    /// Cancelled messages that may have been sent before.
     in_doubt: u32,
     /// Messages that were not named, and that are in flight or in ERROR.
     started: u32,
@@ -31,9 +37,11 @@ pub(super) struct Canceller<'a> {
     conflicts: Vec<String>,
 }
 
+/// A message that the command has selected.
 #[derive(Clone)]
 struct Target {
     record: Record,
+    /// The id or key under which a refusal is reported.
     name: String,
     is_by_key: bool,
     /// The command does not fail if this message cannot be cancelled.
@@ -66,15 +74,16 @@ impl<'a> Canceller<'a> {
         for names in names.chunks(BATCH) {
             let mut targets = Vec::new();
             for name in names {
-                match self
-                    .operator
-                    .find_event(&*self.operator.read()?, name, source)
-                {
-                    Err(refusal) if refusal.kind == Kind::NotFound => {
-                        let warning = self.may_come_back("it")?.map(|text| format!(". {text}"));
-                        done.refuse(name, true, refusal.text + &warning.unwrap_or_default());
+                let reader = self.operator.read()?;
+                match self.operator.find_event(&reader, name, source) {
+                    Err(mut refusal) => {
+                        if refusal.kind == Kind::NotFound
+                            && let Some(text) = self.may_come_back("it")?
+                        {
+                            refusal.text += &format!(". {text}");
+                        }
+                        done.refuse_with(name, refusal);
                     }
-                    Err(refusal) => done.refuse(name, false, refusal.text),
                     Ok(record) => {
                         let is_by_key = record.is_named_by_key(name);
                         targets.push(Target {
@@ -100,7 +109,8 @@ impl<'a> Canceller<'a> {
         }))
     }
 
-    /// Matches in flight or in ERROR cannot be cancelled, but they are not retried either.
+    /// Cancels all matches. Those in flight or in ERROR cannot be cancelled, but they are not
+    /// retried either.
     pub(super) fn all(&mut self, filter: &Selection, done: &mut Changed) -> Result<(), Refusal> {
         if let Some(warning) = self.may_come_back("further messages")? {
             done.text += &format!(" {warning}.");
@@ -123,30 +133,31 @@ impl<'a> Canceller<'a> {
         if self.dry_run {
             return Ok(());
         }
+
         let cancelled = filter.with(Filter {
             states: vec![Status::Cancelled],
             ..filter.filter.clone()
         });
         for_each_match(self.operator, &cancelled, |records| {
-            let ids = Vec::from_iter(
-                records
-                    .iter()
-                    .filter(|record| record.may_return())
-                    .map(|record| record.id),
-            );
+            let ids: Vec<_> = records
+                .iter()
+                .filter(|record| record.may_return())
+                .map(|record| record.id)
+                .collect();
             if ids.is_empty() {
                 return Ok(());
             }
+
             let by = self.by.clone();
             let reason = self.reason();
             let is_impersonal = self.is_impersonal;
             self.operator.write(move |turn| {
-                let mut still_removed = inbox::records(turn, &ids)?
-                    .into_iter()
-                    .filter(Record::may_return);
-                still_removed.try_for_each(|record| {
-                    cancel(turn, &record, &reason, &by, is_impersonal).map(drop)
-                })
+                for record in inbox::records(turn, &ids)? {
+                    if record.may_return() {
+                        cancel(turn, &record, &reason, &by, is_impersonal)?;
+                    }
+                }
+                Ok(())
             })
         })
     }
@@ -165,6 +176,7 @@ impl<'a> Canceller<'a> {
             as_of: None,
             ..filter.filter.clone()
         });
+
         let mut failed = 0;
         for_each_match(self.operator, &ended, |mut records| {
             records
@@ -175,14 +187,17 @@ impl<'a> Canceller<'a> {
             if self.dry_run || records.is_empty() {
                 return Ok(());
             }
+
             let ids = Vec::from_iter(records.iter().map(|record| record.id));
             let by = self.by.clone();
             self.operator.write(move |turn| {
-                inbox::records(turn, &ids)?
-                    .iter()
-                    .try_for_each(|record| turn.cancel(record, None, &by).map(drop))
+                for record in &inbox::records(turn, &ids)? {
+                    turn.cancel(record, None, &by)?;
+                }
+                Ok(())
             })
         })?;
+
         if failed > 0 {
             let failed = words::count(
                 failed,
@@ -199,6 +214,7 @@ impl<'a> Canceller<'a> {
         ReasonCode::Cancel.with(self.by.note.as_deref().unwrap_or(legacy::NO_NOTE))
     }
 
+    /// Cancels the targets in one turn, or predicts that in a dry run, and counts the outcomes.
     fn apply(&mut self, targets: Vec<Target>, done: &mut Changed) -> Result<(), Refusal> {
         let outcomes: Vec<Vec<Outcome>> = if self.dry_run || targets.is_empty() {
             let reader = self.operator.read()?;
@@ -212,16 +228,15 @@ impl<'a> Canceller<'a> {
             let reason = self.reason();
             let is_impersonal = self.is_impersonal;
             self.operator.write(move |turn: &Turn<'_>| {
+                let cancel_one =
+                    |record: &Record| cancel(turn, record, &reason, &by, is_impersonal);
                 targets
                     .iter()
-                    .map(|target| {
-                        target.visit(turn, |record| {
-                            cancel(turn, record, &reason, &by, is_impersonal)
-                        })
-                    })
+                    .map(|target| target.visit(turn, cancel_one))
                     .collect()
             })?
         };
+
         for (target, outcomes) in targets.iter().zip(outcomes) {
             self.count(target, &outcomes, done);
         }
@@ -240,6 +255,7 @@ impl<'a> Canceller<'a> {
             .filter(stops)
             .map(|(record, _)| record.message.message_id.as_str())
             .collect();
+
         for (record, effect) in outcomes {
             let is_target = record.id == target.record.id;
             let id = record.message.message_id.as_str();
@@ -253,14 +269,14 @@ impl<'a> Canceller<'a> {
                 }
                 Some(Cancellation::StopsRetries) => {
                     done.retries_stopped += 1;
-                    done.refuse(id, false, RETRIES_STOPPED.into());
+                    done.refuse(id, RETRIES_STOPPED.into());
                 }
                 Some(_) if !is_target || target.is_optional => {
                     self.started +=
                         u32::from(matches!(record.status, Status::Sending | Status::Error));
                 }
                 Some(_) if stopped.is_empty() => {
-                    done.refuse(&target.name, false, unfitting(Action::Cancel, record).text)
+                    done.refuse(&target.name, unfitting(Action::Cancel, record).text)
                 }
                 Some(_) => {
                     let verb = if self.dry_run {
@@ -273,7 +289,7 @@ impl<'a> Canceller<'a> {
                         record.status,
                         stopped.join(", ")
                     );
-                    done.refuse(&target.name, false, why);
+                    done.refuse(&target.name, why);
                 }
             }
         }
@@ -311,23 +327,28 @@ fn cancel(
 }
 
 impl Target {
+    /// Applies `cancel` to each message of the target's event, except other held conflicts.
     fn visit(
         &self,
         inbox: &Connection,
         cancel: impl Fn(&Record) -> rusqlite::Result<Cancellation>,
     ) -> rusqlite::Result<Vec<Outcome>> {
-        let visit = |record: Record| {
+        let mut members = event_group::named_by(inbox, &self.record, self.is_by_key)?;
+        if members.is_empty() {
+            // A damaged key does not find its own message.
+            members = inbox::records(inbox, &[self.record.id])?;
+        }
+
+        let mut outcomes = Vec::new();
+        for record in members {
             let is_left = record.id != self.record.id && record.is_held_conflict();
-            let effect = (!is_left).then(|| cancel(&record)).transpose()?;
-            Ok((record, effect))
-        };
-        let members = event_group::named_by(inbox, &self.record, self.is_by_key)?;
-        // A damaged key does not find its own message.
-        let members = if members.is_empty() {
-            inbox::records(inbox, &[self.record.id])?
-        } else {
-            members
-        };
-        members.into_iter().map(visit).collect()
+            let effect = if is_left {
+                None
+            } else {
+                Some(cancel(&record)?)
+            };
+            outcomes.push((record, effect));
+        }
+        Ok(outcomes)
     }
 }

@@ -15,6 +15,7 @@ use crate::store::inbox::Record;
 use crate::store::inbox::actions::versions::is_replaced;
 use crate::store::inbox::doubt::{CANCELLED_IN_DOUBT, Objection};
 
+/// Why an action on one message has failed, for the page.
 pub(crate) enum Denial {
     /// The message's state does not allow the action.
     Conflict(Remark),
@@ -32,7 +33,7 @@ impl From<Refusal> for Denial {
 pub(super) struct Reasons(OnceCell<Remark>);
 
 impl Reasons {
-    /// Returns the English text.
+    /// Keeps the remark if it is the first, and returns its English text.
     pub(super) fn note(&self, remark: Remark) -> String {
         let text = remark.text.clone();
         self.0.get_or_init(|| remark);
@@ -49,6 +50,7 @@ impl Reasons {
         let Some(refused) = changed.refused.first() else {
             return Ok(());
         };
+
         let why = &refused.why;
         let remark = match self.0.get() {
             Some(remark) => remark.clone(),
@@ -132,6 +134,7 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
             "it ended without being sent. To send it, insert it again with a new dedup_key"
         }
     };
+
     let (code, korean) = match record.status {
         Status::Cancelled if record.doubt.is_some() => {
             return objected(Objection::CancelledInDoubt);
@@ -158,6 +161,7 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
     remark_of(code, text, korean)
 }
 
+/// The remark for an objection to sending a message again.
 pub(super) fn objected(objection: Objection) -> Remark {
     let (code, korean) = match objection {
         Objection::Deleted => ("WIPED", "번호와 내용이 삭제되어 보낼 수 없습니다"),
@@ -202,7 +206,7 @@ pub(super) fn objected(objection: Objection) -> Remark {
     remark_of(code, &objection.to_string(), korean)
 }
 
-/// A vendor that may have the message could not be asked.
+/// The remark for when a vendor that may have the message could not be asked.
 pub(super) fn unverified(why: String) -> Remark {
     remark!(
         "UNVERIFIED",

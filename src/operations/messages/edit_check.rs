@@ -1,5 +1,5 @@
-//! A message that is queued again is rendered with the running agent's settings, which may be older
-//! than the settings file.
+//! Keeps a message from being queued again with an outdated text. It is rendered with the running
+//! agent's settings, which may be older than the settings file.
 
 use std::cell::OnceCell;
 
@@ -12,7 +12,7 @@ use crate::store::inbox::Record;
 
 #[derive(Default)]
 pub(super) struct EditCheck {
-    /// `None` inside if the file cannot be loaded.
+    /// The settings file, loaded once per command. `None` inside if it cannot be loaded.
     on_disk: OnceCell<Option<Settings>>,
 }
 
@@ -23,10 +23,11 @@ impl EditCheck {
         if record.status == Status::Pending || !render::is_neutral(running, input) {
             return Ok(());
         }
-        match self
+
+        let on_disk = self
             .on_disk
-            .get_or_init(|| Settings::load(&running.file_as_named).ok())
-        {
+            .get_or_init(|| Settings::load(&running.file_as_named).ok());
+        match on_disk {
             Some(edited)
                 if render::render(edited, input).ok() != render::render(running, input).ok() =>
             {

@@ -41,11 +41,12 @@ pub struct Enqueued {
     pub(crate) previews: Vec<Option<Preview>>,
 }
 
+/// What a dry run shows of one message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Preview {
     pub destination: String,
     pub class: String,
-    /// Masked.
+    /// The masked recipient.
     #[serde(default)]
     pub recipient: String,
     pub is_neutral: bool,
@@ -56,7 +57,7 @@ pub(crate) struct Preview {
 }
 
 impl Preview {
-    /// `outgoing` is the routed and rendered `input`.
+    /// Builds a preview. `outgoing` is the routed and rendered `input`.
     pub(crate) fn of(input: &Message, outgoing: &Message, settings: &Settings) -> Self {
         let routed = Message {
             destination: outgoing.destination.clone(),
@@ -126,7 +127,7 @@ impl Request for PreviewEnqueue {
     type Answer = Enqueued;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Enqueued, Refusal> {
-        self.0.run(operator, true)
+        self.0.run(operator, Mode::DryRun)
     }
 }
 
@@ -135,18 +136,25 @@ impl Request for Enqueue {
     type Answer = Enqueued;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Enqueued, Refusal> {
-        self.run(operator, false)
+        self.run(operator, Mode::Insert)
     }
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Mode {
+    Insert,
+    DryRun,
+}
+
 impl Enqueue {
-    fn run(&self, operator: &Operator, dry_run: bool) -> Result<Enqueued, Refusal> {
+    fn run(&self, operator: &Operator, mode: Mode) -> Result<Enqueued, Refusal> {
         let settings = &operator.settings;
         if disk::is_low(&settings.agent.state_dir) {
             return Err(Refusal::try_again(
                 "the disk is nearly full, and nothing is taken until there is room",
             ));
         }
+
         // No agent of this release would send the messages if the inbox is too new. Producers may
         // be unable to open it at all.
         let inbox = inbox::path(&settings.agent.state_dir);
@@ -155,51 +163,62 @@ impl Enqueue {
         {
             INBOX.check(&reader, &inbox)?;
         }
+
         let now_ms = clock::wall_ms();
         let checked: Vec<_> = self
             .messages
             .iter()
             .map(|one| one.accept(settings, now_ms))
             .collect();
-        let good: Vec<Message> = checked
+        let valid: Vec<Message> = checked
             .iter()
             .flatten()
             .map(|accepted| accepted.message.clone())
             .collect();
+
         let path = sqlite::own_path(&settings.agent.state_dir);
         let mut outbox = OUTBOX.open(&path, Use::Own)?;
-        let insert = if dry_run { put::preview } else { put::put };
-        let mut done = insert(&mut outbox, &good).map_err(|error| DbError::new(&path, error))?;
-        super::known::correct_by_inbox(operator, &good, &mut done);
-        super::known::keep_first(operator, &outbox, &good, &mut done);
-        let mut done = done.into_iter();
-        let told = |checked: Result<Accepted, FieldError>| match checked {
+        let insert = match mode {
+            Mode::Insert => put::put,
+            Mode::DryRun => put::preview,
+        };
+        let mut inserted =
+            insert(&mut outbox, &valid).map_err(|error| DbError::new(&path, error))?;
+        super::known::correct_by_inbox(operator, &valid, &mut inserted);
+        super::known::keep_first(operator, &outbox, &valid, &mut inserted);
+
+        let mut previews = Vec::new();
+        if mode == Mode::DryRun {
+            for result in &checked {
+                let accepted = result.as_ref().ok();
+                previews
+                    .push(accepted.map(|one| Preview::of(&one.message, &one.outgoing, settings)));
+            }
+        }
+
+        let mut inserted = inserted.into_iter();
+        let result_of = |checked: Result<Accepted, FieldError>| match checked {
             Err(error) => error.into(),
-            Ok(Accepted { remarks, .. }) => match done.next().expect("one for each good message") {
-                put::Inserted::New(message_id) => Put::New {
-                    message_id,
-                    remarks,
-                },
-                put::Inserted::Same(message_id) => Put::Same { message_id },
-                put::Inserted::OtherContent(message_id) => Put::OtherContent { message_id },
-                put::Inserted::Refused(text) => {
-                    let (field, why) = text.split_once(' ').unwrap_or_default();
-                    Put::Bad {
-                        field: field.to_owned(),
-                        why: why.to_owned(),
+            Ok(Accepted { remarks, .. }) => {
+                match inserted.next().expect("one for each good message") {
+                    put::Inserted::New(message_id) => Put::New {
+                        message_id,
+                        remarks,
+                    },
+                    put::Inserted::Same(message_id) => Put::Same { message_id },
+                    put::Inserted::OtherContent(message_id) => Put::OtherContent { message_id },
+                    put::Inserted::Refused(text) => {
+                        let (field, why) = text.split_once(' ').unwrap_or_default();
+                        Put::Bad {
+                            field: field.to_owned(),
+                            why: why.to_owned(),
+                        }
                     }
                 }
-            },
+            }
         };
-        let previews = (checked.iter().filter(|_| dry_run))
-            .map(|checked| {
-                checked
-                    .as_ref()
-                    .ok()
-                    .map(|one| Preview::of(&one.message, &one.outgoing, settings))
-            })
-            .collect();
-        let messages: Vec<Put> = checked.into_iter().map(told).collect();
+        let messages: Vec<Put> = checked.into_iter().map(result_of).collect();
+
         let known = super::known::statuses(operator, &outbox, &self.messages, &messages);
         Ok(Enqueued {
             previews,

@@ -84,20 +84,19 @@ impl Request for ReadEvents {
                 format!("must be at most {WAIT_MAX:?}"),
             ));
         }
+
         let page = read(operator, Start::parse(self.after.as_deref())?, limit)?;
         if !page.events.is_empty() || self.wait.is_zero() || operator.dispatcher.is_none() {
             return Ok(page);
         }
-        long_poll(
-            operator,
-            Start::parse(Some(&page.cursor))?,
-            limit,
-            Instant::now() + self.wait,
-        )
+
+        let start = Start::parse(Some(&page.cursor))?;
+        long_poll(operator, start, limit, Instant::now() + self.wait)
     }
 }
 
-/// Holds no database connection while it waits, and ends when the agent stops.
+/// Waits for the next event, until the deadline or until the agent stops. It holds no database
+/// connection while it waits.
 fn long_poll(
     operator: &Operator,
     start: Start,
@@ -110,6 +109,7 @@ fn long_poll(
             "too many requests are waiting for events. Try again later, or omit `wait`",
         )
     })?;
+
     loop {
         let version = signal.version();
         let page = read(operator, start, limit)?;
@@ -131,6 +131,7 @@ fn read(operator: &Operator, start: Start, limit: u32) -> Result<EventPage, Refu
             )),
         });
     }
+
     let feed = Feed::read(&snapshot)?;
     let from = match start {
         Start::Oldest => feed.start,
@@ -142,6 +143,7 @@ fn read(operator: &Operator, start: Start, limit: u32) -> Result<EventPage, Refu
     } else {
         events::after(&snapshot, from.seq, limit)?
     };
+
     let last = entries.last().map_or(from, |entry| entry.position);
     let events = entries
         .into_iter()

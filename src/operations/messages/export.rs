@@ -16,7 +16,7 @@ use crate::store::inbox::{self, By, Did, Record};
 use crate::store::outbox::shared::SharedRow;
 
 const PAGE_ROWS: u32 = 5_000;
-/// Fewer, because they are read together with their payloads.
+/// The page size for outboxes. It is smaller, because their rows are read with their payloads.
 const OUTBOX_PAGE_ROWS: u32 = 1_000;
 
 /// Where a page begins. Outboxes come first, by name: a row that is ingested meanwhile is then
@@ -36,15 +36,15 @@ pub(crate) struct Exported(BTreeSet<[u8; 16]>);
 impl Exported {
     pub(crate) fn drop_repeats(&mut self, page: &mut ExportPage) {
         page.rows.retain(|ExportRow { message, .. }| {
-            let name = digest(
-                &SHA256,
-                format!("{}\0{}", message.source, message.dedup_key).as_bytes(),
-            );
-            let name = *name.as_ref().first_chunk().expect("SHA-256 has 32 bytes");
+            let name = format!("{}\0{}", message.source, message.dedup_key);
+            let hash = digest(&SHA256, name.as_bytes());
+            let hash = *hash.as_ref().first_chunk().expect("SHA-256 has 32 bytes");
+
             if page.is_from_outbox {
-                self.0.insert(name);
+                self.0.insert(hash);
+                return true;
             }
-            page.is_from_outbox || !self.0.contains(&name)
+            !self.0.contains(&hash)
         });
     }
 }
@@ -96,8 +96,8 @@ impl From<Record> for ExportRow {
 }
 
 impl ExportRow {
-    /// The code of an undelivered message only says that it was accepted. The cause is in its
-    /// report.
+    /// Builds a row. An undelivered message gets the code and the reason of its report, because its
+    /// own code only says that it was accepted.
     fn with_report(mut record: Record, inbox: &Connection) -> rusqlite::Result<Self> {
         if record.delivery.as_deref() == Some("UNDELIVERED") {
             let reports = inbox::reports(inbox, &record.message.message_id)?;
@@ -169,9 +169,9 @@ impl ExportMessages {
     fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
         let mut page = self.next_page(operator)?;
         let reader = operator.read()?;
-        page.rows
-            .iter_mut()
-            .try_for_each(|row| row.message.add_sheet_row(&reader))?;
+        for row in &mut page.rows {
+            row.message.add_sheet_row(&reader)?;
+        }
         Ok(page)
     }
 
@@ -181,6 +181,7 @@ impl ExportMessages {
             Some(Position::Outbox { source, before }) => (source.as_str(), *before),
             Some(Position::Inbox(before)) => return self.inbox_page(operator, *before),
         };
+
         let mut sources = operator.served_sources(
             &*operator.read()?,
             self.filter.source.as_deref(),
@@ -188,6 +189,7 @@ impl ExportMessages {
         )?;
         sources.retain(|source| source.state().name.as_str() >= first);
         sources.sort_by_key(|source| source.state().name.clone());
+
         for mut source in sources {
             let before = if source.state().name == first {
                 before
@@ -205,12 +207,11 @@ impl ExportMessages {
     fn inbox_page(&self, operator: &Operator, before: i64) -> Result<ExportPage, Refusal> {
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
-        let found = self.selection().find_in(
-            operator.settings.agent.region,
-            &snapshot,
-            before,
-            PAGE_ROWS,
-        )?;
+        let region = operator.settings.agent.region;
+        let found = self
+            .selection()
+            .find_in(region, &snapshot, before, PAGE_ROWS)?;
+
         let mut rows = Vec::new();
         // Records include their payloads, so only a few are in memory at a time.
         for ids in found.ids.chunks(100) {
@@ -226,7 +227,7 @@ impl ExportMessages {
     }
 }
 
-/// Leaves out the rows that the inbox already has.
+/// Builds a page from an outbox's rows, without those that the inbox already has.
 fn outbox_page(
     operator: &Operator,
     source: &str,
@@ -236,15 +237,18 @@ fn outbox_page(
         source: source.to_owned(),
         before: *id,
     });
+
     let reader = operator.read()?;
     let mut rows = Vec::new();
     for (_, SharedRow { record, agent }) in found {
         if !inbox::has_key(&reader, source, &record.message.dedup_key)? {
             let mut row = ExportRow::from(record);
-            (row.message.in_outbox, row.message.agent) = (agent.is_none(), agent);
+            row.message.in_outbox = agent.is_none();
+            row.message.agent = agent;
             rows.push(row);
         }
     }
+
     Ok(ExportPage {
         rows,
         next,

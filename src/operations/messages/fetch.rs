@@ -1,5 +1,10 @@
 //! Fetches messages from a shared outbox, so that `hold` and `cancel` can stop them before another
 //! agent sends them.
+//!
+//! Any agent may claim a free row, so a command cannot stop it where it is. It claims the row for
+//! this agent with a hold instead, and waits until the relay has ingested it. From there on, the
+//! message is held or cancelled like any other. Whatever could not be fetched is reported in the
+//! response, because it may still be sent.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,12 +20,21 @@ use crate::store::inbox::shared::hand_back;
 use crate::store::inbox::{self, Selection};
 use crate::store::outbox::shared::{Among, SharedRow, SharedStore};
 
+/// The maximum number of rows that one search returns.
 const FETCH_MAX: u32 = 10_000;
 /// The longest wait for the next claimed message to be ingested.
 const INGEST_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// Searches a shared outbox. It also receives this agent's name in that outbox.
 type Find<'a> = dyn FnMut(&mut dyn SharedStore, &str) -> Result<Vec<SharedRow>, DbError> + 'a;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Mode {
+    /// Only finds the rows.
+    Search,
+    Claim,
+}
 
 impl Operator {
     /// Claims the matching messages on hold, so that no other server sends them. Returns their ids.
@@ -32,9 +46,10 @@ impl Operator {
         changed: &mut Changed,
     ) -> Vec<String> {
         let routes = &self.settings.routes;
+        let mode = if dry_run { Mode::Search } else { Mode::Claim };
         let fetched = self.fetch(
             filter.source.as_deref(),
-            dry_run,
+            mode,
             changed,
             &mut |server, this| {
                 server.search(filter, routes, this, FETCH_MAX, Among::WaitingInLine)
@@ -43,6 +58,7 @@ impl Operator {
         if dry_run && fetched.len() >= FETCH_MAX as usize {
             changed.text += " There may be more.";
         }
+
         let mut elsewhere = 0;
         for shared in self.shared_named(filter.source.as_deref()) {
             let rows = self.ask_shared(shared, |server, this| {
@@ -59,6 +75,7 @@ impl Operator {
             changed.text +=
                 &format!(" {more} on other servers. Run this command on those servers, too.");
         }
+
         fetched
     }
 
@@ -71,7 +88,6 @@ impl Operator {
         changed: &mut Changed,
     ) -> Result<(), Refusal> {
         let mut unknown = Vec::new();
-        let mut found = Vec::new();
         for name in names.iter() {
             if inbox::named(&*self.read()?, name, source)?.is_empty() {
                 unknown.push(name.clone());
@@ -80,10 +96,12 @@ impl Operator {
         if unknown.is_empty() {
             return Ok(());
         }
+
         // Search before claiming, because two outboxes may have the same key.
+        let mut found = Vec::new();
         let waiting = self.fetch(
             source,
-            true,
+            Mode::Search,
             &mut Changed::default(),
             &mut |server, this| {
                 let rows = server.free(&unknown, this)?;
@@ -103,27 +121,29 @@ impl Operator {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
+
         if dry_run {
             names.retain(|name| !found.contains(name));
             changed.changed += waiting.len() as u32;
         } else {
-            self.fetch(source, false, changed, &mut |server, this| {
+            self.fetch(source, Mode::Claim, changed, &mut |server, this| {
                 server.free(&unknown, this)
             });
         }
         Ok(())
     }
 
+    /// Fetches from each shared outbox, and reports those that fail in `changed`. Returns the ids.
     fn fetch(
         &self,
         source: Option<&str>,
-        dry_run: bool,
+        mode: Mode,
         changed: &mut Changed,
         find: &mut Find<'_>,
     ) -> Vec<String> {
         let mut fetched = Vec::new();
         for shared in self.shared_named(source) {
-            if let Err(refusal) = self.fetch_from(shared, dry_run, find, &mut fetched) {
+            if let Err(refusal) = self.fetch_from(shared, mode, find, &mut fetched) {
                 let outbox = words::outbox(&shared.name);
                 changed.text += &format!(
                     " Messages queued in {outbox} may still be sent: {}.",
@@ -138,18 +158,20 @@ impl Operator {
     fn fetch_from(
         &self,
         shared: &SourceSettings,
-        dry_run: bool,
+        mode: Mode,
         find: &mut Find<'_>,
         fetched: &mut Vec<String>,
     ) -> Result<(), Refusal> {
         let (mut server, this) = self.connect(&shared.name)?;
-        // These are neither in the inbox nor free. They are counted first, so that the search finds
-        // any that become free meanwhile.
+
+        // A message that is being handed back is neither in the inbox nor free. These are counted
+        // first, so that the search finds any that become free meanwhile.
         let incomplete = match server.last_applied_change(&this)? {
-            Some(told) => hand_back::count_incomplete(&*self.read()?, &shared.name, told)?,
+            Some(applied) => hand_back::count_incomplete(&*self.read()?, &shared.name, applied)?,
             None => 0,
         };
-        let result = self.fetch_free(server.as_mut(), &this, dry_run, find, fetched);
+
+        let result = self.fetch_free(server.as_mut(), &this, mode, find, fetched);
         if incomplete == 0 {
             return result;
         }
@@ -159,21 +181,23 @@ impl Operator {
         )))
     }
 
+    /// Claims the free rows that `find` returns, and waits until each is in the inbox.
     fn fetch_free(
         &self,
         server: &mut dyn SharedStore,
         this: &str,
-        dry_run: bool,
+        mode: Mode,
         find: &mut Find<'_>,
         fetched: &mut Vec<String>,
     ) -> Result<(), Refusal> {
         let is_here =
             |id: &str| Ok::<_, Refusal>(!inbox::named(&*self.read()?, id, None)?.is_empty());
-        let mut last = clock::mono();
-        let waits_too_long = |last| {
+        let mut last_progress = clock::mono();
+        let sleep_and_time_out = |since| {
             std::thread::sleep(POLL_INTERVAL);
-            clock::mono().saturating_duration_since(last) > INGEST_TIMEOUT
+            clock::mono().saturating_duration_since(since) > INGEST_TIMEOUT
         };
+
         loop {
             let rows = find(server, this)?;
             let is_last = rows.len() < FETCH_MAX as usize;
@@ -184,7 +208,8 @@ impl Operator {
                     ids.push(id);
                 }
             }
-            if ids.is_empty() || dry_run {
+
+            if ids.is_empty() || mode == Mode::Search {
                 fetched.extend(ids);
                 return Ok(());
             }
@@ -192,28 +217,31 @@ impl Operator {
                 let text = "this server's agent is not running. Start it, or run this command on another server";
                 return Err(Refusal::unavailable(text));
             }
+
             let asked = ids.len();
             let ids = server.fetch(&ids, this, legacy::FETCHED)?;
             let missed = (asked - ids.len()) as u32;
             if ids.is_empty() {
-                if waits_too_long(last) {
+                if sleep_and_time_out(last_progress) {
                     let text = "an application has locked the row, or this agent is not ingesting from that outbox. See `onceward status`";
                     return Err(Refusal::try_again(text));
                 }
-                continue; // it may have just started
+                continue; // the agent may have just started
             }
-            // the search and the claim may have been slow, which says nothing about the agent
-            last = clock::mono();
+
+            // The search and the claim may have been slow, which says nothing about the agent.
+            last_progress = clock::mono();
             for id in ids {
                 while !is_here(&id)? {
-                    if waits_too_long(last) {
+                    if sleep_and_time_out(last_progress) {
                         let text = "the agent cannot ingest it now. Messages that it has already claimed will be HELD";
                         return Err(Refusal::try_again(text));
                     }
                 }
-                last = clock::mono();
+                last_progress = clock::mono();
                 fetched.push(id);
             }
+
             if missed > 0 {
                 let text = words::count(missed, "message was", "messages were");
                 return Err(Refusal::try_again(format!(

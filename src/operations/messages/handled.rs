@@ -33,7 +33,7 @@ pub(crate) struct MarkHandled {
     pub(crate) note: Option<String>,
 }
 
-/// By `inbox.id`.
+/// The open problems of each message, by `inbox.id`.
 type Problems = BTreeMap<i64, Vec<ProblemKind>>;
 
 impl Request for MarkHandled {
@@ -47,7 +47,7 @@ impl Request for MarkHandled {
 }
 
 impl MarkHandled {
-    /// For the page, which names one message.
+    /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
         let reasons = Reasons::default();
         let changed = self.run(operator, who, &reasons)?;
@@ -60,14 +60,14 @@ impl MarkHandled {
         let by = By::new(who, Did::Handled, self.note.clone());
         // An unusable outbox is no reason to refuse the rest.
         let _ = operator.collect_unused();
+
         let mut ids = match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
-                let has_filter = *filter
-                    != Filter {
-                        source: self.source.clone(),
-                        ..Filter::default()
-                    }
-                    .into();
+                let only_source = Filter {
+                    source: self.source.clone(),
+                    ..Filter::default()
+                };
+                let has_filter = *filter != only_source.into();
                 if !has_filter || self.problems == [ProblemKind::InputUnused] {
                     changed.changed += self.unused_input(operator, None, &by)?;
                 }
@@ -84,6 +84,7 @@ impl MarkHandled {
         };
         ids.sort_unstable();
         ids.dedup();
+
         let mut unknown = 0;
         for ids in ids.chunks(BATCH) {
             let records = inbox::records(&*operator.read()?, ids)?;
@@ -91,25 +92,21 @@ impl MarkHandled {
                 .iter()
                 .filter(|record| record.status == Status::Error)
                 .count() as u32;
-            changed.changed += match self.dry_run {
-                true => records.len() as u32,
-                false => write(operator, records, &open, by.clone())?,
+            changed.changed += if self.dry_run {
+                records.len() as u32
+            } else {
+                write(operator, records, &open, by.clone())?
             };
         }
-        changed.text = match (changed.changed, self.dry_run) {
-            (0, _) => "Nothing more is marked as handled.".into(),
-            (count, true) => {
-                format!(
-                    "{} would be marked as handled.",
-                    words::count(count, "message", "messages")
-                )
-            }
-            (count, false) => {
-                format!(
-                    "{} marked as handled.",
-                    words::count(count, "message is", "messages are")
-                )
-            }
+
+        changed.text = if changed.changed == 0 {
+            "Nothing more is marked as handled.".into()
+        } else if self.dry_run {
+            let messages = words::count(changed.changed, "message", "messages");
+            format!("{} would be marked as handled.", messages)
+        } else {
+            let messages = words::count(changed.changed, "message is", "messages are");
+            format!("{} marked as handled.", messages)
         };
         if unknown > 0 {
             let outcomes = words::count(unknown, "outcome stays", "outcomes stay");
@@ -120,7 +117,7 @@ impl MarkHandled {
         Ok(changed)
     }
 
-    /// Returns the number of entries with this key, or of all.
+    /// Ends the entries of unused input that have this key, or all. Returns their number.
     fn unused_input(
         &self,
         operator: &Operator,
@@ -130,6 +127,7 @@ impl MarkHandled {
         if !self.problems.is_empty() && !self.problems.contains(&ProblemKind::InputUnused) {
             return Ok(0);
         }
+
         let handled = Handled {
             key: key.cloned(),
             source: self.source.clone(),
@@ -146,6 +144,7 @@ impl MarkHandled {
     fn open_problems(&self, operator: &Operator) -> Result<Problems, Refusal> {
         let mut kinds = ProblemKind::TO_HANDLE.to_vec();
         kinds.retain(|kind| self.problems.is_empty() || self.problems.contains(kind));
+
         let mut open = Problems::new();
         for problem in attention::open(&*operator.read()?, &kinds, clock::wall_ms(), u32::MAX)? {
             if self
@@ -158,6 +157,8 @@ impl MarkHandled {
         Ok(open)
     }
 
+    /// The ids of the named messages, and of others of their events, that have an open problem.
+    /// Also ends the unused input with these keys.
     fn named(
         &self,
         operator: &Operator,
@@ -176,33 +177,38 @@ impl MarkHandled {
                 Ok(record) => record,
                 Err(_) if inputs > 0 => continue,
                 Err(refusal) => {
-                    changed.refuse(name, refusal.kind == Kind::NotFound, refusal.text);
+                    changed.refuse_with(name, refusal);
                     continue;
                 }
             };
+
             let mut event = event_group::named_by(&reader, &record, record.is_named_by_key(name))?;
             event.push(record); // a damaged key does not find its own message
             let before = ids.len();
             let mut was_handled = false;
             for member in &event {
-                ids.extend(open.contains_key(&member.id).then_some(member.id));
+                if open.contains_key(&member.id) {
+                    ids.push(member.id);
+                }
                 was_handled |=
                     Fact::Handled.is_true_of(&reader, member.message.message_id.as_str())?;
             }
+
             // Repeating the command is no error.
             let undecided = event
                 .iter()
                 .map(|member| member.status)
                 .find(|status| status.needs_a_person());
             if ids.len() == before && inputs == 0 && (undecided.is_some() || !was_handled) {
-                changed.refuse(name, false, reasons.note(nothing_to_handle(undecided)));
+                changed.refuse(name, reasons.note(nothing_to_handle(undecided)));
             }
         }
         Ok(ids)
     }
 }
 
-/// Returns the number of messages that nobody else has just handled.
+/// Marks the open problems of these messages as handled. Returns the number of messages that nobody
+/// else has just handled.
 fn write(
     operator: &Operator,
     records: Vec<Record>,
@@ -212,6 +218,7 @@ fn write(
     let with_problems =
         |record: Record| Some((record.message.message_id, open.get(&record.id)?.clone()));
     let messages = Vec::from_iter(records.into_iter().filter_map(with_problems));
+
     operator.write(move |turn| {
         let mut count = 0;
         for (message_id, problems) in &messages {

@@ -5,7 +5,8 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::batch::Changed;
-use super::change::{Action, Change, Lift, Run};
+use super::change::{Action, Change, Lift};
+use super::run::Run;
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::operations::{Kind, Operator, Refusal, Request};
@@ -93,13 +94,8 @@ impl Request for ChangeNewJob {
             note: self.note.clone(),
             ..Change::default()
         };
-        let mut changed = change_held(
-            &change,
-            ReasonCode::NewJob,
-            |record| held.contains(&record.id),
-            operator,
-            who,
-        )?;
+        let is_meant = |record: &Record| held.contains(&record.id);
+        let mut changed = change_held(&change, ReasonCode::NewJob, is_meant, operator, who)?;
         changed.text += &remark;
         Ok(changed)
     }
@@ -127,6 +123,7 @@ impl ChangeNewJob {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
+
         Ok(match job {
             None if finds_none => return Err(unknown_job(&self.job)),
             Some(job) if job.command == jobs::SEND => {
@@ -168,19 +165,15 @@ impl Request for ReleaseRestored {
                  ten minutes",
             ));
         }
+
         let change = Change {
             action: Action::Release,
             dry_run: self.dry_run,
             note: self.note.clone(),
             ..Change::default()
         };
-        change_held(
-            &change,
-            ReasonCode::Adopted,
-            |record| !self.scheduled || is_scheduled(record, now.ms),
-            operator,
-            who,
-        )
+        let is_meant = |record: &Record| !self.scheduled || is_scheduled(record, now.ms);
+        change_held(&change, ReasonCode::Adopted, is_meant, operator, who)
     }
 }
 
@@ -190,7 +183,7 @@ pub(crate) fn is_scheduled(record: &Record, now_ms: i64) -> bool {
         && record.due_ms > now_ms
 }
 
-/// Messages that get the hold meanwhile keep it.
+/// Applies a change to the messages that have this hold now. Those that get it meanwhile keep it.
 fn change_held(
     change: &Change,
     code: ReasonCode,
@@ -203,14 +196,12 @@ fn change_held(
     let reader = operator.read()?;
     let snapshot = reader.unchecked_transaction()?;
     while let Some(records) = inbox::held_for(&snapshot, code, &mut after)? {
-        ids.extend(
-            records
-                .iter()
-                .filter(|record| is_meant(record))
-                .map(|record| record.message.message_id.to_string()),
-        );
+        for record in records.iter().filter(|record| is_meant(record)) {
+            ids.push(record.message.message_id.to_string());
+        }
     }
     drop(snapshot);
+
     let mut run = Run::new(change, operator, who, Lift::Only(code));
     run.named(&ids, None)?;
     Ok(run.finish())

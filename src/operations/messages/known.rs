@@ -40,8 +40,8 @@ impl Enqueued {
     }
 }
 
-/// The inbox still knows a key whose outbox row was deleted, and will not send the new row. A
-/// producer that cannot read the inbox keeps the outbox's answer.
+/// Corrects the results by the inbox, which still knows a key whose outbox row was deleted, and
+/// will not send the new row. A producer that cannot read the inbox keeps the outbox's answer.
 pub(super) fn correct_by_inbox(
     operator: &Operator,
     messages: &[Message],
@@ -53,10 +53,11 @@ pub(super) fn correct_by_inbox(
             && let Ok(Some(first)) = inbox::known_key(&reader, OWN, &message.dedup_key)
             && first.message_id.as_str() != id.as_str()
         {
-            *result = match fingerprint::tells_apart(&first.fingerprint, &fingerprint::of(message))
-            {
-                true => Inserted::OtherContent(first.message_id.to_string()),
-                false => Inserted::Same(first.message_id.to_string()),
+            let first_id = first.message_id.to_string();
+            *result = if fingerprint::tells_apart(&first.fingerprint, &fingerprint::of(message)) {
+                Inserted::OtherContent(first_id)
+            } else {
+                Inserted::Same(first_id)
             };
         }
     }
@@ -91,16 +92,18 @@ pub(super) fn keep_first(
         };
         let not_ingested = || put::first(outbox, key).ok().or_else(in_request);
 
-        if in_inbox
-            .unwrap_or_else(|| not_ingested().is_some_and(|first| first.is_repeated_by(message)))
-        {
+        let is_repeat = match in_inbox {
+            Some(is_repeat) => is_repeat,
+            None => not_ingested().is_some_and(|first| first.is_repeated_by(message)),
+        };
+        if is_repeat {
             *result = Inserted::Same(id.clone());
         }
     }
 }
 
-/// By message id. The outbox's status is used for a message that is not ingested, and for a
-/// producer that cannot read the inbox.
+/// The status of each repeated message, by message id. The outbox's status is used for a message
+/// that is not ingested, and for a producer that cannot read the inbox.
 pub(super) fn statuses(
     operator: &Operator,
     outbox: &Connection,
@@ -112,6 +115,7 @@ pub(super) fn statuses(
         let ids = inbox::named(&reader, message_id, None).ok()?;
         Some(inbox::records(&reader, &ids).ok()?.first()?.status)
     };
+
     let status = |(message, result): (&NewMessage, &Put)| {
         let Put::Same { message_id } = result else {
             return None;

@@ -46,28 +46,21 @@ impl Operator {
             }
             Ok(records.pop())
         };
+
         if let Some(record) = in_inbox()? {
             return Ok(Found::Taken(record));
         }
+
         let _ = kill::point("find-between-looks");
         let mut text = format!("no message has the ID or key {name:?}");
         for mut outbox in self.served_sources(reader, source, Timeout::Short)? {
             match outbox.find(name) {
-                Ok(Some(SharedRow {
-                    record,
-                    agent: Some(agent),
-                })) => {
-                    return Ok(Found::Elsewhere(record, agent));
-                }
-                Ok(Some(SharedRow {
-                    record,
-                    agent: None,
-                })) => {
-                    return Ok(Found::InOutbox(
-                        record.message,
-                        record.source,
-                        outbox.state().reason.clone(),
-                    ));
+                Ok(Some(SharedRow { record, agent })) => {
+                    if let Some(agent) = agent {
+                        return Ok(Found::Elsewhere(record, agent));
+                    }
+                    let trouble = outbox.state().reason.clone();
+                    return Ok(Found::InOutbox(record.message, record.source, trouble));
                 }
                 Ok(None) => {}
                 Err(why) => {
@@ -78,10 +71,12 @@ impl Operator {
                 }
             }
         }
+
         // The agent may have ingested it since the first search.
         if let Some(record) = in_inbox()? {
             return Ok(Found::Taken(record));
         }
+
         if let Some(why) = inbox::needs_adopt(reader)? {
             text += &format!(". {why}. {MAY_MISS}");
         }
@@ -97,25 +92,24 @@ impl Operator {
         source: Option<&str>,
     ) -> Result<Record, Refusal> {
         let record = self.find_event(reader, name, source)?;
-        match inbox::other_content(reader, &record)? {
-            Some(other) if record.message.message_id.as_str() != name => {
-                let first = &record.message.message_id;
-                let status = record.status;
-                let mut text = format!(
-                    "two messages have this key: {first}, which is {status}, and {other} with different content, which \
-                     is HELD. Specify a message ID"
-                );
-                if super::replace::is_possible(
-                    reader,
-                    &self.find_event(reader, other.as_str(), None)?,
-                ) {
-                    text +=
-                        &format!(". `onceward release --replace {other}` sends that one instead");
-                }
-                Err(Refusal::new(Kind::Conflict, text))
-            }
-            _ => Ok(record),
+        let Some(other) = inbox::other_content(reader, &record)? else {
+            return Ok(record);
+        };
+        if record.message.message_id.as_str() == name {
+            return Ok(record);
         }
+
+        let first = &record.message.message_id;
+        let status = record.status;
+        let mut text = format!(
+            "two messages have this key: {first}, which is {status}, and {other} with different content, which \
+                     is HELD. Specify a message ID"
+        );
+        let conflict = self.find_event(reader, other.as_str(), None)?;
+        if super::replace::is_possible(reader, &conflict) {
+            text += &format!(". `onceward release --replace {other}` sends that one instead");
+        }
+        Err(Refusal::new(Kind::Conflict, text))
     }
 
     /// Like [`Self::find_taken`], for an action on a whole event, so key conflicts are allowed.

@@ -1,4 +1,8 @@
 //! `release --replace`: sends a correction instead of the other versions of its key.
+//!
+//! This file chooses the correction for each key, and asks the vendors and the shared outbox
+//! whether another version may still reach the customer. The turn that releases the correction
+//! tests the inbox again, and cancels the other versions (`batch.rs`).
 
 use std::collections::{HashMap, HashSet};
 
@@ -6,8 +10,9 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, for_each_match};
-use super::change::{Action, Change, Run};
+use super::change::{Action, Change};
 use super::denial::{Denial, unverified};
+use super::run::Run;
 use super::vendor_check::VendorCheck;
 use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
@@ -19,7 +24,8 @@ use crate::store::inbox::actions::event_group::{self, Lineage};
 use crate::store::inbox::actions::versions::{Obstacle, OtherVersions};
 use crate::store::outbox::shared::Among;
 
-/// A wildcard in a key can match other keys' rows, which must not crowd out its own.
+/// The row limit when a shared outbox is searched for versions. A wildcard in a key can match other
+/// keys' rows, which must not crowd out its own.
 const SHARED_ROWS_MAX: u32 = 1_000;
 const PLAIN_RELEASE: &str = "A plain release sends this one too";
 
@@ -54,7 +60,7 @@ impl Replace {
         }
     }
 
-    /// For the page, which names one message.
+    /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
         self.run(operator, who)?.explain()
     }
@@ -95,7 +101,7 @@ impl Replace {
         let mut ids_of_event = HashMap::<Event, HashSet<i64>>::new();
         for name in &self.change.messages {
             match self.find(operator, &reader, name) {
-                Err(refusal) => changed.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                Err(refusal) => changed.refuse_with(name, refusal),
                 Ok(record) => {
                     let event = event_of(&reader, &record)?;
                     ids_of_event
@@ -112,18 +118,15 @@ impl Replace {
             if ids_of_event[&event].len() == 1 {
                 ids.push(id);
             } else {
-                changed.refuse(
-                    &id,
-                    false,
-                    "another of these messages has the same key. Name one for each key".into(),
-                );
+                let why = "another of these messages has the same key. Name one for each key";
+                changed.refuse(&id, why.into());
             }
         }
         Ok(ids)
     }
 
-    /// A key stands for its only held correction. Without one, it stands for the last that was
-    /// released, so that a repeat is harmless.
+    /// Finds the message that a name stands for. A key stands for its only held correction. Without
+    /// one, it stands for the last that was released, so that a repeat is harmless.
     fn find(
         &self,
         operator: &Operator,
@@ -151,6 +154,7 @@ impl Replace {
         Ok(corrections.pop().or(last_released).unwrap_or(record))
     }
 
+    /// The ids of the newest held correction of each key that the filter matches, oldest first.
     fn newest_corrections(
         &self,
         operator: &Operator,
@@ -164,35 +168,33 @@ impl Replace {
         {
             return Ok(ids);
         }
+
         let held = Filter {
             states: vec![Status::Held],
             ..filter.clone()
         };
+        let selection = Selection {
+            filter: held,
+            meant_before_ms: self.meant_before_ms,
+        };
 
         let mut seen = HashSet::<Event>::new();
         // The matches come newest first.
-        for_each_match(
-            operator,
-            &Selection {
-                filter: held,
-                meant_before_ms: self.meant_before_ms,
-            },
-            |records| {
-                let reader = operator.read()?;
-                for record in records.iter().filter(|record| record.is_held_conflict()) {
-                    if !seen.insert(event_of(&reader, record)?) {
-                        continue;
-                    }
-
-                    let id = record.message.message_id.to_string();
-                    match needs_a_person(&reader, record)? {
-                        None => ids.push(id),
-                        Some(why) => changed.refuse(&id, false, why),
-                    }
+        for_each_match(operator, &selection, |records| {
+            let reader = operator.read()?;
+            for record in records.iter().filter(|record| record.is_held_conflict()) {
+                if !seen.insert(event_of(&reader, record)?) {
+                    continue;
                 }
-                Ok(())
-            },
-        )?;
+
+                let id = record.message.message_id.to_string();
+                match needs_a_person(&reader, record)? {
+                    None => ids.push(id),
+                    Some(why) => changed.refuse(&id, why),
+                }
+            }
+            Ok(())
+        })?;
 
         ids.reverse();
         Ok(ids)
@@ -223,10 +225,8 @@ fn needs_a_person(inbox: &Connection, record: &Record) -> rusqlite::Result<Optio
 }
 
 fn event_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Event> {
-    Ok((
-        record.source.clone(),
-        Lineage::of(inbox, record)?.event_key().to_owned(),
-    ))
+    let lineage = Lineage::of(inbox, record)?;
+    Ok((record.source.clone(), lineage.event_key().to_owned()))
 }
 
 /// Whether to advise a replacement, judging by what is stored.
@@ -248,14 +248,13 @@ pub(super) fn check(
 
     // A late "delivered" may be waiting at the vendor.
     if others.obstacle().is_none() {
-        for (version, _) in others
-            .all
-            .iter()
-            .filter(|(version, _)| version.delivery.is_some())
-        {
-            vendors
-                .fetch_reports(version.message.destination.as_str(), version)
-                .map_err(unverified)?;
+        for (version, _) in &others.all {
+            if version.delivery.is_some() {
+                let destination = version.message.destination.as_str();
+                vendors
+                    .fetch_reports(destination, version)
+                    .map_err(unverified)?;
+            }
         }
         others = read().map_err(|refusal| unverified(refusal.text))?;
     }
@@ -281,7 +280,8 @@ pub(super) fn check(
     }
 }
 
-/// Only its owner can stop a message of a shared outbox.
+/// Fails if a shared outbox has a version that this agent does not own, because only its owner can
+/// stop it.
 fn require_all_here(record: &Record, key: &str, operator: &Operator) -> Result<(), Remark> {
     let Some(shared) = operator.shared_named(Some(&record.source)).next() else {
         return Ok(());
@@ -293,15 +293,10 @@ fn require_all_here(record: &Record, key: &str, operator: &Operator) -> Result<(
             key: Some(pattern),
             ..Filter::default()
         });
+        let routes = &operator.settings.routes;
         let rows = operator
             .ask_shared(shared, |server, this| {
-                server.search(
-                    &filter,
-                    &operator.settings.routes,
-                    this,
-                    SHARED_ROWS_MAX,
-                    Among::All,
-                )
+                server.search(&filter, routes, this, SHARED_ROWS_MAX, Among::All)
             })
             .map_err(|why| {
                 unverified(format!(

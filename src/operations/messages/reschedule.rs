@@ -40,6 +40,7 @@ impl Request for Reschedule {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
+
         let settings = &operator.settings;
         let reader = operator.read()?;
         let class = match operator.find(&reader, &self.message, self.source.as_deref())? {
@@ -49,14 +50,13 @@ impl Request for Reschedule {
                 render::predict(settings, &mut message).class
             }
         };
+
         let mut text = format!(
             "Rescheduled for {}.",
             send_time(settings, class, self.not_before_ms)
         );
-        let records = inbox::records(
-            &reader,
-            &inbox::named(&reader, &self.message, self.source.as_deref())?,
-        )?;
+        let ids = inbox::named(&reader, &self.message, self.source.as_deref())?;
+        let records = inbox::records(&reader, &ids)?;
         if let Some(record) = records.iter().find(|record| !record.holds().is_empty()) {
             text += &format!(
                 " It stays {} until you run `onceward release`.",
@@ -82,6 +82,7 @@ impl Reschedule {
             let text = "must be a future time before the year 2286, in milliseconds since 1970";
             return Err(Refusal::in_field(Kind::BadData, "not_before_ms", text));
         }
+
         let by = By::new(who, Did::Reschedule, self.note.clone());
         let found = operator.find(&*operator.read()?, &self.message, source)?;
         if let Found::InOutbox(message, source, _)
@@ -100,14 +101,12 @@ impl Reschedule {
             }
             return Ok(decision);
         }
+
         let named = operator.find_event(&*operator.read()?, &self.message, source)?;
         let is_by_key = named.is_named_by_key(&self.message);
         let decision = operator.write(move |turn| {
-            turn.reschedule(
-                &event_group::named_by(turn, &named, is_by_key)?,
-                not_before_ms,
-                &by,
-            )
+            let members = event_group::named_by(turn, &named, is_by_key)?;
+            turn.reschedule(&members, not_before_ms, &by)
         })?;
         decision.ok_or_else(|| Refusal::not_found("the message has just been deleted by retention"))
     }
@@ -127,6 +126,7 @@ impl Reschedule {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         };
+
         for _ in 0..50 {
             std::thread::sleep(std::time::Duration::from_millis(100));
             if let Some(decision) = server.decision(request)? {

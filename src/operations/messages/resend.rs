@@ -1,4 +1,7 @@
 //! `resend`: queues one copy of each message that provably never reached the customer.
+//!
+//! Whether a message may be copied is decided by `src/store/inbox/actions/resend.rs`. It is asked
+//! before the vendor's waiting reports are fetched, and again in the turn that makes the copy.
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -46,7 +49,7 @@ impl Request for Resend {
 }
 
 impl Resend {
-    /// For the page, which names one message.
+    /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
         let run = self.run(operator, who)?;
         run.reasons.explain(&run.changed, operator, |_| None)
@@ -55,7 +58,7 @@ impl Resend {
     fn run<'a>(&self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
         let mut run = Run {
             operator,
-            reports: VendorCheck::new(operator),
+            vendors: VendorCheck::new(operator),
             edits: EditCheck::default(),
             by: By::new(who, Did::Resend, self.note.clone()),
             dry_run: self.dry_run,
@@ -65,6 +68,7 @@ impl Resend {
             handled: 0,
             reasons: Reasons::default(),
         };
+
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(&Selection {
                 filter: filter.clone(),
@@ -108,6 +112,8 @@ fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     )
 }
 
+/// Fails if a copy could not be sent, or might be a duplicate. Returns its new destination if it
+/// has to be rerouted.
 fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {
     if record
         .message
@@ -130,9 +136,10 @@ fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, R
     check_sendable(record, operator)
 }
 
+/// One `resend` command, and the counts for its summary.
 struct Run<'a> {
     operator: &'a Operator,
-    reports: VendorCheck<'a>,
+    vendors: VendorCheck<'a>,
     edits: EditCheck,
     by: By,
     dry_run: bool,
@@ -140,6 +147,7 @@ struct Run<'a> {
     already_copied: u32,
     /// Matches of a filter that were superseded or withdrawn.
     outdated: u32,
+    /// Matches of a filter that were marked as handled.
     handled: u32,
     reasons: Reasons,
 }
@@ -149,15 +157,10 @@ impl Run<'_> {
         for names in names.chunks(BATCH) {
             let mut records = Vec::new();
             for name in names {
-                match self
-                    .operator
-                    .find_taken(&*self.operator.read()?, name, source)
-                {
+                let reader = self.operator.read()?;
+                match self.operator.find_taken(&reader, name, source) {
                     Ok(record) => records.push(record),
-                    Err(refusal) => {
-                        self.changed
-                            .refuse(name, refusal.kind == Kind::NotFound, refusal.text)
-                    }
+                    Err(refusal) => self.changed.refuse_with(name, refusal),
                 }
             }
             self.copy(records)?;
@@ -165,35 +168,38 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Copies are made oldest first, so that those with the same `ordering_key` keep their order.
+    /// Copies all matches, oldest first, so that those with the same `ordering_key` keep their
+    /// order.
     fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
+        let region = self.operator.settings.agent.region;
         let mut ids = Vec::new();
         for status in [Status::Failed, Status::Sent] {
+            if filter
+                .states()
+                .is_some_and(|states| !states.contains(&status))
+            {
+                continue;
+            }
+
             let narrower = filter.with(Filter {
                 states: vec![status],
                 undelivered: filter.undelivered || status == Status::Sent,
                 ..filter.filter.clone()
             });
-            let mut before = filter
-                .states()
-                .is_none_or(|states| states.contains(&status))
-                .then_some(i64::MAX);
+            let mut before = Some(i64::MAX);
             while let Some(last) = before {
-                let found = narrower.find_in(
-                    self.operator.settings.agent.region,
-                    &*self.operator.read()?,
-                    last,
-                    u32::MAX,
-                )?;
+                let found = narrower.find_in(region, &*self.operator.read()?, last, u32::MAX)?;
                 ids.extend(found.ids);
                 before = found.next;
             }
         }
         ids.sort_unstable();
+
         for ids in ids.chunks(BATCH) {
             let mut records = inbox::records(&*self.operator.read()?, ids)?;
             // Otherwise repeating the command would copy the copies that have failed again.
             records.retain(|record| !record.is_copy());
+
             let mut current = Vec::new();
             for record in records {
                 let reader = self.operator.read()?;
@@ -210,37 +216,42 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Checks each message, and then makes the copies in one turn.
     fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
         let mut planned = Vec::new();
         for record in records {
             let operator = self.operator;
             let id = record.message.message_id.as_str();
             let before = eligibility(&*operator.read()?, &record)?;
-            match before.allows_copy().then(|| self.prepare(&record)) {
-                None => self.count(id, &before),
-                Some(Err(why)) => self.changed.refuse(id, false, self.reasons.note(why)),
-                Some(Ok(_)) if self.dry_run => {
-                    self.count(id, &eligibility(&*operator.read()?, &record)?)
-                }
-                Some(Ok(destination)) => planned.push((record, destination)),
+            if !before.allows_copy() {
+                self.count(id, &before);
+                continue;
+            }
+
+            match self.prepare(&record) {
+                Err(why) => self.changed.refuse(id, self.reasons.note(why)),
+                // `prepare` may have stored reports, which can change the answer.
+                Ok(_) if self.dry_run => self.count(id, &eligibility(&*operator.read()?, &record)?),
+                Ok(destination) => planned.push((record, destination)),
             }
         }
         if planned.is_empty() {
             return Ok(());
         }
+
         let by = self.by.clone();
         let results: Vec<_> = self.operator.write(move |turn| {
-            let resend = |(record, destination): &(Record, Option<String>)| {
-                Ok((
-                    record.message.message_id.clone(),
-                    turn.resend(record.id, destination.as_deref(), &by)?,
-                ))
-            };
-            planned.iter().map(resend).collect()
+            let mut results = Vec::new();
+            for (record, destination) in &planned {
+                let eligibility = turn.resend(record.id, destination.as_deref(), &by)?;
+                results.push((record.message.message_id.clone(), eligibility));
+            }
+            Ok(results)
         })?;
-        results
-            .iter()
-            .for_each(|(id, eligibility)| self.count(id.as_str(), eligibility));
+
+        for (id, eligibility) in &results {
+            self.count(id.as_str(), eligibility);
+        }
         Ok(())
     }
 
@@ -252,7 +263,7 @@ impl Run<'_> {
         if record.delivery.is_some() {
             // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real
             // run.
-            self.reports
+            self.vendors
                 .fetch_reports(record.message.destination.as_str(), record)
                 .map_err(unverified)?;
         }
@@ -267,10 +278,9 @@ impl Run<'_> {
                 self.changed.may_repeat += 1;
             }
             Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
-            Eligibility::Refused(objection) => {
-                self.changed
-                    .refuse(id, false, self.reasons.note(objected(*objection)))
-            }
+            Eligibility::Refused(objection) => self
+                .changed
+                .refuse(id, self.reasons.note(objected(*objection))),
         }
     }
 
@@ -283,6 +293,7 @@ impl Run<'_> {
             dry_run,
             ..
         } = self;
+
         if handled > 0 {
             let skipped = words::count(handled, "handled message was", "handled messages were");
             changed.text += &format!(" {skipped} skipped. To resend one, name it.");
@@ -307,6 +318,7 @@ impl Run<'_> {
                 " {held} on hold, because a restore may have lost the record of an earlier resend: see `onceward release --restored`."
             );
         }
+
         if dry_run {
             changed.say("would be resent", "would be resent");
         } else {

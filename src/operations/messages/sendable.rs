@@ -1,4 +1,13 @@
 //! Whether a stored message could be sent now, under the current settings.
+//!
+//! `release`, `settle --not-sent` and `resend` ask this before they queue a message or its copy.
+//!
+//! # Invariants
+//!
+//! - **A wiped message never returns to the queue.** `erase` can wipe a message of any age,
+//!   including one in ERROR.
+//! - **An invalid row is never released,** because it is stored with stand-in values. Its reason
+//!   names the invalid column.
 
 use crate::adapters::Unfit;
 use crate::base::clock;
@@ -25,6 +34,7 @@ pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
     let Some(reason) = policy.expiry(if at_once { &fresh } else { &message }, now) else {
         return Ok(());
     };
+
     let why = Reason::parse(&reason).detail;
     Err(match policy.expiry(&fresh, now) {
         None => remark!(
@@ -70,10 +80,11 @@ pub(super) fn check_sendable(
             "읽을 수 없는 값이 들어 있어 보낼 수 없습니다. 취소하고 새로 보내 주세요"
         ));
     }
+
     let settings = &operator.settings;
     let mut message = record.message.clone();
     let is_known = |name: &str| settings.destination(name).is_some();
-    let mut new = None;
+    let mut rerouted_to = None;
     if !is_known(message.destination.as_str()) {
         route::reassign(&mut message, &settings.routes);
         if !is_known(message.destination.as_str()) {
@@ -84,18 +95,18 @@ pub(super) fn check_sendable(
                 "이 메시지를 보낼 채널이 설정에 없습니다. 서버 담당자에게 알려 주세요"
             ));
         }
-        new = Some(message.destination.to_string());
+        rerouted_to = Some(message.destination.to_string());
     }
-    check_content(record, &message, &record.settings_to_render(settings))
-        .map(|()| new)
-        .map_err(|unfit| {
-            let Reason { code, .. } = Reason::parse(&unfit.reason);
-            Remark {
-                code: code.as_str().into(),
-                text: advice(record, &unfit),
-                korean: String::new(),
-            }
-        })
+
+    if let Err(unfit) = check_content(record, &message, &record.settings_to_render(settings)) {
+        let Reason { code, .. } = Reason::parse(&unfit.reason);
+        return Err(Remark {
+            code: code.as_str().into(),
+            text: advice(record, &unfit),
+            korean: String::new(),
+        });
+    }
+    Ok(rerouted_to)
 }
 
 /// Checks what would be sent. `input` has the destination that the message would go to.
@@ -103,6 +114,7 @@ fn check_content(record: &Record, input: &Message, settings: &Settings) -> Resul
     if record.status == Status::Pending && record.rendered.is_some() {
         return fitness::check(settings, &record.outgoing()).map(drop);
     }
+
     let is_rerouted_template = record.rendered.is_none()
         && input.destination != record.message.destination
         && Template::named_in(&input.payload, &settings.templates).is_some();

@@ -56,7 +56,7 @@ impl Request for Settle {
 }
 
 impl Settle {
-    /// For the page, which names one message.
+    /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
         let reasons = Reasons::default();
         let changed = self.run(operator, who, &reasons)?;
@@ -71,7 +71,8 @@ impl Settle {
              a mistake causes a duplicate";
             return Err(Refusal::new(Kind::Usage, text));
         }
-        let reports = VendorCheck::new(operator);
+
+        let vendors = VendorCheck::new(operator);
         let edits = EditCheck::default();
         let policy = Policy::new(&operator.settings);
         let expiring = Cell::new(0);
@@ -81,17 +82,22 @@ impl Settle {
             dry_run: false,
             plan: &|record| {
                 let change = self
-                    .plan(record, operator, &reports, &edits)
+                    .plan(record, operator, &vendors, &edits)
                     .map_err(|remark| reasons.note(remark))?;
-                // Not refused as in `release`, because the outcome is worth recording.
-                if change.to == Status::Pending && check_expiry(record, true, &policy).is_err() {
+                // Unlike `release`, this does not refuse a message that will expire, because the
+                // outcome is worth recording.
+                if change.to == Status::Pending
+                    && check_expiry(record, change.at_once, &policy).is_err()
+                {
                     expiring.set(expiring.get() + 1);
                 }
                 Ok(change)
             },
         };
+
         let mut changed = Changed::default();
         changes.named(&self.messages, self.source.as_deref(), &mut changed)?;
+
         match self.fate {
             Fate::Sent => changed.say("is SENT", "are SENT"),
             Fate::Failed => changed.say("is FAILED", "are FAILED"),
@@ -115,7 +121,7 @@ impl Settle {
         &self,
         record: &Record,
         operator: &Operator,
-        reports: &VendorCheck<'_>,
+        vendors: &VendorCheck<'_>,
         edits: &EditCheck,
     ) -> Result<Move, Remark> {
         let status = record.status;
@@ -138,16 +144,19 @@ impl Settle {
                 "결과 미확인 메시지가 아니어서 답변을 기록하지 않았습니다. 그사이 결과가 확인되었을 수 있습니다"
             ));
         }
+
         let (to, fate) = match self.fate {
             Fate::Sent => (Status::Sent, legacy::SETTLED_SENT),
             Fate::Failed => (Status::Failed, legacy::SETTLED_FAILED),
             Fate::NotSent => (Status::Pending, legacy::SETTLED_NOT_SENT),
         };
-        let goes = to == Status::Pending;
-        if goes {
+        let mut destination = None;
+        if to == Status::Pending {
             edits.allows(record, &operator.settings)?;
-            reports.allows_sending(record)?;
+            vendors.allows_sending(record)?;
+            destination = check_sendable(record, operator)?;
         }
+
         let how = self
             .note
             .as_ref()
@@ -160,11 +169,7 @@ impl Settle {
             to,
             reason: Some(ReasonCode::Settle.with(format_args!("{fate}{how}"))),
             at_once: true,
-            destination: if goes {
-                check_sendable(record, operator)?
-            } else {
-                None
-            },
+            destination,
         })
     }
 }

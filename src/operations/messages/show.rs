@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::named::Found;
-use super::queue::{Summary, with_opt_outs};
 use super::story::{Choice, Telling};
+use super::summary::{Summary, with_opt_outs};
 use crate::base::clock;
 use crate::ingest::render;
 pub use crate::model::content::FinalText;
@@ -110,93 +110,23 @@ impl Request for Show {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Story, Refusal> {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
-        let summary =
-            |summary, message: &Message| with_opt_outs(operator, [(summary, message)]).remove(0);
+
         let mut story = match operator.find(&reader, &self.message, self.source.as_deref())? {
             Found::Taken(mut record) => {
                 if record.rendered.is_none() && !record.status.is_finished() {
-                    record.rendered = Some(render::predict(
-                        &operator.settings,
-                        &mut record.message.clone(),
-                    ));
+                    let mut input = record.message.clone();
+                    record.rendered = Some(render::predict(&operator.settings, &mut input));
                 }
-                let message = &record.outgoing();
-                let telling = Telling {
+                self.in_inbox(&Telling {
                     operator,
                     obstacles: &obstacles,
                     reader: &reader,
                     record: &record,
-                };
-                let (happened, mut next) = telling.sentences()?;
-                next += &telling.explain_corrections()?;
-                let findings = telling.lookup_findings()?;
-                next += &telling.explain_findings(&findings);
-                let problems =
-                    attention::of_message(&reader, message.message_id.as_str(), clock::wall_ms())?;
-                if problems.contains(&ProblemKind::ToCall) {
-                    next += " An update of its list has outdated it: call the customer, then use `onceward handled`.";
-                }
-                let destination = message.destination.as_str();
-                if matches!(record.status, Status::Pending | Status::Sent)
-                    && obstacles.is_practice(destination)
-                {
-                    next += &format!(
-                        " {destination} is the mock vendor, which delivers no real messages."
-                    );
-                }
-                Story {
-                    happened,
-                    next: next.trim_start().to_owned(),
-                    you_can: telling.choices(),
-                    details: Details {
-                        taken_at_ms: Some(record.taken_at_ms),
-                        vendor_code: record.vendor_code.clone(),
-                        vendor_ref: record.vendor_ref.clone(),
-                        resemblances: findings.resemblances,
-                        wiped: record.wiped,
-                        behind: match record.behind {
-                            true => inbox::first_in_line(&reader, &record)?
-                                .map(|(id, _)| id.to_string()),
-                            false => None,
-                        },
-                        ..Details::new(
-                            &record.message,
-                            record.rendered.as_ref(),
-                            self.reveal,
-                            operator,
-                        )
-                    },
-                    attempts: inbox::attempts(&reader, record.id)?,
-                    reports: inbox::reports(&reader, &message.message_id)?,
-                    audit: inbox::actions(&reader, message.message_id.as_str())?,
-                    message: summary(Summary::from(&record), message),
-                }
+                })?
             }
-            Found::InOutbox(message, source, trouble) => Story {
-                happened: format!(
-                    "It was inserted at {}.",
-                    obstacles.time(message.created_at_ms)
-                ),
-                next: match (trouble, obstacles.stopped()) {
-                    (Some(why), _) => {
-                        format!(
-                            "The agent cannot ingest it from {}: {why}.",
-                            words::outbox(&source)
-                        )
-                    }
-                    (None, Some(why)) => format!("The agent has not ingested it yet. {why}"),
-                    (None, None) if message.not_before_ms > clock::wall_ms() => {
-                        format!("It is due at {}.", obstacles.time(message.not_before_ms))
-                    }
-                    (None, None) => "The agent is about to ingest it.".into(),
-                },
-                you_can: match operator.is_shared(&source) {
-                    true => Choice::to_stop(&message.message_id),
-                    false => Vec::new(),
-                },
-                details: Details::predicted(message.clone(), self.reveal, operator),
-                ..Story::of(summary(Summary::in_outbox(&message, &source), &message))
-            },
+            Found::InOutbox(message, source, trouble) => {
+                self.in_outbox(operator, &obstacles, &message, &source, trouble)
+            }
             Found::Elsewhere(record, agent) => {
                 let telling = Telling {
                     operator,
@@ -204,35 +134,16 @@ impl Request for Show {
                     reader: &reader,
                     record: &record,
                 };
-                let happened = match record.status {
-                    Status::Pending => {
-                        let at = obstacles.time(record.taken_at_ms);
-                        format!("An agent ingested it at {at}, and it has no final status yet.")
-                    }
-                    _ => telling.sentences()?.0,
-                };
-                Story {
-                    happened,
-                    next: format!(
-                        "It belongs to the agent {agent}. For details, run this command on that agent's server."
-                    ),
-                    details: Details {
-                        taken_at_ms: Some(record.taken_at_ms),
-                        wiped: record.wiped,
-                        ..Details::new(&record.message, None, self.reveal, operator)
-                    },
-                    ..Story::of(Summary {
-                        agent: Some(agent),
-                        ..Summary::from(&record)
-                    })
-                }
+                self.at_other_agent(&telling, agent)?
             }
         };
+
         story.message.explain_wait(&reader, &obstacles)?;
         story.message.add_sheet_row(&reader)?;
         if story.message.opted_out {
             story.explain_opt_out();
         }
+
         // Not audited without an agent: the caller can then read the databases directly anyway.
         if self.reveal && operator.dispatcher.is_some() {
             let by = By::new(who, Did::Show, None);
@@ -242,30 +153,170 @@ impl Request for Show {
         if let Some(shown) = &story.details.recipient {
             story.message.recipient.clone_from(shown);
         }
+
         Ok(story)
     }
 }
 
+impl Show {
+    /// The story of a message in this agent's inbox.
+    fn in_inbox(&self, telling: &Telling<'_>) -> Result<Story, Refusal> {
+        let Telling {
+            operator,
+            obstacles,
+            reader,
+            record,
+        } = *telling;
+        let message = &record.outgoing();
+
+        let (happened, mut next) = telling.sentences()?;
+        next += &telling.explain_corrections()?;
+        let findings = telling.lookup_findings()?;
+        next += &telling.explain_findings(&findings);
+
+        let problems =
+            attention::of_message(reader, message.message_id.as_str(), clock::wall_ms())?;
+        if problems.contains(&ProblemKind::ToCall) {
+            next += " An update of its list has outdated it: call the customer, then use `onceward handled`.";
+        }
+        let destination = message.destination.as_str();
+        if matches!(record.status, Status::Pending | Status::Sent)
+            && obstacles.is_practice(destination)
+        {
+            next += &format!(" {destination} is the mock vendor, which delivers no real messages.");
+        }
+
+        let you_can = telling.choices();
+        let behind = if record.behind {
+            inbox::first_in_line(reader, record)?.map(|(id, _)| id.to_string())
+        } else {
+            None
+        };
+        let details = Details {
+            taken_at_ms: Some(record.taken_at_ms),
+            vendor_code: record.vendor_code.clone(),
+            vendor_ref: record.vendor_ref.clone(),
+            resemblances: findings.resemblances,
+            wiped: record.wiped,
+            behind,
+            ..Details::new(
+                &record.message,
+                record.rendered.as_ref(),
+                self.reveal,
+                operator,
+            )
+        };
+
+        Ok(Story {
+            happened,
+            next: next.trim_start().to_owned(),
+            you_can,
+            details,
+            attempts: inbox::attempts(reader, record.id)?,
+            reports: inbox::reports(reader, &message.message_id)?,
+            audit: inbox::actions(reader, message.message_id.as_str())?,
+            message: with_opt_out(operator, Summary::from(record), message),
+        })
+    }
+
+    /// The story of a message that is not ingested yet. `trouble` is what is wrong with its source.
+    fn in_outbox(
+        &self,
+        operator: &Operator,
+        obstacles: &Obstacles<'_>,
+        message: &Message,
+        source: &str,
+        trouble: Option<String>,
+    ) -> Story {
+        let happened = format!(
+            "It was inserted at {}.",
+            obstacles.time(message.created_at_ms)
+        );
+        let next = if let Some(why) = trouble {
+            format!(
+                "The agent cannot ingest it from {}: {why}.",
+                words::outbox(source)
+            )
+        } else if let Some(why) = obstacles.stopped() {
+            format!("The agent has not ingested it yet. {why}")
+        } else if message.not_before_ms > clock::wall_ms() {
+            format!("It is due at {}.", obstacles.time(message.not_before_ms))
+        } else {
+            "The agent is about to ingest it.".into()
+        };
+        let you_can = if operator.is_shared(source) {
+            Choice::to_stop(&message.message_id)
+        } else {
+            Vec::new()
+        };
+
+        let details = Details::predicted(message.clone(), self.reveal, operator);
+        let summary = with_opt_out(operator, Summary::in_outbox(message, source), message);
+        Story {
+            happened,
+            next,
+            you_can,
+            details,
+            ..Story::of(summary)
+        }
+    }
+
+    /// The story of a message that another agent of a shared outbox has claimed.
+    fn at_other_agent(&self, telling: &Telling<'_>, agent: String) -> Result<Story, Refusal> {
+        let record = telling.record;
+        let happened = match record.status {
+            Status::Pending => {
+                let at = telling.obstacles.time(record.taken_at_ms);
+                format!("An agent ingested it at {at}, and it has no final status yet.")
+            }
+            _ => telling.sentences()?.0,
+        };
+        let next = format!(
+            "It belongs to the agent {agent}. For details, run this command on that agent's server."
+        );
+
+        let details = Details {
+            taken_at_ms: Some(record.taken_at_ms),
+            wiped: record.wiped,
+            ..Details::new(&record.message, None, self.reveal, telling.operator)
+        };
+        let summary = Summary {
+            agent: Some(agent),
+            ..Summary::from(record)
+        };
+        Ok(Story {
+            happened,
+            next,
+            details,
+            ..Story::of(summary)
+        })
+    }
+}
+
+fn with_opt_out(operator: &Operator, summary: Summary, message: &Message) -> Summary {
+    with_opt_outs(operator, [(summary, message)]).remove(0)
+}
+
 impl Story {
-    /// Replaces every promise to send the message.
+    /// Says that the recipient has opted out, in place of every promise to send the message.
     fn explain_opt_out(&mut self) {
         if self.message.status == Status::Pending {
             self.next = "It will be SKIPPED: the recipient has opted out.".into();
             self.you_can.retain(|choice| choice.action != "release");
             return;
         }
+
         self.next = format!(
             "{} The recipient has opted out, so it will be SKIPPED if you queue it again.",
             self.next
         )
         .trim_start()
         .into();
-        for choice in self
-            .you_can
-            .iter_mut()
-            .filter(|choice| choice.action == "release")
-        {
-            choice.text = "To release it (it is sent only if the opt-out is removed first):".into();
+        for choice in &mut self.you_can {
+            if choice.action == "release" {
+                choice.text =
+                    "To release it (it is sent only if the opt-out is removed first):".into();
+            }
         }
     }
 
@@ -295,9 +346,12 @@ impl Details {
         reveal: bool,
         operator: &Operator,
     ) -> Self {
-        let message =
-            &rendered.map_or_else(|| input.clone(), |rendered| rendered.apply(input.clone()));
+        let message = &match rendered {
+            Some(rendered) => rendered.apply(input.clone()),
+            None => input.clone(),
+        };
         let fit = fitness::check(&operator.settings, message);
+
         Self {
             ordering_key: message.ordering_key.clone(),
             priority: message.priority,

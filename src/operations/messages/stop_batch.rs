@@ -15,6 +15,7 @@ use crate::store::outbox::sqlite::batches;
 
 const ROWS_PER_TURN: usize = 256;
 
+/// Whether a filter selects the rows of a list by their keys.
 pub(super) fn is_batch(filter: &Selection) -> bool {
     filter
         .key
@@ -27,8 +28,8 @@ pub(super) fn is_impersonal(filter: &Selection) -> bool {
     filter.to.is_none() && filter.key.as_ref().is_none_or(|key| key.ends_with('*'))
 }
 
-/// Returns the number of stopped rows, or `None` if the change does not stop queued messages of a
-/// batch.
+/// Stops the matching rows. Returns their number, or `None` if the change does not stop queued
+/// messages of a batch.
 pub(super) fn stop_in_outbox(
     operator: &Operator,
     change: &Change,
@@ -38,15 +39,18 @@ pub(super) fn stop_in_outbox(
     let covers_outbox = filter.states.contains(&Status::Pending)
         && !filter.undelivered
         && filter.source.as_ref().is_none_or(|source| source == OWN);
+    if !is_batch(filter) || !covers_outbox {
+        return Ok(None);
+    }
     let (to, code) = match change.action {
-        Action::Hold if is_batch(filter) && covers_outbox => (Status::Held, ReasonCode::Hold),
-        Action::Cancel if is_batch(filter) && covers_outbox => {
-            (Status::Cancelled, ReasonCode::Cancel)
-        }
+        Action::Hold => (Status::Held, ReasonCode::Hold),
+        Action::Cancel => (Status::Cancelled, ReasonCode::Cancel),
         _ => return Ok(None),
     };
+
     // An upload in progress would add rows afterwards.
     wait_for_upload(filter.key.as_deref().unwrap_or_default());
+
     let stop = Stop {
         to,
         reason: code.with(by.note.as_deref().unwrap_or(legacy::NO_NOTE)),
@@ -55,19 +59,22 @@ pub(super) fn stop_in_outbox(
         is_impersonal: is_impersonal(filter),
     };
     let mut outbox = OwnOutbox::open(operator)?;
+    let region = operator.settings.agent.region;
+    let waiting = outbox.run(|outbox| batches::waiting_ids(outbox, filter, region))?;
+
     let mut stopped = 0;
-    for ids in outbox
-        .run(|outbox| batches::waiting_ids(outbox, filter, operator.settings.agent.region))?
-        .chunks(ROWS_PER_TURN)
-    {
+    for ids in waiting.chunks(ROWS_PER_TURN) {
         let mut rows = outbox.run(|outbox| batches::rows(outbox, ids))?;
-        let stop = stop.clone();
         // The relay parks a damaged row.
         rows.retain(|row| row.initial.is_none());
+
+        let stop = stop.clone();
         stopped += operator.write(move |turn| {
-            rows.iter()
-                .map(|row| stop.apply(turn, &row.message).map(u32::from))
-                .sum::<rusqlite::Result<u32>>()
+            let mut count = 0;
+            for row in &rows {
+                count += u32::from(stop.apply(turn, &row.message)?);
+            }
+            Ok(count)
         })?;
     }
     Ok(Some(stopped))
@@ -83,20 +90,19 @@ struct Stop {
 }
 
 impl Stop {
-    /// False if the inbox has the message already. The caller finds it there.
+    /// Ingests and stops one message. Returns false if the inbox has it already, where the caller
+    /// finds it.
     fn apply(&self, turn: &Turn<'_>, message: &Message) -> rusqlite::Result<bool> {
         let is_new = !inbox::has_key(turn, OWN, &message.dedup_key)?;
         if !is_new || self.dry_run {
             return Ok(is_new);
         }
-        let message_id = turn.ingest(
-            OWN,
-            &Arrival {
-                message: message.clone(),
-                initial: InitialStatus::Wait,
-            },
-            None,
-        )?;
+
+        let arrival = Arrival {
+            message: message.clone(),
+            initial: InitialStatus::Wait,
+        };
+        let message_id = turn.ingest(OWN, &arrival, None)?;
         let id = inbox::named(turn, message_id.as_str(), None)?
             .pop()
             .ok_or(rusqlite::Error::QueryReturnedNoRows)?;
@@ -104,18 +110,16 @@ impl Stop {
         if self.to == Status::Cancelled && self.is_impersonal {
             turn.note_bulk_cancel(&message.dedup_key, &message_id)?;
         }
-        let reason = Some(self.reason.clone());
-        turn.change(
-            &Move {
-                id,
-                message_id,
-                from: Status::Pending,
-                to: self.to,
-                reason,
-                at_once: false,
-                destination: None,
-            },
-            &self.by,
-        )
+
+        let change = Move {
+            id,
+            message_id,
+            from: Status::Pending,
+            to: self.to,
+            reason: Some(self.reason.clone()),
+            at_once: false,
+            destination: None,
+        };
+        turn.change(&change, &self.by)
     }
 }

@@ -1,15 +1,15 @@
-//! The sentences of `show`: what happened to a message, what happens next, and what you can do.
+//! The sentences of `show`: what happened to a message, and what happens next. `choices.rs` adds
+//! what an operator can do.
 
 use rusqlite::Connection;
-use serde::{Deserialize, Serialize};
 
-use super::change::{Action, way_to_send};
-use super::queue::Summary;
+use super::change::way_to_send;
+pub use super::choices::Choice;
 use super::replace;
 use super::sendable::can_go;
+use super::summary::Summary;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
-use crate::model::message::MessageId;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::obstacle::Obstacles;
@@ -18,49 +18,8 @@ use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::resend::has_invalid_number;
-use crate::store::inbox::doubt::{Cause, Grounds, objection};
+use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{self, Record};
-
-/// An action that is available for a message.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "AvailableAction")]
-pub struct Choice {
-    /// A label, such as "To cancel it:".
-    pub text: String,
-    /// The command, like `onceward release ow-1`.
-    pub command: String,
-    /// The last part of the API's path, like `release`. The command's flags, such as `--replace`,
-    /// are fields of that request's body.
-    pub action: String,
-}
-
-/// An action of its own, because a client of release 0.5.0 would post a plain `release`, and send
-/// both versions.
-const REPLACE: &str = "replace";
-
-impl Choice {
-    /// Builds the command `onceward ACTION ID FLAGS`.
-    pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
-        Self {
-            text: text.into(),
-            command: format!("onceward {action} {id}{flags}"),
-            action: action.into(),
-        }
-    }
-
-    pub(crate) fn replaces(&self) -> bool {
-        self.action == REPLACE
-    }
-
-    /// The actions that hold, cancel or reschedule a queued message.
-    pub fn to_stop(id: &MessageId) -> Vec<Self> {
-        vec![
-            Self::new(id, "To put it on hold:", "hold", ""),
-            Self::new(id, "To cancel it:", "cancel", ""),
-            Self::new(id, "To change its time:", "reschedule", " --at TIME"),
-        ]
-    }
-}
 
 /// A message, and what is needed to explain it.
 pub struct Telling<'a> {
@@ -99,44 +58,70 @@ impl Telling<'_> {
                 "It may have been sent: part of its history may be missing here."
             }
         };
-        Ok(match record.status {
+
+        let sentences = match record.status {
             Status::Pending if record.has_incomplete_history() => (doubt.into(), self.waits_for()?),
- Status::Pending if record.doubt.is_some() => (
-                format!("{doubt} It is retried with the same idempotency key, and becomes ERROR unless a retry is accepted in time."),
-                self.waits_for()?,
-            ),
+            Status::Pending if record.doubt.is_some() => {
+                let happened = format!(
+                    "{doubt} It is retried with the same idempotency key, and becomes ERROR unless a retry is accepted in time."
+                );
+                (happened, self.waits_for()?)
+            }
             Status::Held | Status::Parked if record.doubt.is_some() => {
-                (format!("{doubt} It has been on hold since {at}: {why}."), self.waits_for_you())
+                let happened = format!("{doubt} It has been on hold since {at}: {why}.");
+                (happened, self.waits_for_you())
             }
-            status if record.doubt.is_some() && !matches!(status, Status::Sending | Status::Sent | Status::Error) => {
-                (format!("{doubt} It became {status} at {at}: {why}."), String::new())
+            status
+                if record.doubt.is_some()
+                    && !matches!(status, Status::Sending | Status::Sent | Status::Error) =>
+            {
+                let happened = format!("{doubt} It became {status} at {at}: {why}.");
+                (happened, String::new())
             }
+
             Status::Pending => (self.tried(), self.waits_for()?),
-            Status::Sending if self.operator.dispatcher.is_none() => (
-                "The request was in flight when the agent stopped.".into(),
-                "The outcome is unknown. When the agent starts, the message becomes ERROR and is not retried automatically."
-                    .into(),
-            ),
-            Status::Sending => (format!("The request started at {at}."), "The vendor has not responded yet.".into()),
-            Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}.{}", self.delivery()), String::new()),
-            Status::Sent => (format!("The vendor accepted it at {at}.{}", self.delivery()), String::new()),
-            Status::Failed => (format!("It was rejected at {at}: {why}."), "It will not be retried.".into()),
-            // Another agent may have sent it before this one took it over.
-            Status::Error if record.attempts == 0 => {
-                (format!("The outcome is unknown: {why}."), "It will not be retried automatically.".into())
+            Status::Sending if self.operator.dispatcher.is_none() => {
+                let happened = "The request was in flight when the agent stopped.";
+                let next = "The outcome is unknown. When the agent starts, the message becomes ERROR and is not retried automatically.";
+                (happened.into(), next.into())
             }
+            Status::Sending => (
+                format!("The request started at {at}."),
+                "The vendor has not responded yet.".into(),
+            ),
+            Status::Sent if record.reason.is_some() => (
+                format!("It was marked SENT at {at}: {why}.{}", self.delivery()),
+                String::new(),
+            ),
+            Status::Sent => (
+                format!("The vendor accepted it at {at}.{}", self.delivery()),
+                String::new(),
+            ),
+            Status::Failed => (
+                format!("It was rejected at {at}: {why}."),
+                "It will not be retried.".into(),
+            ),
+            // Another agent may have sent it before this one ingested it.
+            Status::Error if record.attempts == 0 => (
+                format!("The outcome is unknown: {why}."),
+                "It will not be retried automatically.".into(),
+            ),
             Status::Error => (
                 format!("The outcome of the request at {at} is unknown: {why}."),
                 self.who_settles_it().into(),
             ),
-            Status::Held => (format!("It has been on hold since {at}: {why}."), self.waits_for_you()),
+            Status::Held => (
+                format!("It has been on hold since {at}: {why}."),
+                self.waits_for_you(),
+            ),
             Status::Parked => match self.can_go() {
                 Ok(()) => (format!("Not sent: {why}."), self.waits_for_you()),
                 Err(why) => (format!("Not sent: {why}."), self.keeps_others()),
             },
             Status::Skipped | Status::Expired => (format!("Not sent: {why}."), String::new()),
             Status::Cancelled => (format!("It was cancelled at {at}: {why}."), String::new()),
-        })
+        };
+        Ok(sentences)
     }
 
     /// Points to the corrections of this message, and to what else helps if its number is invalid.
@@ -156,6 +141,7 @@ impl Telling<'_> {
         else {
             return Ok(text);
         };
+
         let id = &newest.message.message_id;
         text += &format!(" Another message has the same key and is HELD: `onceward show {id}`.");
         if replace::is_possible(reader, newest) {
@@ -168,28 +154,29 @@ impl Telling<'_> {
 
     /// The findings of lookups, while the message needs attention.
     pub(super) fn lookup_findings(&self) -> rusqlite::Result<inbox::LookupFindings> {
-        match self.record.status.needs_a_person() {
-            true => inbox::LookupFindings::read(self.reader, self.record.id),
-            false => Ok(inbox::LookupFindings::default()),
+        if !self.record.status.needs_a_person() {
+            return Ok(inbox::LookupFindings::default());
         }
+        inbox::LookupFindings::read(self.reader, self.record.id)
     }
 
     pub(super) fn explain_findings(&self, findings: &inbox::LookupFindings) -> String {
-        let similar = findings.resemblances.iter().map(|one| {
+        let mut text = String::new();
+        for one in &findings.resemblances {
             let at = one
                 .at_ms
                 .map(|ms| format!(" from {}", self.obstacles.time(ms)))
                 .unwrap_or_default();
-            format!(
+            text += &format!(
                 " The vendor has a similar message{at}, which may be this one: {} ({}).",
                 one.vendor_ref, one.status
-            )
-        });
-        let failed = findings
-            .error
-            .iter()
-            .map(|why| format!(" The last lookup failed: {}.", words::reason(why)));
-        similar.chain(failed).collect()
+            );
+        }
+
+        if let Some(why) = &findings.error {
+            text += &format!(" The last lookup failed: {}.", words::reason(why));
+        }
+        text
     }
 
     /// Explains how an ERROR may be settled automatically, which depends on the vendor's
@@ -210,89 +197,11 @@ impl Telling<'_> {
         }
     }
 
-    /// The actions that the message's state allows. A message with an unknown outcome is resent
-    /// only on explicit request.
-    pub fn choices(&self) -> Vec<Choice> {
-        let id = &self.record.message.message_id;
-        let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
-        match self.record.status {
-            Status::Pending => {
-                let mut all = Choice::to_stop(id);
-                if self.record.due_ms > clock::wall_ms()
-                    && way_to_send(self.record, self.operator).is_some()
-                {
-                    all.insert(
-                        0,
-                        choice("To send it ahead of schedule:", "release", " --now"),
-                    );
-                }
-                all
-            }
-            Status::Held | Status::Parked => {
-                let mut all = vec![choice("To cancel it:", "cancel", "")];
-                if let Some(action) = way_to_send(self.record, self.operator) {
-                    let now = if action == Action::ReleaseNow {
-                        " --now"
-                    } else {
-                        ""
-                    };
-                    let send = if self.record.doubt.is_some() {
-                        "To send it (a duplicate, if it was already sent):"
-                    } else if self.record.is_held_conflict() {
-                        "To send it as a second message for the same key:"
-                    } else {
-                        "To send it:"
-                    };
-                    all.insert(0, choice(send, "release", now));
-
-                    if replace::is_possible(self.reader, self.record) {
-                        let instead = "To send it instead of the other versions:";
-                        let release = choice(instead, "release", &format!(" --replace{now}"));
-                        all.insert(
-                            0,
-                            Choice {
-                                action: REPLACE.into(),
-                                ..release
-                            },
-                        );
-                    }
-                }
-                all
-            }
-            Status::Error => {
-                let mut all = vec![
-                    choice("Ask the vendor. If it was sent:", "settle", " --sent"),
-                    choice(
-                        "If it did not arrive and should not be sent again:",
-                        "settle",
-                        " --failed",
-                    ),
-                ];
-                if !matches!(
-                    objection(self.reader, self.record.id, Grounds::Person),
-                    Ok(Some(_))
-                ) {
-                    all.push(choice(
-                        "If the vendor never received it and it should be sent again:",
-                        "settle",
-                        " --not-sent --note \"HOW YOU KNOW\"",
-                    ));
-                }
-                all
-            }
-            Status::Failed | Status::Sent
-                if super::resend::is_possible(self.record, self.operator, self.reader) =>
-            {
-                vec![choice("To send a new copy:", "resend", "")]
-            }
-            _ => Vec::new(),
-        }
-    }
-
     fn can_go(&self) -> Result<(), String> {
         can_go(self.record, self.operator).map(drop)
     }
 
+    /// What has happened to a queued message so far.
     fn tried(&self) -> String {
         let record = self.record;
         let at = |ms| self.obstacles.time(ms);
@@ -321,6 +230,7 @@ impl Telling<'_> {
         }
     }
 
+    /// What happens next to a message that waits for an operator's decision.
     fn waits_for_you(&self) -> String {
         let mut text = String::from("It needs attention.");
         if let Err(why) = self.can_go() {
@@ -333,6 +243,7 @@ impl Telling<'_> {
             .to_owned()
     }
 
+    /// Says so if the message blocks others with its ordering key.
     fn keeps_others(&self) -> String {
         let is_first = self.record.message.ordering_key.is_some() && !self.record.behind;
         if is_first {
@@ -354,19 +265,19 @@ impl Telling<'_> {
             record,
             ..
         } = self;
+
         let mut summary = Summary::from(*record);
         summary.explain_wait(reader, obstacles)?;
         let destination = || obstacles.of(record.message.destination.as_str()).text;
         let outbox = words::outbox(&record.source);
+
         Ok(match summary.waits_for.unwrap_or(Turn) {
-            // A stop would keep it back then, unless an operator ends it.
-            Scheduled => format!(
-                "{} {}",
-                self.by_policy()?,
-                obstacles.stopped().unwrap_or_default()
-            )
-            .trim_end()
-            .to_owned(),
+            // A stop would keep it back when it is due, unless an operator ends that.
+            Scheduled => {
+                let due = self.by_policy()?;
+                let stop = obstacles.stopped().unwrap_or_default();
+                format!("{} {}", due, stop).trim_end().to_owned()
+            }
             Suspended | Paused => obstacles.stopped().or_else(destination).unwrap_or_default(),
             Destination | Throttled => destination().unwrap_or_default(),
             EarlierMessage => match inbox::first_in_line(reader, record)? {
@@ -384,7 +295,7 @@ impl Telling<'_> {
                 "It is due, but waits until {outbox} is available and confirms it. See `onceward status`."
             ),
             SendingHours | Clock | Retry | Turn => self.by_policy()?,
-            // not PENDING in this inbox
+            // These do not apply to a message that is PENDING in this inbox.
             Response | WaitReason::Operator | Ingest | OtherAgent => String::new(),
         })
     }
@@ -401,6 +312,7 @@ impl Telling<'_> {
         // An untrusted clock is not the cause while the message is not due.
         now.trusted |= record.message.not_before_ms > now.ms;
         let verdict = Policy::new(&operator.settings).judge(&record.outgoing(), Stage::Claim, now);
+
         Ok(match verdict {
             Verdict::Wait {
                 until_ms, reason, ..
@@ -432,11 +344,13 @@ impl Telling<'_> {
         })
     }
 
+    /// The position of a due message in its destination's queue.
     fn waits_for_others(&self, now_ms: i64) -> Result<String, Refusal> {
         let ahead = inbox::ahead(self.reader, self.record, now_ms)?;
         if ahead == 0 {
             return Ok("It is next in the queue.".into());
         }
+
         let name = self.record.message.destination.as_str();
         let rate = self
             .operator

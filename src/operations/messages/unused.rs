@@ -1,4 +1,4 @@
-//! Records refused input, and ends its entries.
+//! Records input that was refused or partly ignored, and ends its entries once they are handled.
 
 use rusqlite::TransactionBehavior;
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,8 @@ use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::own_path;
 use crate::store::outbox::sqlite::unused::{self, Note};
 
-/// Callers ignore its failure, because their own response must stay as it is.
+/// Records unused input: in the inbox, or in `outbox.db` while the agent is stopped. Callers ignore
+/// its failure, because their own response must stay as it is.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct NoteUnused(pub(crate) Vec<UnusedInput>);
 
@@ -28,6 +29,7 @@ impl Request for NoteUnused {
         if self.0.is_empty() {
             return Ok(());
         }
+
         let inputs = self.0.clone();
         if operator.dispatcher.is_some() {
             return operator.write(move |turn| turn.note_unused(OWN, &inputs));
@@ -38,13 +40,11 @@ impl Request for NoteUnused {
         let write = || {
             let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
             for input in inputs {
-                unused::add(
-                    &tx,
-                    &Note {
-                        input,
-                        repeated_kind: None,
-                    },
-                )?;
+                let note = Note {
+                    input,
+                    repeated_kind: None,
+                };
+                unused::add(&tx, &note)?;
             }
             tx.commit()
         };
@@ -54,15 +54,11 @@ impl Request for NoteUnused {
 
 impl Refusal {
     pub(crate) fn as_unused(&self, origin: &str, key: Option<&str>) -> UnusedInput {
-        UnusedInput::new(
-            origin,
-            key,
-            self.field.as_deref().unwrap_or_default(),
-            &self.cause(),
-        )
+        let field = self.field.as_deref().unwrap_or_default();
+        UnusedInput::new(origin, key, field, &self.cause())
     }
 
-    /// What may be stored of it.
+    /// The cause of the refusal in a form that may be stored, without values from the input.
     pub(crate) fn cause(&self) -> String {
         let cause = match self.kind {
             Kind::BadData | Kind::Usage | Kind::Conflict | Kind::No => &self.text,
@@ -78,12 +74,11 @@ impl Refusal {
 }
 
 impl Operator {
-    /// Call this before ending or erasing entries.
+    /// Moves the entries that were noted outside the inbox into it. Call this before ending or
+    /// erasing entries.
     pub(crate) fn collect_unused(&self) -> Result<(), Refusal> {
-        Ok(service::unused::collect(
-            &self.settings.agent.state_dir,
-            self.running()?,
-        )?)
+        let state_dir = &self.settings.agent.state_dir;
+        Ok(service::unused::collect(state_dir, self.running()?)?)
     }
 
     pub(super) fn count_unused(&self, handled: &Handled) -> Result<u32, Refusal> {
@@ -97,7 +92,7 @@ impl Operator {
         })
     }
 
-    /// For a list or its row, whose key is not that of a message.
+    /// Ends the entries of a list or of its row, whose key is not that of a message.
     pub(crate) fn accept_unused(&self, key: String) -> Result<(), Refusal> {
         let handled = Handled {
             key: Some(key),

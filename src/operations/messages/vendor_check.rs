@@ -1,5 +1,16 @@
 //! Before an operator sends a message that may have been sent already, asks the vendor for a report
 //! or a record of it.
+//!
+//! The check fetches the waiting reports and runs a lookup at every destination that may have the
+//! message, and stores what it learns in the inbox. It decides nothing from the answers itself:
+//! after each step, it asks `src/store/inbox/doubt/objection.rs` again.
+//!
+//! # Invariants
+//!
+//! - **No answer is not a "no".** If a vendor that may have the message cannot be asked, the
+//!   message is refused.
+//! - **A person sees each resemblance first.** If a lookup finds a new similar message, the command
+//!   fails, and only its repetition can send the message.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
@@ -22,12 +33,14 @@ use crate::store::inbox::doubt::{Grounds, objection, trace};
 use crate::store::inbox::{LookupFindings, Record};
 use crate::store::outbox::shared::ReportExchange;
 
-/// A vendor that never stops offering more must not keep the command running forever.
+/// The maximum number of pages of reports per account. A vendor that never stops offering more must
+/// not keep the command running forever.
 const PAGES_MAX: u32 = 200;
 
 /// Fetches the reports of each account at most once per command.
 pub(super) struct VendorCheck<'a> {
     operator: &'a Operator,
+    /// By destination: the result of fetching its reports.
     fetched: RefCell<HashMap<String, Result<(), String>>>,
     /// By destination. After a lookup has failed, the command tries no further ones.
     lookups: RefCell<HashMap<String, Result<Client, String>>>,
@@ -71,32 +84,37 @@ impl<'a> VendorCheck<'a> {
     pub(super) fn allows_sending(&self, record: &Record) -> Result<(), Remark> {
         self.has_no_objection(record)?;
         self.ask_for_corrections(record).map_err(unverified)?;
+
         let known = self
             .resemblances(record)
             .map_err(|refusal| unverified(refusal.text))?;
         let destinations = self
             .possible_destinations(record)
             .map_err(|refusal| unverified(refusal.text))?;
-        destinations
-            .iter()
-            .try_for_each(|name| self.check_at(name, record, known))?;
+        for name in &destinations {
+            self.check_at(name, record, known)?;
+        }
+
         // The routes may have been different in the history that is lost. These vendors are not
         // known to have been involved, so their outages do not block the release.
-        for other in self
-            .alternatives(record)
-            .filter(|other| !destinations.contains(other.name.as_str()))
-        {
-            let _ = self.look_up_at(&other.name, record);
+        for other in self.alternatives(record) {
+            if !destinations.contains(other.name.as_str()) {
+                let _ = self.look_up_at(&other.name, record);
+            }
         }
+
         self.has_no_objection(record)
     }
 
     /// The destinations that could have sent a message whose history is incomplete.
     fn alternatives(&self, record: &Record) -> impl Iterator<Item = &DestinationSettings> {
         let settings = &self.operator.settings;
-        let own = settings
-            .destination(record.message.destination.as_str())
-            .filter(|_| record.has_incomplete_history());
+        let own = if record.has_incomplete_history() {
+            settings.destination(record.message.destination.as_str())
+        } else {
+            None
+        };
+
         let is_neutral = |one: &DestinationSettings| one.capabilities().neutral.is_some();
         settings.destinations.iter().filter(move |other| {
             own.is_some_and(|own| {
@@ -105,13 +123,16 @@ impl<'a> VendorCheck<'a> {
         })
     }
 
-    /// A held key conflict may have been released in the history that is lost.
+    /// Asks the vendors for the later versions of a message, because a held key conflict may have
+    /// been released in the history that is lost.
     fn ask_for_corrections(&self, record: &Record) -> Result<(), String> {
         let read = || Ok(later_versions(&*self.operator.read()?, record)?);
         let versions = read().map_err(|refusal: Refusal| refusal.text)?;
-        for version in versions.iter().filter(|one| {
-            record.has_incomplete_history() && one.has_incomplete_history() && !one.wiped
-        }) {
+
+        let is_uncertain = |version: &&Record| {
+            record.has_incomplete_history() && version.has_incomplete_history() && !version.wiped
+        };
+        for version in versions.iter().filter(is_uncertain) {
             for name in route::possible_destinations(&self.operator.settings, &version.message) {
                 self.fetch_reports(name, version)?;
                 self.look_up_at(name, version)?;
@@ -120,6 +141,7 @@ impl<'a> VendorCheck<'a> {
         Ok(())
     }
 
+    /// The destinations that may have the message.
     fn possible_destinations<'r>(
         &'r self,
         record: &'r Record,
@@ -147,6 +169,7 @@ impl<'a> VendorCheck<'a> {
             .destinations
             .iter()
             .filter(|one| one.polls_for(destination.unwrap_or(one)));
+
         for name in pollers.map(|poller| &poller.name) {
             let fetch = || {
                 self.fetch_all(name).map_err(|why| format!(
@@ -160,17 +183,20 @@ impl<'a> VendorCheck<'a> {
                 .or_insert_with(fetch)
                 .clone()?;
         }
+
         if settings.sources.is_empty()
             || destination.is_some_and(|one| !one.capabilities().has_reports())
         {
             return Ok(());
         }
+
         // After the poll: a report that the vendor no longer offers is in the shared outbox by now.
         if self.exchange_failure.get().is_none()
             && let Err(refusal) = self.fetch_shared(record)
         {
             let _ = self.exchange_failure.set(refusal.text);
         }
+
         match self.exchange_failure.get() {
             Some(why) => Err(format!(
                 "another agent may have a delivery report for it: {why}. Try again later"
@@ -179,6 +205,7 @@ impl<'a> VendorCheck<'a> {
         }
     }
 
+    /// Stores the reports about this message that other agents have put into the shared outboxes.
     fn fetch_shared(&self, record: &Record) -> Result<(), Refusal> {
         let related = Lineage::of(&*self.operator.read()?, record)?.related_ids();
         let mut ids: Vec<&str> = related
@@ -187,6 +214,7 @@ impl<'a> VendorCheck<'a> {
             .map(|id| id.as_str())
             .collect();
         ids.extend(record.vendor_ref.as_deref());
+
         let reports = self.exchange()?.about(&ids).map_err(Refusal::unavailable)?;
         if reports.is_empty() {
             return Ok(());
@@ -203,17 +231,19 @@ impl<'a> VendorCheck<'a> {
         Ok(self.exchange.get_or_init(|| Arc::new(exchange)).clone())
     }
 
-    /// `known` is the number of similar messages that the person has seen already.
+    /// Asks one destination's vendor. `known` is the number of similar messages that the person has
+    /// seen already.
     fn check_at(&self, name: &str, record: &Record, known: usize) -> Result<(), Remark> {
         self.fetch_reports(name, record).map_err(unverified)?;
         self.has_no_objection(record)?;
+
         self.look_up_at(name, record).map_err(unverified)?;
         self.has_no_objection(record)?;
-        if self
+
+        let similar = self
             .resemblances(record)
-            .map_err(|refusal| unverified(refusal.text))?
-            > known
-        {
+            .map_err(|refusal| unverified(refusal.text))?;
+        if similar > known {
             return Err(remark!(
                 "RESEMBLANCE",
                 "the vendor has a similar message. Check it with `onceward show`, and repeat this command if it is a different one",
@@ -223,17 +253,18 @@ impl<'a> VendorCheck<'a> {
         Ok(())
     }
 
+    /// Looks the message up at a destination, if that has lookups.
     fn look_up_at(&self, name: &str, record: &Record) -> Result<(), String> {
-        let destination = self
-            .operator
-            .settings
-            .destination(name)
-            .filter(|one| one.capabilities().lookup);
-        destination
-            .map_or(Ok(()), |destination| self.look_up(destination, record))
-            .map_err(|why| {
-                format!("{name} may have it, and the lookup failed: {why}. Try again later")
-            })
+        let Some(destination) = self.operator.settings.destination(name) else {
+            return Ok(());
+        };
+        if !destination.capabilities().lookup {
+            return Ok(());
+        }
+
+        self.look_up(destination, record).map_err(|why| {
+            format!("{name} may have it, and the lookup failed: {why}. Try again later")
+        })
     }
 
     fn has_no_objection(&self, record: &Record) -> Result<(), Remark> {
@@ -243,18 +274,21 @@ impl<'a> VendorCheck<'a> {
             .map_err(|refusal| unverified(refusal.text))?;
         let found = objection(&reader, record.id, Grounds::Person)
             .map_err(|error| unverified(error.to_string()))?;
-        found.map_or(Ok(()), |objection| Err(objected(objection)))
+        match found {
+            Some(objection) => Err(objected(objection)),
+            None => Ok(()),
+        }
     }
 
     fn resemblances(&self, record: &Record) -> Result<usize, Refusal> {
-        Ok(LookupFindings::read(&*self.operator.read()?, record.id)?
-            .resemblances
-            .len())
+        let findings = LookupFindings::read(&*self.operator.read()?, record.id)?;
+        Ok(findings.resemblances.len())
     }
 
     fn look_up(&self, destination: &DestinationSettings, record: &Record) -> Result<(), String> {
         let id = record.id;
         let message_id = record.message.message_id.clone();
+
         let name = &destination.name;
         let mut lookups = self.lookups.borrow_mut();
         let client = lookups
@@ -262,6 +296,7 @@ impl<'a> VendorCheck<'a> {
             .or_insert_with(|| self.connect(name).map_err(|refusal| refusal.text));
         let Client { queries, fetcher } = client.as_ref()?;
         let dispatcher = self.operator.running().map_err(|refusal| refusal.text)?;
+
         let result = match fetcher.look_up(queries.as_ref(), id, dispatcher) {
             Ok(Some(verdict)) => dispatcher
                 .write(move |turn| turn.keep_lookup_verdict(id, &message_id, &verdict))
@@ -269,7 +304,12 @@ impl<'a> VendorCheck<'a> {
             Ok(None) => Ok(()),
             Err(error) => Err(reason::detail(&error.reason).to_owned()),
         };
-        result.inspect_err(|why| *client = Err(why.clone()))
+
+        if let Err(why) = &result {
+            // The command tries no further lookups at this destination.
+            *client = Err(why.clone());
+        }
+        result
     }
 
     fn connect(&self, name: &str) -> Result<Client, Refusal> {
@@ -284,6 +324,7 @@ impl<'a> VendorCheck<'a> {
         })
     }
 
+    /// Fetches and stores all reports that are waiting at a destination's vendor.
     fn fetch_all(&self, name: &str) -> Result<(), Refusal> {
         let Client { queries, fetcher } = self.connect(name)?;
         for _ in 0..PAGES_MAX {

@@ -25,8 +25,8 @@ const NAMED_MAX: usize = 3;
 pub(crate) enum VersionRule {
     /// Each message is released by itself.
     Independent,
-    /// Under `keep_first`, at most one version goes for each recipient. It is the newest of those
-    /// that this lifts all holds of.
+    /// Under `keep_first`, at most one version goes for each recipient: the newest of those that
+    /// would have no hold left after this release.
     Newest(Lift),
     /// The other versions are cancelled.
     Replace,
@@ -53,7 +53,8 @@ impl Versions {
         }
     }
 
-    /// False if a bulk release must leave this message on hold, for the sake of another version.
+    /// Whether the rule lets this message go. False if a bulk release must leave it on hold, for
+    /// the sake of another version.
     pub(super) fn allow(
         &self,
         inbox: &Connection,
@@ -76,9 +77,10 @@ impl Versions {
         );
         let mut chosen = self.chosen.borrow_mut();
         if !chosen.contains_key(&event) {
-            let members = event_group::members(inbox, &event.0, &event.1)?;
+            let (source, key) = &event;
+            let members = event_group::members(inbox, source, key)?;
             // An original that is unknown here may have been sent.
-            let is_known = versions::has_original(&members, &event.1);
+            let is_known = versions::has_original(&members, key);
             let allowed = if is_known {
                 choose(inbox, &members, lift)?
             } else {
@@ -89,7 +91,8 @@ impl Versions {
         Ok(chosen[&event].contains(&record.id))
     }
 
-    /// Call this for each message that is released beside its other versions.
+    /// Notes a warning about the other versions. Call this for each message that is released beside
+    /// them.
     pub(super) fn note_others(&self, inbox: &Connection, record: &Record) -> Result<()> {
         let mut warnings = self.warnings.borrow_mut();
         if warnings.len() <= NAMED_MAX {
@@ -98,7 +101,8 @@ impl Versions {
         Ok(())
     }
 
-    /// Call this for each replacement. Returns how many versions it cancels.
+    /// Notes whether a replacement goes early, and returns how many versions it cancels. Call this
+    /// for each replacement.
     pub(super) fn note_replacement(&self, inbox: &Connection, record: &Record) -> Result<u32> {
         let others = OtherVersions::of(inbox, record)?;
         let due_ms = record.due_ms.max(clock::wall_ms());
@@ -107,8 +111,9 @@ impl Versions {
             has_lost_its_time || other.message.not_before_ms > due_ms
         };
 
-        self.early
-            .set(self.early.get() + u32::from(others.waiting().any(is_later)));
+        if others.waiting().any(is_later) {
+            self.early.set(self.early.get() + 1);
+        }
         Ok(others.waiting().count() as u32)
     }
 
@@ -147,7 +152,7 @@ impl Versions {
     }
 }
 
-/// One message for each recipient of an event, if no other waits or may have arrived.
+/// Chooses one message for each recipient of an event, if no other waits or may have arrived.
 fn choose(inbox: &Connection, members: &[Record], lift: Lift) -> Result<HashSet<i64>> {
     let mut by_recipient = HashMap::<String, Vec<&Record>>::new();
     for member in members {
@@ -175,6 +180,7 @@ fn choose(inbox: &Connection, members: &[Record], lift: Lift) -> Result<HashSet<
     Ok(chosen)
 }
 
+/// Whether another version for the same recipient is queued, was sent or may have arrived.
 fn has_rival(inbox: &Connection, newest: &Record, versions: &[&Record]) -> Result<bool> {
     let lineage = Lineage::of(inbox, newest)?;
     for other in versions {
@@ -185,10 +191,9 @@ fn has_rival(inbox: &Connection, newest: &Record, versions: &[&Record]) -> Resul
         if is_checked || lineage.contains(other) {
             continue;
         }
-        if !matches!(
-            Standing::of(inbox, other)?,
-            Standing::OnHold | Standing::Failed
-        ) {
+
+        let standing = Standing::of(inbox, other)?;
+        if !matches!(standing, Standing::OnHold | Standing::Failed) {
             return Ok(true);
         }
     }
@@ -209,19 +214,20 @@ fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
         (Standing::Queued, "waits to be sent"),
         (Standing::OnHold, "is on hold"),
     ] {
-        let versions = others.all.iter().filter(|(_, its)| *its == standing);
-        clauses
-            .extend(versions.map(|(version, _)| format!("{} {words}", version.message.message_id)));
+        for (version, its_standing) in &others.all {
+            if *its_standing == standing {
+                clauses.push(format!("{} {words}", version.message.message_id));
+            }
+        }
     }
     if others.lacks_original {
-        clauses.insert(
-            0,
-            "the original is not in this inbox, and may have been sent".into(),
-        );
+        let clause = "the original is not in this inbox, and may have been sent";
+        clauses.insert(0, clause.into());
     }
     if clauses.is_empty() {
         return Ok(None);
     }
+
     if clauses.len() > NAMED_MAX {
         let more = clauses.split_off(NAMED_MAX).len();
         clauses.push(format!("{more} more"));

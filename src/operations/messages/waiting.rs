@@ -1,4 +1,7 @@
 //! Tells each listed message what it waits for.
+//!
+//! The reason comes from the view `wait_reason` in `schema.sql`, so that SQL and the agent cannot
+//! disagree. Only the reasons of a message outside this inbox are added here.
 
 use rusqlite::Connection;
 

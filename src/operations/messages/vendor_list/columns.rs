@@ -8,8 +8,10 @@ use crate::base::text::pattern::{captures, is_match};
 use crate::base::text::time::{self, Towards};
 use crate::spreadsheet::table::{Cell, Row, Sheet};
 
+/// How many rows at the top of a sheet are searched for the headings.
 const TITLE_ROWS_MAX: usize = 20;
 
+/// What a column holds.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Role {
     Id,
@@ -66,6 +68,7 @@ impl Verdict {
     pub(super) fn of_word(text: &str) -> Self {
         let (word, remark) = text.split_once(['(', '[', ':']).unwrap_or((text, ""));
         let remark = comparable(remark);
+
         // A remark can reverse the word, as in "completed (failed)" or "failed (fallback
         // succeeded)".
         match Self::of_plain_word(word) {
@@ -106,18 +109,22 @@ impl Verdict {
 
     /// Combines the result cells of one row, such as a word and a code.
     pub(super) fn of_row(cells: &[Self]) -> Self {
-        match (
-            cells.contains(&Self::Succeeded),
-            cells.contains(&Self::Failed),
-        ) {
-            (true, true) => Self::Unclear,
-            (true, false) => Self::Succeeded,
-            (false, true) => Self::Failed,
-            (false, false) => cells.iter().copied().max().unwrap_or(Self::Unclear),
+        let has_success = cells.contains(&Self::Succeeded);
+        let has_failure = cells.contains(&Self::Failed);
+
+        if has_success && has_failure {
+            Self::Unclear
+        } else if has_success {
+            Self::Succeeded
+        } else if has_failure {
+            Self::Failed
+        } else {
+            cells.iter().copied().max().unwrap_or(Self::Unclear)
         }
     }
 }
 
+/// The layout of one sheet.
 #[derive(Default)]
 pub(super) struct Columns {
     /// Zero if the sheet has no headings.
@@ -128,12 +135,14 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    /// `result` is the heading of the result column, if the user has named it.
+    /// Takes the row with the most recognised headings for the heading row. `result` is the heading
+    /// of the result column, if the user has named it.
     pub(super) fn of(sheet: &Sheet, result: Option<&str>) -> Self {
         let role = |heading: &str| match result {
             Some(name) if comparable(name) == comparable(heading) => Some(Role::Result),
             _ => Role::of(heading).filter(|role| result.is_none() || *role != Role::Result),
         };
+
         let top = sheet
             .rows()
             .take(TITLE_ROWS_MAX)
@@ -151,6 +160,7 @@ impl Columns {
                 .flat_map(|cell| counted(cell.text).map(|verdict| (cell.column, verdict)))
                 .collect(),
         });
+
         candidates
             .filter(|columns| !columns.roles.is_empty())
             .max_by_key(|columns| columns.roles.len())
@@ -190,7 +200,8 @@ impl Columns {
             .map(|cell| cell.text)
     }
 
-    /// Outside an id column, a short or numeric value could be a row number or an amount.
+    /// The cells that may be message ids. Outside an id column, a short or numeric value could be a
+    /// row number or an amount.
     pub(super) fn ids<'a>(&self, row: &Row<'a>) -> Vec<&'a str> {
         let is_id = |cell: &&Cell<'_>| {
             let is_distinctive = cell.text.len() >= 16
@@ -200,6 +211,7 @@ impl Columns {
                 || cell.text.starts_with("ow-")
                 || self.roles.contains(&(cell.column, Role::Id))
         };
+
         row.cells
             .iter()
             .filter(is_id)
@@ -231,6 +243,7 @@ fn counted(heading: &str) -> impl Iterator<Item = Verdict> {
     })
 }
 
+/// Whether a heading is that of a column that counts results.
 pub(super) fn is_count(heading: &str) -> bool {
     counted(heading).any(|verdict| verdict != Verdict::Unclear)
 }
@@ -243,8 +256,8 @@ pub(super) fn is_no_fallback(text: &str) -> bool {
     )
 }
 
-/// Excel keeps 15 digits of a number, and saves a long one in scientific notation. The result may
-/// be another message's id.
+/// Whether a spreadsheet may have rounded an id. Excel keeps 15 digits of a number, and saves a
+/// long one in scientific notation. The result may be another message's id.
 pub(super) fn is_mangled(id: &str) -> bool {
     id.starts_with(|first: char| first.is_ascii_digit())
         && is_match!(r"^(\d([.,]\d+)?[Ee]\+\d+|\d{15}0+)$", id)
@@ -263,6 +276,7 @@ pub(super) fn times_ms(row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
         .cells
         .windows(2)
         .map(|pair| format!("{} {}", pair[0].text, pair[1].text));
+
     let dated = whole
         .chain(split)
         .filter(|text| is_match!(r"20\d\d.*(\d:\d\d|T\d{6})", text));
@@ -272,6 +286,7 @@ pub(super) fn times_ms(row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
         .collect()
 }
 
+/// A text in lower case, with only its letters and digits.
 fn comparable(text: &str) -> String {
     normalize::for_parsing(text)
         .to_lowercase()

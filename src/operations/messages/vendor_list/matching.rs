@@ -1,4 +1,8 @@
 //! Matches the rows of a list to unsettled messages.
+//!
+//! A row matches by an id that belongs to exactly one message, or else by its number and time. Each
+//! message keeps its strongest evidence: a match by id beats any other, and then the greatest
+//! [`Verdict`] counts.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -13,9 +17,11 @@ use crate::model::reports::Delivery;
 use crate::spreadsheet::table::{Row, Sheet};
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
 
-/// Allows for the vendor's queue and clock.
+/// How far a row's time may be from a message's requests, to allow for the vendor's queue and
+/// clock.
 const TOLERANCE_MS: i64 = 10 * 60_000;
 
+/// What one row says about a message.
 pub(super) struct Evidence {
     pub by_id: bool,
     pub verdict: Verdict,
@@ -49,14 +55,13 @@ impl<'a> Matcher<'a> {
         for (index, message) in messages.iter().enumerate() {
             by_id.insert(message.message_id.as_str(), index);
             by_id.extend(message.vendor_ref.as_deref().map(|id| (id, index)));
-            for key in recipient::keys_with_payload(
-                &message.recipient,
-                &message.payload,
-                settings.agent.region,
-            ) {
+
+            let region = settings.agent.region;
+            for key in recipient::keys_with_payload(&message.recipient, &message.payload, region) {
                 by_recipient.entry(key).or_default().push(index);
             }
         }
+
         Self {
             request,
             settings,
@@ -76,41 +81,42 @@ impl<'a> Matcher<'a> {
                 columns.ids(&row).into_iter().partition(|id| is_mangled(id));
             self.rows += 1;
             self.mangled_ids += u32::from(!mangled.is_empty());
+
             let identified = self.identified(&row, columns, &ids)?;
             let by_id = !identified.is_empty();
-            for index in if by_id {
+            let matches = if by_id {
                 identified
             } else {
                 self.resembling(&row, columns, &ids)?
-            } {
+            };
+
+            for index in matches {
                 let verdict = self.verdict(&row, columns, &self.messages[index]);
-                if self
+                let is_stronger = self
                     .found
                     .get(&index)
-                    .is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict))
-                {
-                    let cells = [Role::Result, Role::Fallback]
-                        .map(|role| columns.cells(&row, role))
-                        .concat();
-                    let result = cells.join(" ").chars().take(40).collect();
-                    let row = format!("{}!{}", sheet.name, row.number)
-                        .trim_start_matches('!')
-                        .to_owned();
-                    self.found.insert(
-                        index,
-                        Evidence {
-                            by_id,
-                            verdict,
-                            row,
-                            result,
-                        },
-                    );
+                    .is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict));
+                if !is_stronger {
+                    continue;
                 }
+
+                let cells = [Role::Result, Role::Fallback]
+                    .map(|role| columns.cells(&row, role))
+                    .concat();
+                let place = format!("{}!{}", sheet.name, row.number);
+                let evidence = Evidence {
+                    by_id,
+                    verdict,
+                    row: place.trim_start_matches('!').to_owned(),
+                    result: cells.join(" ").chars().take(40).collect(),
+                };
+                self.found.insert(index, evidence);
             }
         }
         Ok(())
     }
 
+    /// The messages whose ids the row has.
     fn identified(
         &self,
         row: &Row<'_>,
@@ -132,6 +138,7 @@ impl<'a> Matcher<'a> {
         Ok(identified)
     }
 
+    /// Whether the row has a valid number that is not this message's.
     fn is_for_another(&self, row: &Row<'_>, columns: &Columns, index: usize) -> bool {
         let cells = columns.cells(row, Role::Recipient);
         !self.messages[index].recipient.is_empty()
@@ -141,6 +148,7 @@ impl<'a> Matcher<'a> {
             && !self.addressed(&cells).contains(&index)
     }
 
+    /// The messages to any of the numbers in these cells.
     fn addressed(&self, cells: &[&str]) -> Vec<usize> {
         let keys = cells
             .iter()
@@ -158,15 +166,16 @@ impl<'a> Matcher<'a> {
         columns: &Columns,
         ids: &[&str],
     ) -> rusqlite::Result<Vec<usize>> {
-        let mut candidates = match columns.has(Role::Recipient) {
-            true => self.addressed(&columns.cells(row, Role::Recipient)),
-            false => self.addressed(&Vec::from_iter(
-                row.cells
-                    .iter()
-                    .map(|cell| cell.text)
-                    .filter(|text| (9..20).contains(&text.len())),
-            )),
+        let cells = if columns.has(Role::Recipient) {
+            columns.cells(row, Role::Recipient)
+        } else {
+            row.cells
+                .iter()
+                .map(|cell| cell.text)
+                .filter(|text| (9..20).contains(&text.len()))
+                .collect()
         };
+        let mut candidates = self.addressed(&cells);
         if candidates.is_empty() {
             return Ok(candidates);
         }
@@ -175,14 +184,14 @@ impl<'a> Matcher<'a> {
                 return Ok(Vec::new());
             }
         }
-        let times = times_ms(
-            row,
-            &clock::local(clock::wall_ms(), &self.settings.agent.timezone),
-        );
+
+        let now = clock::local(clock::wall_ms(), &self.settings.agent.timezone);
+        let times = times_ms(row, &now);
         // "Not in the list" would invite a resend, so a time that cannot be read rules nothing out.
         if times.is_empty() {
             return Ok(candidates);
         }
+
         candidates.retain(|index| {
             let message = &self.messages[*index];
             times.iter().any(|ms| {
@@ -192,6 +201,7 @@ impl<'a> Matcher<'a> {
         Ok(candidates)
     }
 
+    /// The row's stated verdict, unless one of its columns counts the opposite result.
     fn verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
         let verdict = self.stated_verdict(row, columns, message);
         let opposite = if verdict == Verdict::Failed {
@@ -199,6 +209,7 @@ impl<'a> Matcher<'a> {
         } else {
             Verdict::Failed
         };
+
         // The user may have named such a column as the result.
         let is_named = self.request.result_column.as_deref().is_some_and(is_count);
         if !is_named && columns.counts(row, opposite) {
@@ -208,6 +219,7 @@ impl<'a> Matcher<'a> {
         }
     }
 
+    /// What the row's result and fallback cells say.
     fn stated_verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
         if columns.has(Role::Result) {
             let of_cell = |text| {
@@ -215,9 +227,9 @@ impl<'a> Matcher<'a> {
                     .or_else(|| self.as_code(text, message))
                     .unwrap_or_else(|| Verdict::of_word(text))
             };
-            let verdict = Verdict::of_row(&Vec::from_iter(
-                columns.cells(row, Role::Result).into_iter().map(of_cell),
-            ));
+            let results = columns.cells(row, Role::Result);
+            let verdict = Verdict::of_row(&Vec::from_iter(results.into_iter().map(of_cell)));
+
             let mut fallbacks = columns
                 .cells(row, Role::Fallback)
                 .into_iter()
@@ -239,10 +251,12 @@ impl<'a> Matcher<'a> {
                 verdict
             };
         }
+
         // Any cell may describe a failure in unknown words, so only the user can say what a row
         // means.
         let mut verdicts =
             Vec::from_iter(row.cells.iter().filter_map(|cell| self.as_named(cell.text)));
+
         if verdicts.is_empty() && self.request.assume_sent {
             let words = row.cells.iter().map(|cell| Verdict::of_word(cell.text));
             verdicts.extend(
@@ -254,34 +268,34 @@ impl<'a> Matcher<'a> {
         Verdict::of_row(&verdicts)
     }
 
+    /// The verdict of a value that the user has named as a success or a failure.
     fn as_named(&self, text: &str) -> Option<Verdict> {
         let is_among = |values: &[String]| {
             values
                 .iter()
                 .any(|value| value.trim().eq_ignore_ascii_case(text))
         };
-        match (
-            is_among(&self.request.sent_values),
-            is_among(&self.request.failed_values),
-        ) {
-            (true, true) => Some(Verdict::Unclear),
-            (true, false) => Some(Verdict::Succeeded),
-            (false, true) => Some(Verdict::Failed),
-            (false, false) => None,
+
+        let is_sent = is_among(&self.request.sent_values);
+        let is_failed = is_among(&self.request.failed_values);
+
+        if is_sent && is_failed {
+            Some(Verdict::Unclear)
+        } else if is_sent {
+            Some(Verdict::Succeeded)
+        } else if is_failed {
+            Some(Verdict::Failed)
+        } else {
+            None
         }
     }
 
+    /// The verdict of a result code that the destination's adapter knows.
     fn as_code(&self, text: &str, message: &Unsettled) -> Option<Verdict> {
-        Some(
-            match self
-                .settings
-                .destination(&message.destination)?
-                .adapter()
-                .delivery_of_code(text)?
-            {
-                Delivery::Delivered => Verdict::Succeeded,
-                Delivery::Undelivered => Verdict::Failed,
-            },
-        )
+        let destination = self.settings.destination(&message.destination)?;
+        match destination.adapter().delivery_of_code(text)? {
+            Delivery::Delivered => Some(Verdict::Succeeded),
+            Delivery::Undelivered => Some(Verdict::Failed),
+        }
     }
 }

@@ -1,5 +1,15 @@
 //! `settle --from`: settles unknown outcomes from a list downloaded from the vendor. It never
 //! causes a message to be sent.
+//!
+//! `columns.rs` finds out what the columns of each sheet mean, and `matching.rs` matches its rows
+//! to the unsettled messages.
+//!
+//! # Invariants
+//!
+//! - **Only an id settles a message.** A row with the same number and time is merely proposed to
+//!   the operator.
+//! - **A result that is not understood, or that its row contradicts, is unclear.** It counts
+//!   neither as sent nor as failed. Only `assume_sent` takes a row without a known result for sent.
 
 mod columns;
 mod matching;
@@ -12,7 +22,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::spreadsheet::table::Sheet;
+use crate::spreadsheet::table::{Cell, Sheet};
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
 use crate::store::inbox::{By, Did};
 
@@ -73,8 +83,11 @@ pub(crate) enum Finding {
 
 impl Finding {
     fn of(evidence: &Evidence) -> Self {
+        if !evidence.by_id {
+            return Self::Proposed;
+        }
+
         match evidence.verdict {
-            _ if !evidence.by_id => Self::Proposed,
             Verdict::Accepted | Verdict::Succeeded => Self::Sent,
             Verdict::Failed => Self::Failed,
             Verdict::Unclear => Self::Unclear,
@@ -112,6 +125,7 @@ impl Request for SettleFromList {
             .map(|sheet| Columns::of(sheet, self.result_column.as_deref()))
             .collect();
         self.check(&sheets, &layouts)?;
+
         let reader = operator.read()?;
         let messages = vendor_list::unsettled(&reader)?;
         let mut matcher = Matcher::new(self, &operator.settings, &reader, &messages);
@@ -124,15 +138,17 @@ impl Request for SettleFromList {
             mangled_ids,
             ..
         } = matcher;
+
         let mut findings: Vec<_> = found
             .iter()
             .map(|(index, evidence)| (messages[*index].clone(), Finding::of(evidence)))
             .collect();
         if !self.dry_run {
-            findings
-                .chunks_mut(MESSAGES_PER_TURN)
-                .try_for_each(|batch| self.apply(batch, operator, who))?;
+            for batch in findings.chunks_mut(MESSAGES_PER_TURN) {
+                self.apply(batch, operator, who)?;
+            }
         }
+
         let absent = (messages.len() - found.len()) as u32;
         let matches = findings.into_iter().zip(found.into_values()).map(
             |((message, finding), Evidence { row, result, .. })| ListMatch {
@@ -162,20 +178,21 @@ impl SettleFromList {
         let has_data = |(sheet, columns): (&Sheet, &Columns)| {
             let mut rows = sheet.rows().filter(|row| row.number > columns.heading_row);
             rows.any(|row| {
-                !columns.ids(&row).is_empty()
-                    || row
-                        .cells
-                        .iter()
-                        .any(|cell| cell.text.matches(char::is_numeric).count() >= 9)
+                let has_many_digits =
+                    |cell: &Cell<'_>| cell.text.matches(char::is_numeric).count() >= 9;
+                !columns.ids(&row).is_empty() || row.cells.iter().any(has_many_digits)
             })
         };
+
         let text = if has(Role::Ours) {
             "this file is an export from Onceward. Download the list from the vendor".to_owned()
         } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.overlong_rows.first()) {
             format!("row {row} is too long to read")
         } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.joined_rows.first()) {
             format!("row {row} has a quotation mark that joins the following rows. Remove it")
-        } else if let Some(name) = self.result_column.as_ref().filter(|_| !has(Role::Result)) {
+        } else if let Some(name) = &self.result_column
+            && !has(Role::Result)
+        {
             format!("no column has the heading {name:?}")
         } else if !sheets.iter().zip(layouts).any(has_data) {
             "the file has no rows with message ids or phone numbers".to_owned()
@@ -185,7 +202,8 @@ impl SettleFromList {
         Err(Refusal::new(Kind::BadData, text))
     }
 
-    /// Corrects the finding of a message that something else has settled meanwhile.
+    /// Writes the findings in one turn. Corrects the finding of a message that something else has
+    /// settled meanwhile.
     fn apply(
         &self,
         batch: &mut [(Unsettled, Finding)],
@@ -195,15 +213,17 @@ impl SettleFromList {
         let planned = batch.to_vec();
         let by = By::new(who, Did::Settle, self.note.clone());
         let statuses: Vec<_> = operator.write(move |turn| {
-            planned
-                .iter()
-                .map(|(message, finding)| {
-                    finding
-                        .status()
-                        .map_or(Ok(None), |to| turn.settle_listed(message, to, &by))
-                })
-                .collect()
+            let mut statuses = Vec::new();
+            for (message, finding) in &planned {
+                let status = match finding.status() {
+                    Some(to) => turn.settle_listed(message, to, &by)?,
+                    None => None,
+                };
+                statuses.push(status);
+            }
+            Ok(statuses)
         })?;
+
         for ((_, finding), status) in batch.iter_mut().zip(statuses) {
             *finding = match status {
                 Some(Status::Sent) => Finding::Sent,

@@ -1,0 +1,315 @@
+//! One run of `hold`, `release` or `cancel`: selects its messages, and words its summary.
+//!
+//! A filter is applied in the order in which messages move, so that one that moves is not missed:
+//!
+//! 1. A list's rows in `outbox.db` are stopped (`stop_batch.rs`). Other matches in SQLite outboxes
+//!    are only counted.
+//! 2. A hold or a cancellation fetches its matches from the shared outboxes (`fetch.rs`).
+//! 3. The matches in the inbox are changed, up to the status change that the response returns as
+//!    `as_of`.
+
+use super::batch::{Changed, Changes};
+use super::cancel::Canceller;
+use super::change::{Action, Change, Lift, with_holds};
+use super::denial::{Denial, Reasons, unfitting};
+use super::edit_check::EditCheck;
+use super::queue::nothing_selected;
+use super::replace;
+use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
+use super::vendor_check::VendorCheck;
+use super::versions::{VersionRule, Versions};
+use crate::base::text::remark::Remark;
+use crate::model::lifecycle::Status;
+use crate::model::reason::{Holds, ReasonCode};
+use crate::operations::text::words;
+use crate::operations::{Filter, Operator, QueueSelection, Refusal, Request, Selection};
+use crate::policy::Policy;
+use crate::store::inbox::{self, By, Move, Record};
+
+/// One command, from the selection of its messages to its summary.
+pub(super) struct Run<'a> {
+    change: &'a Change,
+    operator: &'a Operator,
+    by: By,
+    lift: Lift,
+    vendors: VendorCheck<'a>,
+    edits: EditCheck,
+    reasons: Reasons,
+    versions: Versions,
+    canceller: Canceller<'a>,
+    /// What [`Run::matching`] was asked for.
+    selection: Option<Selection>,
+    pub(super) changed: Changed,
+}
+
+impl<'a> Run<'a> {
+    pub(super) fn new(change: &'a Change, operator: &'a Operator, who: &str, lift: Lift) -> Self {
+        let by = By::new(who, change.action.did(), change.note.clone());
+        let canceller = Canceller::new(operator, by.clone(), change.dry_run);
+        let vendors = VendorCheck::new(operator);
+        let edits = EditCheck::default();
+        let rule = match lift {
+            Lift::All => VersionRule::Independent,
+            Lift::InBulk | Lift::Only(_) => VersionRule::Newest(lift),
+        };
+
+        Self {
+            change,
+            operator,
+            by,
+            lift,
+            vendors,
+            edits,
+            reasons: Reasons::default(),
+            versions: Versions::new(rule),
+            canceller,
+            selection: None,
+            changed: Changed::default(),
+        }
+    }
+
+    /// A release that cancels the other versions of each key.
+    pub(super) fn replacing(change: &'a Change, operator: &'a Operator, who: &str) -> Self {
+        Self {
+            versions: Versions::new(VersionRule::Replace),
+            ..Self::new(change, operator, who, Lift::All)
+        }
+    }
+
+    /// Applies the action to messages by id or key.
+    pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
+        match self.change.action {
+            Action::Cancel => self.canceller.named(names, source, &mut self.changed),
+            _ => self.with_changes(|changes, versions, changed| {
+                changes.named_under(versions, names, source, changed)
+            }),
+        }
+    }
+
+    /// Applies the action to all matching messages, in the inbox and in outboxes.
+    pub(super) fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
+        let change = self.change;
+        let operator = self.operator;
+        self.selection = Some(filter.clone());
+        self.canceller.is_impersonal = is_impersonal(filter);
+
+        let wanted = |states: &[Status]| -> Vec<Status> {
+            states
+                .iter()
+                .copied()
+                .filter(|status| filter.states().is_none_or(|wanted| wanted.contains(status)))
+                .collect()
+        };
+        let mut narrower = filter.with(Filter {
+            states: wanted(change.action.states()),
+            ..filter.filter.clone()
+        });
+
+        // Outboxes first, so that a message ingested meanwhile is found in the inbox.
+        match stop_in_outbox(operator, change, &narrower, &self.by)? {
+            Some(stopped) => self.changed.changed = stopped,
+            None => {
+                self.changed.in_outboxes = count_in_outboxes(&narrower, operator, &self.by.who)?
+            }
+        }
+        if self.changed.in_outboxes > 0 {
+            let more = words::count(self.changed.in_outboxes, "message was", "messages were");
+            self.changed.text = format!(
+                " At least {more} still in an outbox and unchanged. Run this again in a moment, or delete the rows from the outbox."
+            );
+        }
+
+        if change.stops() && narrower.states.contains(&Status::Pending) {
+            let fetched = operator.fetch_all(&narrower, change.dry_run, &mut self.changed);
+            if change.dry_run {
+                self.changed.changed += fetched.len() as u32;
+            } else {
+                self.named(&fetched, None)?;
+            }
+        }
+
+        if filter.as_of.is_none() {
+            narrower.filter.as_of = Some(inbox::last_change(&*operator.read()?)?);
+        }
+        self.changed.as_of = narrower.as_of;
+
+        if change.action == Action::Cancel && filter.states().is_none() {
+            self.canceller.removed_rows(&narrower)?;
+        }
+
+        // Further states that the action affects, although it does not change the status.
+        let further_states = match change.action {
+            Action::Hold => wanted(&[Status::Held]),
+            Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],
+            _ => Vec::new(),
+        };
+        narrower.filter.states.extend(further_states);
+        if narrower.states.is_empty() {
+            return Ok(());
+        }
+
+        match change.action {
+            Action::Cancel => {
+                self.canceller.all(&narrower, &mut self.changed)?;
+                // Other filters clear a backlog, after which an operator may well resend what has
+                // failed.
+                if filter.states().is_none() && is_batch(filter) {
+                    self.canceller
+                        .prevent_resends(&narrower, &mut self.changed)?;
+                }
+                Ok(())
+            }
+            action => self.with_changes(|changes, versions, changed| {
+                let is_meant = |record: &Record| {
+                    action != Action::Hold || !record.holds().has(ReasonCode::Hold)
+                };
+                changes.all_where(versions, &narrower, is_meant, changed)
+            }),
+        }
+    }
+
+    /// Calls `work` with the [`Changes`] that plan this hold or release.
+    fn with_changes(
+        &mut self,
+        work: impl FnOnce(&Changes<'_>, &Versions, &mut Changed) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let Self {
+            change,
+            operator,
+            by,
+            lift,
+            vendors,
+            edits,
+            reasons,
+            versions,
+            changed,
+            ..
+        } = self;
+
+        let policy = Policy::new(&operator.settings);
+        let plan = |record: &Record| -> Result<Move, Remark> {
+            let is_replacement = matches!(versions.rule, VersionRule::Replace);
+            let planned = match change.action {
+                Action::Hold => change.plan_hold(record)?,
+                // It was released before, so only the other versions are left to end.
+                Action::Release if is_replacement && record.status == Status::Pending => {
+                    with_holds(record, &Holds::default())
+                }
+                _ => change.plan_release(record, *lift, operator, &policy, vendors, edits)?,
+            };
+            if is_replacement {
+                replace::check(record, operator, vendors)?;
+            }
+            Ok(planned)
+        };
+
+        let changes = Changes {
+            operator,
+            by: by.clone(),
+            dry_run: change.dry_run,
+            plan: &|record| plan(record).map_err(|remark| reasons.note(remark)),
+        };
+        work(&changes, versions, changed)
+    }
+
+    /// Fails with the reason, if the only message was refused.
+    pub(super) fn explain(&self) -> Result<(), Denial> {
+        let action = self.change.action;
+        let fits = |record: &Record| action.states().contains(&record.status);
+        self.reasons
+            .explain(&self.changed, self.operator, |record| {
+                (!fits(record)).then(|| unfitting(action, record))
+            })
+    }
+
+    /// Completes the response with its summary.
+    pub(super) fn finish(mut self) -> Changed {
+        self.canceller.finish(&mut self.changed);
+
+        let Changed {
+            changed,
+            left,
+            in_outboxes,
+            still_held,
+            ..
+        } = self.changed;
+        match &self.selection {
+            Some(filter) if changed + left + in_outboxes + still_held == 0 => {
+                let text = nothing_selected(filter, self.change.action.states());
+                self.changed.text.insert_str(0, &text);
+            }
+            _ => self.change.summarize(&mut self.changed),
+        }
+
+        self.versions
+            .summarize(&mut self.changed, self.change.dry_run);
+        self.changed
+    }
+}
+
+/// Counts up to 1,000 matches in SQLite outboxes that are not ingested yet.
+fn count_in_outboxes(filter: &Selection, operator: &Operator, who: &str) -> Result<u32, Refusal> {
+    if !filter.states.contains(&Status::Pending) {
+        return Ok(0);
+    }
+
+    let filter = filter.with(Filter {
+        states: vec![Status::Pending],
+        ..filter.filter.clone()
+    });
+    let request = QueueSelection {
+        filter,
+        after: None,
+        limit: 1_000,
+    };
+    let page = request.answer(operator, who)?;
+
+    let in_files = page
+        .messages
+        .iter()
+        .filter(|one| one.in_outbox && !operator.is_shared(&one.source));
+    Ok(in_files.count() as u32)
+}
+
+impl Change {
+    fn summarize(&self, changed: &mut Changed) {
+        match (self.action, self.dry_run) {
+            (Action::Hold, false) => changed.say("is on hold", "are on hold"),
+            (Action::Release, false) => changed.say("is released", "are released"),
+            (Action::ReleaseNow, false) => {
+                changed.say("is released to be sent now", "are released to be sent now")
+            }
+            (Action::Cancel, false) => changed.say("is cancelled", "are cancelled"),
+            (Action::Hold, true) => changed.say("would be put on hold", "would be put on hold"),
+            (Action::Release, true) => changed.say("would be released", "would be released"),
+            (Action::ReleaseNow, true) => changed.say("would be sent now", "would be sent now"),
+            (Action::Cancel, true) => changed.say("would be cancelled", "would be cancelled"),
+        }
+
+        if changed.oldest_days > 0 {
+            changed.text += &format!(
+                " The oldest was due {} ago.",
+                words::count(changed.oldest_days, "day", "days")
+            );
+        }
+        if self.dry_run && changed.may_repeat > 0 {
+            changed.text += &format!(
+                " {} of them may have been sent already, so customers may receive duplicates. The vendor has not been asked yet.",
+                changed.may_repeat
+            );
+        }
+        if changed.unverified > 0 {
+            changed.text += &format!(
+                " Warning: for {} that may have been sent already, no lookup can rule that out. The customer may get it twice; `onceward settle --from` compares with the vendor's history.",
+                words::count(changed.unverified, "message", "messages")
+            );
+        }
+        if changed.still_held > 0 {
+            let many = words::count(changed.still_held, "message has", "messages have");
+            let verb = if self.dry_run { "would" } else { "will" };
+            changed.text += &format!(
+                " {many} another hold, and {verb} keep waiting: see `onceward queue --trouble`."
+            );
+        }
+    }
+}

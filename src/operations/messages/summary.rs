@@ -1,0 +1,151 @@
+//! The fields of a message that lists show.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::{self, ReasonCode};
+use crate::model::wait::WaitReason;
+use crate::operations::Operator;
+use crate::operations::opt_outs::verdict;
+use crate::operations::text::words;
+use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
+use crate::store::inbox::{self, Record};
+use crate::store::outbox::shared::SharedRow;
+
+/// A message in a list. Names are those of the table `inbox`.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "MessageSummary")]
+pub struct Summary {
+    /// The message ID, which is sent to the vendor as a reference.
+    pub message_id: String,
+    /// `outbox`, or an application's name.
+    pub source: String,
+    /// The event's key.
+    pub dedup_key: String,
+    /// The kind, which selects the route.
+    pub kind: String,
+    /// TRANSACTIONAL or ADVERTISING.
+    pub class: String,
+    /// The destination's name.
+    pub destination: String,
+    /// The masked recipient.
+    pub recipient: String,
+    /// The current status.
+    pub status: Status,
+    /// The message is not ingested yet.
+    pub in_outbox: bool,
+    /// The agent that owns the message, if it is another agent of a shared outbox.
+    pub agent: Option<String>,
+    /// A code and a detail, like `WINDOW: advertising goes out from 08:00 to 20:50`.
+    pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
+    /// DELIVERED or UNDELIVERED, if the vendor has reported it.
+    pub delivery: Option<String>,
+    /// Number of attempts.
+    pub attempts: u32,
+    /// When the application inserted it, UTC milliseconds.
+    pub created_at_ms: i64,
+    /// The next attempt of a PENDING message, UTC milliseconds.
+    pub due_ms: Option<i64>,
+    /// When the last request for it began, UTC milliseconds.
+    pub asked_at_ms: Option<i64>,
+    /// Time of the last change, UTC milliseconds.
+    pub updated_at_ms: i64,
+    /// The message is unfinished, and an opt-out will stop it.
+    #[serde(default)]
+    pub opted_out: bool,
+    /// The customer may have it although its status does not say so, for example after a restore.
+    #[serde(default)]
+    pub in_doubt: bool,
+    /// What it waits for, such as SCHEDULED or DESTINATION. Null once it needs nothing more.
+    #[serde(default)]
+    pub waits_for: Option<WaitReason>,
+    /// For a message from a list, until its text is wiped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sheet_row: Option<SheetRow>,
+}
+
+impl From<&Record> for Summary {
+    fn from(record: &Record) -> Self {
+        let message = record.outgoing();
+        Self {
+            message_id: message.message_id.to_string(),
+            source: record.source.clone(),
+            class: message.class.as_str().into(),
+            destination: message.destination.to_string(),
+            recipient: words::masked(&message.recipient),
+            dedup_key: message.dedup_key,
+            kind: message.kind,
+            created_at_ms: message.created_at_ms,
+            status: record.status,
+            in_outbox: false,
+            reason: record.reason.clone(),
+            reason_code: reason::code(record.reason.as_deref()),
+            delivery: record.delivery.clone(),
+            attempts: record.attempts,
+            due_ms: (record.status == Status::Pending).then_some(record.due_ms),
+            asked_at_ms: record.asked_at_ms,
+            in_doubt: record.doubt.is_some(),
+            updated_at_ms: record.updated_at_ms,
+            agent: None,
+            opted_out: false,
+            waits_for: None,
+            sheet_row: None,
+        }
+    }
+}
+
+/// Sets `opted_out` in the summary of each message that may still be sent.
+pub(super) fn with_opt_outs<'a>(
+    operator: &Operator,
+    all: impl IntoIterator<Item = (Summary, &'a Message)>,
+) -> Vec<Summary> {
+    let mut all = Vec::from_iter(all);
+    let unsent = all.iter_mut().filter(|(summary, _)| {
+        matches!(
+            summary.status,
+            Status::Pending | Status::Held | Status::Parked | Status::Error
+        )
+    });
+
+    let (summaries, messages): (Vec<_>, Vec<_>) =
+        unsent.map(|(summary, message)| (summary, *message)).unzip();
+
+    let verdicts = verdict::opted_out(operator, &messages);
+    for (summary, opted_out) in summaries.into_iter().zip(verdicts) {
+        summary.opted_out = opted_out;
+    }
+    all.into_iter().map(|(summary, _)| summary).collect()
+}
+
+impl Summary {
+    pub(super) fn add_sheet_row(&mut self, inbox: &rusqlite::Connection) -> rusqlite::Result<()> {
+        self.sheet_row = sheet_rows::of_key(inbox, &self.dedup_key)?;
+        Ok(())
+    }
+
+    /// The name of the batch, for a message from a list.
+    pub(crate) fn batch(&self) -> Option<&str> {
+        let rest = self.dedup_key.strip_prefix(inbox::lists::batches::PREFIX)?;
+        let (name, _) = rest.split_once(':')?;
+        Some(name)
+    }
+
+    pub(super) fn of_row(SharedRow { record, agent }: &SharedRow) -> Self {
+        Self {
+            in_outbox: agent.is_none(),
+            agent: agent.clone(),
+            ..Self::from(record)
+        }
+    }
+
+    /// The summary of a message that is not ingested yet.
+    pub fn in_outbox(message: &Message, source: &str) -> Self {
+        Self {
+            in_outbox: true,
+            ..Self::from(&Record::not_ingested(message.clone(), source))
+        }
+    }
+}
