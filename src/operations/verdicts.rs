@@ -1,4 +1,6 @@
-//! The findings of `check`.
+//! The findings of `check`, and the verdict that each kind of problem gets.
+//!
+//! The match on `ProblemKind` is exhaustive, so a new kind does not compile without a verdict.
 
 use serde::{Deserialize, Serialize};
 
@@ -52,17 +54,13 @@ impl Verdicts {
     /// more recent answer.
     pub(super) fn add_problem(&mut self, problem: &Problem) {
         use ProblemKind::*;
+
         let subject = &problem.subject;
         let explanation = problem.explanation();
         let whole = problem.text().trim_end_matches('.').to_owned();
+
         let (grade, what, text) = match problem.kind {
-            SourceUnusable
-                if self.verdicts.iter().any(|one| {
-                    one.verdict == Grade::Bad && one.what == format!("source {subject}")
-                }) =>
-            {
-                return;
-            }
+            SourceUnusable if self.has_bad(&format!("source {subject}")) => return,
             NotRunning | SourceDrift | ClockUntrusted | BalanceLow | BalanceUnknown
             | SettingsInvalid => {
                 return;
@@ -120,13 +118,22 @@ impl Verdicts {
             FallbackIncomplete => (Grade::Warning, format!("route {subject}"), explanation),
             ErasureIncomplete => (Grade::Warning, "retention".into(), explanation),
         };
+
         self.add(grade, &what, text);
     }
 
-    /// Points to `onceward migrate` if a source has drifted or has an earlier format version.
-    pub(super) fn schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
+    fn has_bad(&self, what: &str) -> bool {
+        self.verdicts
+            .iter()
+            .any(|checked| checked.verdict == Grade::Bad && checked.what == what)
+    }
+
+    /// Adds a verdict that points to `onceward migrate`, if a source has drifted or has an earlier
+    /// format version.
+    pub(super) fn add_schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
         let version = drift.version;
         let latest = migrations.latest();
+
         if let Some(why) = drift.reason(source) {
             let grade = if drift.needs_repair() {
                 Grade::Bad
@@ -142,7 +149,8 @@ impl Verdicts {
         }
     }
 
-    pub(super) fn tell(&mut self, what: &str, found: Result<String, String>) {
+    /// Adds the result of a test as a good or a bad verdict.
+    pub(super) fn add_result(&mut self, what: &str, found: Result<String, String>) {
         match found {
             Ok(text) => self.add(Grade::Ok, what, text),
             Err(text) => self.add(Grade::Bad, what, text),

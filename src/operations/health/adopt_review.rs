@@ -18,14 +18,17 @@ use crate::store::inbox::recovery::unadopted;
 /// `status` reads no more held messages than this.
 const STATUS_LIMIT: usize = 1_000;
 
+/// What a restore has left for an operator to decide.
 #[derive(Default)]
 pub(crate) struct Review {
     /// The missing period, in words.
     period: Option<String>,
+    /// The outboxes that `adopt` has not read yet.
     unadopted: Vec<String>,
     /// Not all held messages were read.
     is_cut: bool,
-    /// Only the restore holds these two groups. Without a trusted clock, all count as due.
+    /// Messages that only the restore holds, in two groups. Without a trusted clock, all count as
+    /// due.
     scheduled: u32,
     due: u32,
     /// Some seem not to be due, but the clock is not trusted.
@@ -34,7 +37,9 @@ pub(crate) struct Review {
     /// asked.
     in_doubt: u32,
     unverifiable: u32,
+    /// Messages on hold for other reasons.
     other_holds: u32,
+    /// Messages in ERROR.
     unknown: u32,
 }
 
@@ -43,13 +48,16 @@ pub(crate) fn unfinished_steps(
     operator: &Operator,
     reader: &Connection,
 ) -> Result<Vec<String>, Refusal> {
-    if inbox::needs_adopt(reader)?.is_some()
-        || !inbox::has_restore_holds(reader)?
-            && MissingPeriod::read(reader)?.is_none()
-            && unadopted::all(reader)?.is_empty()
+    if inbox::needs_adopt(reader)?.is_some() {
+        return Ok(Vec::new());
+    }
+    if !inbox::has_restore_holds(reader)?
+        && MissingPeriod::read(reader)?.is_none()
+        && unadopted::all(reader)?.is_empty()
     {
         return Ok(Vec::new());
     }
+
     let review = Review::read(operator, reader, STATUS_LIMIT)?;
     let is_done = review.period.is_none()
         && review.unadopted.is_empty()
@@ -71,6 +79,7 @@ impl Review {
             unadopted: unadopted::all(reader)?,
             ..Self::default()
         };
+
         let now = clock::now();
         let mut after = 0;
         let mut shared = 0;
@@ -81,25 +90,33 @@ impl Review {
                 break;
             }
             count += records.len();
-            for record in records
-                .iter()
-                .filter(|record| record.holds().without(ReasonCode::Adopted).is_empty())
-            {
+
+            for record in &records {
+                if !record.holds().without(ReasonCode::Adopted).is_empty() {
+                    continue;
+                }
                 if operator.is_shared(&record.source) {
                     shared += 1; // they stay with the former agent
                     continue;
                 }
+
                 let seems_scheduled = is_scheduled(record, now.ms);
-                review.scheduled += u32::from(seems_scheduled && now.trusted);
-                review.due += u32::from(!(seems_scheduled && now.trusted));
+                if seems_scheduled && now.trusted {
+                    review.scheduled += 1;
+                } else {
+                    review.due += 1;
+                }
                 review.awaits_clock |= seems_scheduled && !now.trusted;
+
                 if record.doubt.is_some() {
                     review.in_doubt += 1;
-                    review.unverifiable +=
-                        u32::from(!can_be_verified(&operator.settings, reader, record));
+                    if !can_be_verified(&operator.settings, reader, record) {
+                        review.unverifiable += 1;
+                    }
                 }
             }
         }
+
         review.other_holds =
             inbox::on_hold(reader)?.saturating_sub(review.scheduled + review.due + shared);
         review.unknown = inbox::count(reader, Status::Error)?
@@ -126,6 +143,7 @@ impl Review {
                 count.to_string()
             }
         };
+
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
             format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
         }));
@@ -139,56 +157,48 @@ impl Review {
                 many(self.unverifiable)
             ));
         }
+
         let due = if self.awaits_clock || self.is_cut {
             "due or scheduled"
         } else {
             "due"
         };
-        for (count, text) in [
-            (
-                self.scheduled,
-                format!(
-                    "Release {} not yet due: `onceward release --restored --scheduled`",
-                    messages(self.scheduled)
-                ),
-            ),
-            (
-                self.due + u32::from(self.is_cut),
-                format!(
-                    "Release {} {due}: `onceward release --restored`",
-                    messages(self.due)
-                ),
-            ),
-            (
-                self.other_holds * u32::from(!self.is_cut),
-                format!(
-                    "Review {} on hold with other reasons: `onceward queue --state HELD`",
-                    self.other_holds
-                ),
-            ),
-            (
-                self.unknown,
-                format!(
-                    "Settle {} with an unknown outcome: `onceward queue --state ERROR`",
-                    self.unknown
-                ),
-            ),
-        ] {
-            steps.extend((count > 0).then_some(text));
+        if self.scheduled > 0 {
+            steps.push(format!(
+                "Release {} not yet due: `onceward release --restored --scheduled`",
+                messages(self.scheduled)
+            ));
+        }
+        if self.due > 0 || self.is_cut {
+            steps.push(format!(
+                "Release {} {due}: `onceward release --restored`",
+                messages(self.due)
+            ));
+        }
+        if self.other_holds > 0 && !self.is_cut {
+            steps.push(format!(
+                "Review {} on hold with other reasons: `onceward queue --state HELD`",
+                self.other_holds
+            ));
+        }
+        if self.unknown > 0 {
+            steps.push(format!(
+                "Settle {} with an unknown outcome: `onceward queue --state ERROR`",
+                self.unknown
+            ));
         }
         if self.period.is_some() {
             steps.push("When nothing of that period is left to repeat, stop holding new rows of lists: `onceward adopt --accounted`".into());
         }
-        let heading = (!steps.is_empty()).then(|| "Next steps:".to_owned());
-        heading
-            .into_iter()
-            .chain(
-                steps
-                    .iter()
-                    .zip(1..)
-                    .map(|(step, number)| format!("  {number}. {step}")),
-            )
-            .collect()
+        if steps.is_empty() {
+            return Vec::new();
+        }
+
+        let mut lines = vec!["Next steps:".to_owned()];
+        for (step, number) in steps.iter().zip(1..) {
+            lines.push(format!("  {number}. {step}"));
+        }
+        lines
     }
 }
 
@@ -215,8 +225,10 @@ impl fmt::Display for Review {
         if self.awaits_clock {
             f.write_str(" Some seem to be scheduled, but the clock is not synchronised. Run `onceward adopt` again when it is, to list them separately.")?;
         }
-        self.steps()
-            .iter()
-            .try_for_each(|line| write!(f, "\n{line}"))
+
+        for line in self.steps() {
+            write!(f, "\n{line}")?;
+        }
+        Ok(())
     }
 }

@@ -26,6 +26,7 @@ impl Request for TryAlerts {
             Err(why) => verdicts.add(Grade::Bad, hook, why),
         })
         .map_err(|why| Refusal::new(Kind::Settings, why))?;
+
         super::unprotected::check_hooks(&mut verdicts, &operator.settings.alert);
         Ok(verdicts)
     }

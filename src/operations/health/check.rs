@@ -4,13 +4,12 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::jobs;
+use super::{check_account, doubtful_settings, jobs};
 use crate::adapters;
 use crate::base::{clock, disk};
 use crate::config::{DestinationSettings, Settings};
-use crate::engine::dispatcher::ToDispatcher;
 use crate::model::problem::ProblemKind;
-use crate::model::reason::{self};
+use crate::model::reason;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
 use crate::operations::text::words;
@@ -47,45 +46,42 @@ impl Request for Check {
         }
         let successor = operator.successor();
         let operator = successor.as_ref().unwrap_or(operator);
+
         let mut verdicts = Verdicts::default();
-        let read = self.read_again(operator, &mut verdicts);
-        let settings = read.as_ref().unwrap_or(&operator.settings);
+        let reread = self.read_again(operator, &mut verdicts);
+        let with_secrets = reread.is_some();
+        let settings = reread.as_ref().unwrap_or(&operator.settings);
         let obstacles = Obstacles::now(operator)?;
+
         if let Some(name) = &self.destination {
             let known = settings.destination(name);
             let known = known.ok_or_else(|| operator.no_destination(name))?;
-            let is_reachable = destination(
-                self,
-                &mut verdicts,
-                operator,
-                &obstacles,
-                known,
-                read.is_some(),
-            );
+            let is_reachable =
+                self.check_destination(&mut verdicts, operator, &obstacles, known, with_secrets);
+
             let problems =
                 Survey::new(settings, &*operator.read()?, operator.dispatcher.as_ref()).all(&[])?;
-            for mut problem in problems
-                .into_iter()
-                .filter(|problem| problem.destination() == Some(name))
-            {
+            for mut problem in problems {
+                if problem.destination() != Some(name) {
+                    continue;
+                }
                 if is_reachable {
-                    super::check_account::advise_after_probe(operator, &mut problem);
+                    check_account::advise_after_probe(operator, &mut problem);
                 }
                 verdicts.add_problem(&problem);
             }
             return Ok(verdicts);
         }
+
         super::next_start::check(&mut verdicts, settings, &operator.settings);
+
         let state_dir = &operator.settings.agent.state_dir;
         let outbox = sqlite::own_path(state_dir);
-        verdicts.tell("outbox.db", commit(&outbox, || prove_outbox(&outbox)));
+        verdicts.add_result("outbox.db", time_commit(&outbox, || prove_outbox(&outbox)));
         let inbox = inbox::path(state_dir);
-        verdicts.tell(
-            "inbox.db",
-            commit(&inbox, || {
-                operator.write(|turn| turn.prove()).map_err(|why| why.text)
-            }),
-        );
+        let prove_inbox = || operator.write(|turn| turn.prove()).map_err(|why| why.text);
+        verdicts.add_result("inbox.db", time_commit(&inbox, prove_inbox));
+
         let reader = operator.read()?;
         // Shared outboxes are checked below, with the settings that were just read.
         for mut source in operator.served_sources(&reader, None, Timeout::Full)? {
@@ -93,36 +89,35 @@ impl Request for Check {
                 source.check(&mut verdicts);
             }
         }
-        if let Some(Err(error)) = operator
-            .dispatcher
-            .as_ref()
-            .map(ToDispatcher::sync_opt_outs)
+        if let Some(dispatcher) = &operator.dispatcher
+            && let Err(error) = dispatcher.sync_opt_outs()
         {
             verdicts.add(Grade::Bad, "opt-outs", error.to_string());
         }
+
         let problems = Survey::new(settings, &reader, operator.dispatcher.as_ref())
             .all(&inbox::sources(&reader)?)?;
         jobs::check(&mut verdicts, &reader)?;
         drop(reader);
         super::event_webhook::check(&mut verdicts, settings, &problems);
-        for source in read.iter().flat_map(|settings| &settings.sources) {
+
+        for source in reread.iter().flat_map(|settings| &settings.sources) {
             SharedSource::to_check(operator, source).check(&mut verdicts);
         }
-        verdicts.tell("disk", free(state_dir));
+
+        verdicts.add_result("disk", free_space(state_dir));
         for warning in super::volumes::warnings(&operator.settings) {
             verdicts.add(Grade::Warning, "volume", warning);
         }
-        if problems
+
+        let lacks_backup = problems
             .iter()
-            .all(|problem| problem.kind != ProblemKind::BackupMissing)
-            && let Some(age_ms) = last_backup::age_ms(state_dir)
-        {
-            verdicts.add(
-                Grade::Ok,
-                "backup",
-                format!("the last backup was made {} ago", words::span(age_ms)),
-            );
+            .any(|problem| problem.kind == ProblemKind::BackupMissing);
+        if !lacks_backup && let Some(age_ms) = last_backup::age_ms(state_dir) {
+            let text = format!("the last backup was made {} ago", words::span(age_ms));
+            verdicts.add(Grade::Ok, "backup", text);
         }
+
         let now = clock::now();
         let (grade, text) = if now.trusted {
             (Grade::Ok, "synchronised, or stable for ten minutes")
@@ -133,23 +128,19 @@ impl Request for Check {
             )
         };
         verdicts.add(grade, "clock", text);
-        problems
-            .iter()
-            .for_each(|problem| verdicts.add_problem(problem));
-        for one in &settings.destinations {
-            destination(
-                self,
-                &mut verdicts,
-                operator,
-                &obstacles,
-                one,
-                read.is_some(),
-            );
+
+        for problem in &problems {
+            verdicts.add_problem(problem);
         }
-        super::doubtful_settings::check_destinations(&mut verdicts, settings);
-        super::doubtful_settings::check_values(&mut verdicts, settings);
-        super::doubtful_settings::check_routes(&mut verdicts, settings);
-        super::doubtful_settings::check_templates(&mut verdicts, settings);
+        for known in &settings.destinations {
+            self.check_destination(&mut verdicts, operator, &obstacles, known, with_secrets);
+        }
+
+        doubtful_settings::check_destinations(&mut verdicts, settings);
+        doubtful_settings::check_values(&mut verdicts, settings);
+        doubtful_settings::check_routes(&mut verdicts, settings);
+        doubtful_settings::check_templates(&mut verdicts, settings);
+
         super::leftovers::check(&mut verdicts, settings, &*operator.read()?)?;
         super::unprotected::check(&mut verdicts, settings, &problems);
         Ok(verdicts)
@@ -174,6 +165,7 @@ impl Check {
             );
             verdicts.add(Grade::Warning, "agent", text);
         }
+
         match Settings::load_with_secrets(&old.file_as_named) {
             Ok(new) => {
                 if is_running && new != **old {
@@ -183,33 +175,78 @@ impl Check {
                     };
                     verdicts.add(Grade::Warning, "agent", text);
                 }
-                return Some(new);
+                Some(new)
             }
             Err(error) if !is_running && Settings::is_valid_outside_service(&old.file_as_named) => {
-                error
-                    .to_string()
-                    .lines()
-                    .for_each(|line| verdicts.add(Grade::Warning, "secrets", line));
+                for line in error.to_string().lines() {
+                    verdicts.add(Grade::Warning, "secrets", line);
+                }
+                None
             }
             Err(error) => {
-                error
-                    .to_string()
-                    .lines()
-                    .for_each(|line| verdicts.add(Grade::Bad, "settings", line));
+                for line in error.to_string().lines() {
+                    verdicts.add(Grade::Bad, "settings", line);
+                }
                 let text = if is_running {
                     "the agent is running, but could not restart"
                 } else {
                     "the agent cannot start"
                 };
                 verdicts.add(Grade::Bad, "agent", format!("{text} with these settings"));
+                None
             }
         }
-        None
+    }
+
+    /// Tests DNS, the connection, TLS and the login. Sends no message. Returns whether they work.
+    fn check_destination(
+        &self,
+        verdicts: &mut Verdicts,
+        operator: &Operator,
+        obstacles: &Obstacles<'_>,
+        destination: &DestinationSettings,
+        with_secrets: bool,
+    ) -> bool {
+        let what = format!("destination {}", destination.name);
+        if !with_secrets {
+            // A login without its password could lock the account.
+            let text = "not tested, because its credentials could not be read";
+            verdicts.add(Grade::Warning, &what, text);
+            return false;
+        }
+
+        let vendor = adapters::build(destination);
+        let probed = vendor.clone().and_then(|vendor| vendor.probe());
+        match probed.as_deref() {
+            Ok(adapters::TEST_CREDENTIALS) => {
+                verdicts.add(Grade::Warning, &what, adapters::TEST_CREDENTIALS)
+            }
+            Ok(text) => verdicts.add(Grade::Ok, &what, text),
+            Err(why) => verdicts.add(Grade::Bad, &what, reason::detail(why)),
+        }
+        if let Some(text) = check_account::unlisted_codes(operator, destination) {
+            verdicts.add(Grade::Warning, &what, text);
+        }
+        let (Ok(vendor), Ok(_)) = (vendor, probed) else {
+            return false;
+        };
+
+        // A retry can cost a message, so a full check, which monitoring may run every minute,
+        // starts only a harmless one.
+        let status = obstacles.of(&destination.name);
+        if self.destination.is_some() || check_account::is_retry_harmless(&status) {
+            check_account::try_now(operator, &status);
+        }
+
+        if let Some((grade, text)) = check_account::balance(destination, vendor.as_ref()) {
+            verdicts.add(grade, &what, text);
+        }
+        true
     }
 }
 
 /// Times a synced commit.
-fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
+fn time_commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
     let begun = clock::mono();
     write()?;
     let ms = clock::mono().saturating_duration_since(begun).as_secs_f64() * 1_000.0;
@@ -227,13 +264,14 @@ fn prove_outbox(path: &Path) -> Result<(), String> {
     prove().map_err(|error| error.to_string())
 }
 
-fn free(state_dir: &Path) -> Result<String, String> {
+fn free_space(state_dir: &Path) -> Result<String, String> {
     let Some(free) = disk::free_bytes(state_dir) else {
         return Err(format!(
             "{}: cannot determine the free disk space",
             state_dir.display()
         ));
     };
+
     let text = format!("{} MiB free in {}", free >> 20, state_dir.display());
     if free < disk::FREE_MIN {
         return Err(format!(
@@ -242,48 +280,4 @@ fn free(state_dir: &Path) -> Result<String, String> {
         ));
     }
     Ok(text)
-}
-
-/// Tests DNS, the connection, TLS and the login. Sends no message. Returns whether they work.
-fn destination(
-    request: &Check,
-    verdicts: &mut Verdicts,
-    operator: &Operator,
-    obstacles: &Obstacles<'_>,
-    destination: &DestinationSettings,
-    with_secrets: bool,
-) -> bool {
-    let what = format!("destination {}", destination.name);
-    if !with_secrets {
-        // A login without its password could lock the account.
-        verdicts.add(
-            Grade::Warning,
-            &what,
-            "not tested, because its credentials could not be read",
-        );
-        return false;
-    }
-    let vendor = adapters::build(destination);
-    let found = vendor.clone().and_then(|vendor| vendor.probe());
-    match found.as_deref() {
-        Ok(adapters::TEST_CREDENTIALS) => {
-            verdicts.add(Grade::Warning, &what, adapters::TEST_CREDENTIALS)
-        }
-        _ => verdicts.tell(
-            &what,
-            found.clone().map_err(|why| reason::detail(&why).to_owned()),
-        ),
-    }
-    if let Some(text) = super::check_account::unlisted_codes(operator, destination) {
-        verdicts.add(Grade::Warning, &what, text);
-    }
-    let (Ok(vendor), Ok(_)) = (vendor, found) else {
-        return false;
-    };
-    let status = obstacles.of(&destination.name);
-    super::check_account::try_now(operator, &status, request.destination.is_some());
-    if let Some((grade, text)) = super::check_account::balance(destination, vendor.as_ref()) {
-        verdicts.add(grade, &what, text);
-    }
-    true
 }

@@ -18,21 +18,21 @@ use crate::store::inbox::results::recent_codes::{self, SeenCode};
 
 const CODES_SHOWN: usize = 10;
 
-/// Retries a closed destination now. Without credit or after unknown outcomes, a trial can cost a
-/// message, so a full check, which monitoring may run every minute, does not start one.
-pub(super) fn try_now(operator: &Operator, status: &DestinationStatus, is_named: bool) {
+/// Whether a destination can be retried without risking a message. Without credit or after unknown
+/// outcomes, a trial can cost one.
+pub(super) fn is_retry_harmless(status: &DestinationStatus) -> bool {
     let lacks_credit = matches!(
         status.reason_code,
         Some(ReasonCode::NoBalance | ReasonCode::AccountLimit)
     );
-    let is_harmless = !lacks_credit
+    !lacks_credit
         && !has_failing_requests(status)
-        && status.reason_code != Some(ReasonCode::KindWaits);
-    if let Some(dispatcher) = operator
-        .dispatcher
-        .as_ref()
-        .filter(|_| is_named || is_harmless)
-    {
+        && status.reason_code != Some(ReasonCode::KindWaits)
+}
+
+/// Retries a closed destination now.
+pub(super) fn try_now(operator: &Operator, status: &DestinationStatus) {
+    if let Some(dispatcher) = &operator.dispatcher {
         dispatcher.send(Event::TryNow(Some(status.name.clone())));
     }
 }
@@ -51,7 +51,7 @@ pub(super) fn advise_after_probe(operator: &Operator, problem: &mut Problem) {
     }
 }
 
-/// Whether it is closed although neither the connection nor the account is at fault.
+/// Whether a destination is closed although neither the connection nor the account is at fault.
 fn has_failing_requests(status: &DestinationStatus) -> bool {
     let cannot_connect = matches!(
         status.reason_code,
@@ -62,31 +62,31 @@ fn has_failing_requests(status: &DestinationStatus) -> bool {
         && !status.has_account_trouble()
 }
 
+/// Fetches the balance, and grades it. `None` if the vendor does not report one.
 pub(super) fn balance(
     destination: &DestinationSettings,
     vendor: &dyn Queries,
 ) -> Option<(Grade, String)> {
-    let fetched = destination
-        .capabilities()
-        .balance
-        .then(|| vendor.balance())?
-        .transpose()?;
-    Some(
-        match fetched.map(|balance| AccountBalance::new(balance, clock::wall_ms(), destination)) {
-            Ok(balance) if balance.low => (
-                Grade::Warning,
-                format!("the balance is low: {balance}. Top up the account"),
-            ),
-            Ok(balance) => (Grade::Ok, format!("the balance is {balance}")),
-            Err(error) => (
-                Grade::Warning,
-                format!(
-                    "the balance cannot be fetched: {}",
-                    reason::detail(&error.reason)
-                ),
-            ),
-        },
-    )
+    if !destination.capabilities().balance {
+        return None;
+    }
+
+    let balance = match vendor.balance().transpose()? {
+        Ok(balance) => AccountBalance::new(balance, clock::wall_ms(), destination),
+        Err(error) => {
+            let text = format!(
+                "the balance cannot be fetched: {}",
+                reason::detail(&error.reason)
+            );
+            return Some((Grade::Warning, text));
+        }
+    };
+
+    if balance.low {
+        let text = format!("the balance is low: {balance}. Top up the account");
+        return Some((Grade::Warning, text));
+    }
+    Some((Grade::Ok, format!("the balance is {balance}")))
 }
 
 /// The codes that the vendor has used lately, and that its tables lack.
@@ -94,9 +94,17 @@ pub(super) fn unlisted_codes(
     operator: &Operator,
     destination: &DestinationSettings,
 ) -> Option<String> {
-    let tables = Some(destination.adapter().code_tables()).filter(|tables| !tables.is_empty())?;
+    let tables = destination.adapter().code_tables();
+    if tables.is_empty() {
+        return None;
+    }
+
     let mut seen = recent_codes::count(&*operator.read().ok()?, &destination.name).ok()?;
     seen.retain(|one| !code_tables::lists(&tables, &one.code, one.is_of_report));
+    if seen.is_empty() {
+        return None;
+    }
+
     let describe = |one: &SeenCode| {
         let (singular, plural) = if one.is_of_report {
             ("report", "reports")
@@ -110,7 +118,7 @@ pub(super) fn unlisted_codes(
         )
     };
     let list = Vec::from_iter(seen.iter().take(CODES_SHOWN).map(describe)).join(", ");
-    (!seen.is_empty()).then(|| {
-        format!("the vendor has used codes that Onceward does not know: {list}. Please report them")
-    })
+    Some(format!(
+        "the vendor has used codes that Onceward does not know: {list}. Please report them"
+    ))
 }

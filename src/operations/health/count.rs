@@ -14,6 +14,7 @@ use crate::policy::Policy;
 use crate::store::inbox::queries::views::{self, DayCounts};
 use crate::store::inbox::{self, Load};
 
+/// Only a count above this number of messages is cached.
 const CACHE_THRESHOLD: u32 = 50_000;
 
 /// The backlog.
@@ -49,10 +50,10 @@ impl Operator {
         if let Some((_, counts)) = last.filter(|(until, _)| begun < *until) {
             return Ok(counts);
         }
+
         let counts = views::day_counts(reader, &Policy::new(&self.settings).day(now_ms))?;
-        let end = clock::mono();
-        *last = (counts.sent > CACHE_THRESHOLD)
-            .then(|| (end + 10 * end.saturating_duration_since(begun), counts));
+        let until = cache_expiry(begun);
+        *last = (counts.sent > CACHE_THRESHOLD).then_some((until, counts));
         Ok(counts)
     }
 
@@ -63,37 +64,42 @@ impl Operator {
             .0
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
+
         // One snapshot: a message that goes from SENDING back to PENDING must be in one of the
         // counts.
-        let _snapshot = reader
-            .is_autocommit()
-            .then(|| reader.unchecked_transaction())
-            .transpose()?;
+        let _snapshot = if reader.is_autocommit() {
+            Some(reader.unchecked_transaction()?)
+        } else {
+            None
+        };
+
         let begun = clock::mono();
         if let Some((_, count)) = last.as_ref().filter(|(until, _)| begun < *until)
             && !is_falsely_idle(count, reader, self, now_ms)?
         {
             return Ok(count.clone());
         }
+
         let count = Count {
             loads: inbox::loads(reader, now_ms)?,
             for_clock: inbox::wait_for_clock(reader, now_ms)?,
         };
-        let is_large = count
+        let queued: u32 = count
             .loads
             .iter()
             .map(|(_, load)| load.waiting + load.later)
-            .sum::<u32>()
-            > CACHE_THRESHOLD;
-        let end = clock::mono();
-        *last = is_large.then(|| {
-            (
-                end + 10 * end.saturating_duration_since(begun),
-                count.clone(),
-            )
-        });
+            .sum();
+
+        let until = cache_expiry(begun);
+        *last = (queued > CACHE_THRESHOLD).then(|| (until, count.clone()));
         Ok(count)
     }
+}
+
+/// Until when a count is cached that began at `begun` and has just ended.
+fn cache_expiry(begun: Instant) -> Instant {
+    let end = clock::mono();
+    end + 10 * end.saturating_duration_since(begun)
 }
 
 /// Whether a cached count says that nothing is due although something is. `drain` relies on that
@@ -111,6 +117,7 @@ fn is_falsely_idle(
     {
         return Ok(false);
     }
+
     let cached_next_ms = cached
         .loads
         .iter()
@@ -123,5 +130,6 @@ fn is_falsely_idle(
             return Ok(true);
         }
     }
+
     Ok(!inbox::count(reader, Status::Sending)?.is_empty())
 }

@@ -9,7 +9,8 @@ use crate::ingest::render::kakao;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::settings::reader::FREE_TEXT;
 
-/// In a section, these keys have no effect without one of those.
+/// Each entry is a section, some of its keys, and the keys without one of which they have no
+/// effect.
 const DEPENDENT_KEYS: [(&str, &[&str], &[&str]); 5] = [
     ("listen", &["token"], &["http"]),
     ("alert", &["proxy", "ca_file"], &["webhook", "heartbeat"]),
@@ -31,9 +32,9 @@ pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
     warnings.extend(sample_senders(&file));
     warnings.extend(settings.references().iter().filter_map(pasted_secret));
 
-    warnings
-        .into_iter()
-        .for_each(|text| verdicts.add(Grade::Warning, "settings", text));
+    for text in warnings {
+        verdicts.add(Grade::Warning, "settings", text);
+    }
 }
 
 fn ignored_keys(file: &Table, settings: &Settings) -> Vec<String> {
@@ -52,19 +53,21 @@ fn ignored_keys(file: &Table, settings: &Settings) -> Vec<String> {
                 value.as_str() != Some("") && !value.as_array().is_some_and(Vec::is_empty)
             })
         };
-        if !needed.iter().any(is_set) {
-            let ignored = keys.iter().copied().filter(is_set);
-            warnings.extend(ignored.map(|key| {
-                format!(
-                    "[{section}].{key} is ignored without {}",
-                    needed.join(" or ")
-                )
-            }));
+        if needed.iter().any(is_set) {
+            continue;
+        }
+
+        for key in keys.iter().copied().filter(is_set) {
+            warnings.push(format!(
+                "[{section}].{key} is ignored without {}",
+                needed.join(" or ")
+            ));
         }
     }
     warnings
 }
 
+/// Searches a value, and everything inside it, for placeholders and invisible characters.
 fn pasted_values(place: &str, key: &str, value: &Value, warnings: &mut Vec<String>) {
     match value {
         Value::Table(table) => {
@@ -74,11 +77,10 @@ fn pasted_values(place: &str, key: &str, value: &Value, warnings: &mut Vec<Strin
         }
         Value::Array(values) => {
             for value in values {
-                let name = value
-                    .get("name")
-                    .and_then(Value::as_str)
-                    .filter(|_| place.ends_with(']'));
-                let place = name.map_or(place.to_owned(), |name| format!("{place} {name}"));
+                let place = match value.get("name").and_then(Value::as_str) {
+                    Some(name) if place.ends_with(']') => format!("{place} {name}"),
+                    _ => place.to_owned(),
+                };
                 pasted_values(&place, key, value, warnings);
             }
         }
@@ -86,10 +88,11 @@ fn pasted_values(place: &str, key: &str, value: &Value, warnings: &mut Vec<Strin
             warnings.push(format!("{place} {PLACEHOLDER}"))
         }
         Value::String(text) if !FREE_TEXT.contains(&key) => {
-            warnings
-                .extend(invisible::in_value(text).map(|stray| {
-                    format!("{place} has {stray}, which counts as part of the value")
-                }));
+            if let Some(stray) = invisible::in_value(text) {
+                warnings.push(format!(
+                    "{place} has {stray}, which counts as part of the value"
+                ));
+            }
         }
         _ => {}
     }
@@ -104,7 +107,7 @@ fn is_placeholder(text: &str) -> bool {
     )
 }
 
-/// The manual's numbers are right for a mock vendor.
+/// Warns of sender numbers that were copied from the manual. They are right only for a mock vendor.
 fn sample_senders(file: &Table) -> Vec<String> {
     let warning = |destination: &Value| {
         let text = |key: &str| {
@@ -118,6 +121,7 @@ fn sample_senders(file: &Table) -> Vec<String> {
         (is_sample && !is_mock)
             .then(|| format!("[destination] {}.from {PLACEHOLDER}", text("name")))
     };
+
     file.get("destination")
         .and_then(Value::as_array)
         .into_iter()
@@ -126,7 +130,8 @@ fn sample_senders(file: &Table) -> Vec<String> {
         .collect()
 }
 
-/// A secret that cannot be read has a verdict of its own.
+/// Warns of a placeholder or an invisible character in a secret. One that cannot be read has a
+/// verdict of its own.
 fn pasted_secret(reference: &Reference) -> Option<String> {
     let place = match reference {
         Reference::SecretFile(path) => format!("file:{}", path.display()),
@@ -158,11 +163,8 @@ pub(super) fn check_routes(verdicts: &mut Verdicts, settings: &Settings) {
 pub(super) fn check_templates(verdicts: &mut Verdicts, settings: &Settings) {
     for template in &settings.templates {
         if let Some(warning) = kakao::partial_audience(&template.content) {
-            verdicts.add(
-                Grade::Warning,
-                &format!("template {}", template.name),
-                warning.text,
-            );
+            let what = format!("template {}", template.name);
+            verdicts.add(Grade::Warning, &what, warning.text);
         }
     }
 }

@@ -11,22 +11,23 @@ pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings, problems: &[Pr
     let Some(webhook) = &settings.events.webhook else {
         return;
     };
-    let (grade, text) = match settings.with_secrets.then(|| Endpoint::new(webhook)) {
+
+    let endpoint = settings.with_secrets.then(|| Endpoint::new(webhook));
+    let is_known_to_fail = problems
+        .iter()
+        .any(|problem| problem.kind == ProblemKind::EventWebhookFailing);
+
+    let (grade, text) = match endpoint {
         Some(Err(unusable)) => (Grade::Bad, unusable),
-        _ if problems
-            .iter()
-            .any(|problem| problem.kind == ProblemKind::EventWebhookFailing) =>
-        {
-            return;
-        }
+        _ if is_known_to_fail => return,
         None => (
             Grade::Warning,
             "not tested, because its secret could not be read".into(),
         ),
-        Some(Ok(endpoint)) => endpoint.probe().map_or_else(
-            |why| (Grade::Warning, why),
-            |connected| (Grade::Ok, connected),
-        ),
+        Some(Ok(endpoint)) => match endpoint.probe() {
+            Ok(connected) => (Grade::Ok, connected),
+            Err(why) => (Grade::Warning, why),
+        },
     };
     verdicts.add(grade, "event webhook", text);
 }

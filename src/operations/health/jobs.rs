@@ -64,7 +64,8 @@ fn has_never_printed(job: &Job) -> bool {
     job.last_success_ms().is_some() && !job.has_printed
 }
 
-/// A query that can never find a row succeeds each time, and is no problem by itself.
+/// Warns of jobs that have never printed a row. A query that can never find one succeeds each time,
+/// so it causes no other problem.
 pub(crate) fn check(verdicts: &mut Verdicts, inbox: &Connection) -> rusqlite::Result<()> {
     for job in jobs::all(inbox)?.into_iter().filter(has_never_printed) {
         verdicts.add(
@@ -77,12 +78,13 @@ pub(crate) fn check(verdicts: &mut Verdicts, inbox: &Connection) -> rusqlite::Re
 }
 
 fn state(job: &Job, problems: &[Problem]) -> &'static str {
+    let is_overdue = problems
+        .iter()
+        .any(|one| one.kind == ProblemKind::JobOverdue && one.subject == job.name);
+
     if job.failure.is_some() {
         "FAILED"
-    } else if problems
-        .iter()
-        .any(|one| one.kind == ProblemKind::JobOverdue && one.subject == job.name)
-    {
+    } else if is_overdue {
         "OVERDUE"
     } else if job.is_new && job.command == jobs::ENQUEUE {
         "NEW"

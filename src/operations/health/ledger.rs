@@ -60,15 +60,14 @@ impl Request for Ledger {
                 &id,
             );
         }
+
         let mut late = 0;
         for mut source in operator.served_sources(&reader, None, Timeout::Short)? {
             late += compare(&reader, source.as_mut(), &mut findings)?;
         }
-        let total = words::count(
-            messages.iter().map(|(_, count)| count).sum(),
-            "message",
-            "messages",
-        );
+
+        let total = messages.iter().map(|(_, count)| count).sum();
+        let total = words::count(total, "message", "messages");
         let agree = findings.0.is_empty();
         let end = if agree {
             "Inbox and outboxes agree."
@@ -82,6 +81,7 @@ impl Request for Ledger {
                 words::count(late, "outbox row is", "outbox rows are")
             );
         }
+
         Ok(Books {
             text,
             agree,
@@ -106,10 +106,8 @@ fn compare(
         let page = match source.page(after, PAGE) {
             Ok(page) => page,
             Err(error) => {
-                findings.add(
-                    &format!("The comparison with {outbox} is incomplete: {error}."),
-                    name,
-                );
+                let text = format!("The comparison with {outbox} is incomplete: {error}.");
+                findings.add(&text, name);
                 return Ok(late);
             }
         };
@@ -117,15 +115,18 @@ fn compare(
             return Ok(late);
         };
         after = *last;
+
         for (_, key, message_id, status) in &page.rows {
-            let is_with_its_program = status == "PENDING" || status == "PUBLISHING";
-            match ledger::entry(reader, name, key, message_id)? {
-                _ if is_with_its_program => {}
+            let entry = ledger::entry(reader, name, key, message_id)?;
+            if status == "PENDING" || status == "PUBLISHING" {
+                // It may not be ingested yet.
+                continue;
+            }
+
+            match entry {
                 None if status == "PUBLISHED" => {
-                    findings.add(
-                        &format!("A message is in {outbox}, but missing from the inbox."),
-                        message_id,
-                    );
+                    let text = format!("A message is in {outbox}, but missing from the inbox.");
+                    findings.add(&text, message_id);
                 }
                 None => {} // finished, and deleted by retention
                 Some(entry) if entry.change.is_some_and(|change| change > page.last_change) => {
@@ -134,10 +135,8 @@ fn compare(
                 Some(entry)
                     if entry.status.in_outbox() != status || entry.message_id != *message_id =>
                 {
-                    findings.add(
-                        &format!("The inbox and {outbox} show different statuses."),
-                        message_id,
-                    );
+                    let text = format!("The inbox and {outbox} show different statuses.");
+                    findings.add(&text, message_id);
                 }
                 Some(_) => {}
             }

@@ -7,7 +7,8 @@ use crate::model::condition::DestinationCondition;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::{Operator, Refusal, Request};
 
-/// A vendor's outage does not count, because the agent is then right to queue.
+/// Asks why all sending is stopped. A vendor's outage does not count, because the agent is then
+/// right to queue.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WhyStopped {}

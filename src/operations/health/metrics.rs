@@ -49,9 +49,11 @@ impl Request for Metrics {
     }
 }
 
+/// All metrics, each with its type, name, help text and series.
 #[derive(Debug)]
 struct Figures(Vec<(MetricType, &'static str, &'static str, Vec<Series>)>);
 
+/// The labels and the value of one time series.
 type Series = (Vec<(&'static str, String)>, f64);
 
 impl Figures {
@@ -64,20 +66,18 @@ impl Figures {
 
         let mut unfinished = Vec::new();
         for one in &overview.destinations {
-            unfinished.push((
-                one.name.clone(),
-                State::Pending,
-                one.load.waiting + one.load.later,
-            ));
+            let queued = one.load.waiting + one.load.later;
+            unfinished.push((one.name.clone(), State::Pending, queued));
             unfinished.push((one.name.clone(), State::Sending, one.load.sending));
         }
-        for state in State::ALL
-            .into_iter()
-            .filter(|state| state.needs_a_person())
-        {
+        for state in State::ALL {
+            if !state.needs_a_person() {
+                continue;
+            }
             let counts = inbox::count(&reader, state)?;
             unfinished.extend(counts.into_iter().map(|(name, count)| (name, state, count)));
         }
+
         let configured: BTreeSet<String> = settings
             .destinations
             .iter()
@@ -89,6 +89,7 @@ impl Figures {
             |state| !state.is_finished() || state.needs_a_person(),
             unfinished,
         );
+
         // A starting agent changes labels and counts together.
         let snapshot = reader.unchecked_transaction()?;
         let labels = counters::labels(&snapshot)?.unwrap_or(configured);
@@ -105,7 +106,7 @@ impl Figures {
         let age = |since_ms: Option<i64>| {
             since_ms.map_or(0.0, |ms| (now_ms - ms).max(0) as f64 / 1_000.0)
         };
-        let each = |value: &dyn Fn(&DestinationStatus) -> f64| -> Vec<Series> {
+        let per_destination = |value: &dyn Fn(&DestinationStatus) -> f64| -> Vec<Series> {
             let known = overview
                 .destinations
                 .iter()
@@ -114,20 +115,21 @@ impl Figures {
                 .map(|one| (vec![("destination", one.name.clone())], value(one)))
                 .collect()
         };
-        let has = |kind, subject: &str| {
+        let has_problem = |kind, subject: &str| {
             overview
                 .problems
                 .iter()
                 .any(|one| one.kind == kind && one.subject == subject)
         };
         let is_paused = |name: &str| {
-            has(ProblemKind::Paused, Scope::All.as_str()) || has(ProblemKind::Paused, name)
+            has_problem(ProblemKind::Paused, Scope::All.as_str())
+                || has_problem(ProblemKind::Paused, name)
         };
-        let source = |value: &dyn Fn(&SourceStatus) -> Option<f64>| -> Vec<Series> {
+        let per_source = |value: &dyn Fn(&SourceStatus) -> Option<f64>| -> Vec<Series> {
             let one = |one: &SourceStatus| Some((vec![("source", one.name.clone())], value(one)?));
             overview.sources.iter().filter_map(one).collect()
         };
-        let files = |suffix: &str| -> Vec<Series> {
+        let file_sizes = |suffix: &str| -> Vec<Series> {
             let size = |path: &Path| {
                 std::fs::metadata(db::beside(path, suffix)).map_or(0, |file| file.len())
             };
@@ -138,6 +140,7 @@ impl Figures {
             .map(|(name, path)| (vec![("database", name.into())], size(&path) as f64))
             .into()
         };
+
         let held = obstacles
             .causes()
             .map(|(reason, why)| (vec![("reason", reason.into())], flag(why.is_some())));
@@ -159,6 +162,7 @@ impl Figures {
             "1 if sending is suspended for this reason.",
             held.into(),
         );
+
         let labels = |one: &Problem| {
             vec![
                 ("kind", one.kind.as_str().into()),
@@ -177,6 +181,7 @@ impl Figures {
             "Present while this problem lasts: the number of affected messages, or else 1.",
             series.into_iter().collect(),
         );
+
         let threads = Thread::ALL.map(|thread| {
             let name = thread.name().to_owned();
             let is_ok = !overview.failing_threads.contains(&name);
@@ -187,6 +192,7 @@ impl Figures {
             "0 if a thread of this kind failed within the last two minutes.",
             threads.into(),
         );
+
         let job_ages = |time_ms: fn(&JobStatus) -> Option<i64>| -> Vec<Series> {
             let one = |job: &JobStatus| {
                 Some((vec![("name", job.name.clone())], age(Some(time_ms(job)?))))
@@ -203,6 +209,7 @@ impl Figures {
             "Time since this job's last new message.",
             job_ages(|job| job.last_new_message_ms),
         );
+
         gauge(
             "messages",
             "Messages that are unfinished or need attention.",
@@ -211,31 +218,32 @@ impl Figures {
         gauge(
             "messages_due",
             "Queued messages that are due.",
-            each(&|one| one.load.waiting.into()),
+            per_destination(&|one| one.load.waiting.into()),
         );
         let help = "Time for which the oldest due message has been waiting; 0 if none is due.";
         gauge(
             "oldest_due_age_seconds",
             help,
-            each(&|one| age(one.load.oldest_ms)),
+            per_destination(&|one| age(one.load.oldest_ms)),
         );
-        let undelivered = each(&|one| one.load.undelivered.into());
+        let undelivered = per_destination(&|one| one.load.undelivered.into());
         gauge(
             "messages_undelivered",
             "Messages that were not delivered in the last 7 days, nor handled.",
             undelivered,
         );
+
         gauge(
             "destination_open",
             "1 if the agent can send to this destination.",
-            each(&|one| flag(one.sends())),
+            per_destination(&|one| flag(one.sends())),
         );
         gauge(
             "destination_paused",
             "1 if an operator has paused this destination.",
-            each(&|one| flag(is_paused(&one.name))),
+            per_destination(&|one| flag(is_paused(&one.name))),
         );
-        let ok = each(&|one| flag(!has(ProblemKind::ReportsFailing, &one.name)));
+        let ok = per_destination(&|one| flag(!has_problem(ProblemKind::ReportsFailing, &one.name)));
         gauge(
             "destination_reports_ok",
             "0 if the vendor's delivery reports cannot be fetched.",
@@ -243,28 +251,27 @@ impl Figures {
         );
         let balances = overview.destinations.iter().filter_map(|one| {
             let balance = one.balance.as_ref()?;
-            Some((
-                vec![
-                    ("destination", one.name.clone()),
-                    ("currency", balance.unit.clone()),
-                ],
-                balance.amount,
-            ))
+            let labels = vec![
+                ("destination", one.name.clone()),
+                ("currency", balance.unit.clone()),
+            ];
+            Some((labels, balance.amount))
         });
         gauge(
             "destination_balance",
             "Balance of the vendor account, if the vendor tells it.",
             balances.collect(),
         );
-        let low = each(&|one| flag(has(ProblemKind::BalanceLow, &one.name)));
+        let low = per_destination(&|one| flag(has_problem(ProblemKind::BalanceLow, &one.name)));
         gauge(
             "destination_balance_low",
             "1 if the balance is below low_balance.",
             low,
         );
-        let ok = source(&|one| Some(flag(one.is_ok())));
+
+        let ok = per_source(&|one| Some(flag(one.is_ok())));
         gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
-        let waiting = source(&|one| one.waiting.map(f64::from));
+        let waiting = per_source(&|one| one.waiting.map(f64::from));
         gauge(
             "outbox_messages",
             "Messages in this outbox that have not been ingested yet.",
@@ -272,25 +279,22 @@ impl Figures {
         );
         // PostgreSQL rows wait for any agent, and perhaps for a paused destination, so their age
         // indicates no problem.
-        let is_file = |one: &&SourceStatus| one.kind() == SourceKind::File;
-        let oldest = source(&|one| {
-            Some(one)
-                .filter(is_file)?
-                .waiting
-                .map(|_| age(one.oldest_ms))
+        let oldest = per_source(&|one| {
+            let has_age = one.kind() == SourceKind::File && one.waiting.is_some();
+            has_age.then(|| age(one.oldest_ms))
         });
         gauge("outbox_oldest_age_seconds", help, oldest);
+
         let ok = problems::hook_names(settings).map(|name| {
-            (
-                vec![("hook", name.into())],
-                flag(!has(ProblemKind::AlertHookFailing, name)),
-            )
+            let is_failing = has_problem(ProblemKind::AlertHookFailing, name);
+            (vec![("hook", name.into())], flag(!is_failing))
         });
         gauge(
             "alert_hook_ok",
             "0 if alerts cannot be delivered to this hook.",
             ok.collect(),
         );
+
         let webhook = |value: &dyn Fn(&inbox::EventWebhookStatus) -> f64| {
             overview
                 .event_webhook
@@ -317,21 +321,23 @@ impl Figures {
             "Age of the oldest pending event; 0 if there is none.",
             lag,
         );
+
         gauge(
             "database_size_bytes",
             "Size of the database file.",
-            files(""),
+            file_sizes(""),
         );
         gauge(
             "wal_size_bytes",
             "Size of the database's write-ahead log.",
-            files("-wal"),
+            file_sizes("-wal"),
         );
         gauge(
             "disk_free_bytes",
             "Free disk space in the state directory.",
             free.map(plain).into_iter().collect(),
         );
+
         let backup_age = last_backup::age_ms(state_dir).map(|ms| plain(ms as f64 / 1_000.0));
         let help = "Time since the last backup completed; absent if there has been none.";
         gauge(
@@ -341,25 +347,20 @@ impl Figures {
         );
         let offsite = offsite::Record::read(state_dir);
         let age = |step| {
-            Vec::from_iter(
-                offsite
-                    .as_ref()
-                    .and_then(|record| record.age_ms(step))
-                    .map(|ms| plain(ms as f64 / 1_000.0)),
-            )
+            let age_ms = offsite.as_ref().and_then(|record| record.age_ms(step));
+            Vec::from_iter(age_ms.map(|ms| plain(ms as f64 / 1_000.0)))
         };
         let help = "Time since the off-site copy was last stored or found current; absent if there is none.";
         gauge("offsite_copy_age_seconds", help, age(offsite::Step::Copy));
         let help = "Time since the off-site copy was last read back; absent if it has not been.";
         gauge("offsite_proof_age_seconds", help, age(offsite::Step::Proof));
+
         // Only a running agent has watched the clock for long enough.
-        let trusted = vec![plain(flag(
-            operator.dispatcher.is_none() || clock::now().trusted,
-        ))];
+        let is_trusted = operator.dispatcher.is_none() || clock::now().trusted;
         gauge(
             "clock_trusted",
             "0 if the clock may be wrong, which delays messages that depend on the time.",
-            trusted,
+            vec![plain(flag(is_trusted))],
         );
 
         // The encoder appends `_total` to these names.
@@ -372,6 +373,7 @@ impl Figures {
         );
         let help = "Messages that ended in this status. A settled ERROR counts again, with its new status.";
         counter("messages_finished", help, finished);
+
         Ok(page)
     }
 }
@@ -394,6 +396,7 @@ impl Collector for Figures {
     }
 }
 
+/// A series without labels.
 fn plain(value: f64) -> Series {
     (Vec::new(), value)
 }
@@ -411,17 +414,18 @@ fn by_state(
 ) -> Vec<Series> {
     let mut table = BTreeMap::new();
     for name in destinations.iter().map(String::as_str).chain([OTHER]) {
-        table.extend(
-            State::ALL
-                .into_iter()
-                .filter(|state| states(*state))
-                .map(|state| ((name, state), 0_i64)),
-        );
+        for state in State::ALL {
+            if states(state) {
+                table.insert((name, state), 0_i64);
+            }
+        }
     }
+
     for (name, state, count) in counts {
         let name = destinations.get(&name).map_or(OTHER, String::as_str);
         *table.entry((name, state)).or_default() += count.into();
     }
+
     let labels = |name: &str, state: State| {
         vec![
             ("destination", name.to_owned()),

@@ -16,22 +16,18 @@ use crate::store::outbox::sqlite;
 /// systemd creates this directory for each start of the service.
 const RUNTIME_DIRECTORY: &str = "/run/onceward";
 
-/// `next` are the settings on disk. `current` are those of this process, which is the running agent
-/// if they have their secrets.
+/// Adds a verdict for each obstacle. `next` are the settings on disk. `current` are those of this
+/// process, which is the running agent if they have their secrets.
 pub(super) fn check(verdicts: &mut Verdicts, next: &Settings, current: &Settings) {
     let running = current.with_secrets.then_some(&current.listen);
     let mut fails = |what: &str, why: String| {
-        verdicts.add(
-            Grade::Bad,
-            what,
-            format!("{why}. The next start would fail"),
-        )
+        let text = format!("{why}. The next start would fail");
+        verdicts.add(Grade::Bad, what, text)
     };
+
     // The agent's own port is free again after a stop.
-    if let Some(address) = next
-        .listen
-        .http
-        .filter(|address| running.is_none_or(|listen| listen.http != Some(*address)))
+    if let Some(address) = next.listen.http
+        && running.is_none_or(|listen| listen.http != Some(address))
         && let Err(error) = TcpListener::bind(address)
     {
         fails(
@@ -49,14 +45,14 @@ pub(super) fn check(verdicts: &mut Verdicts, next: &Settings, current: &Settings
             format!("cannot listen on {}: {why}", next.listen.socket.display()),
         );
     }
+
     if let Err(why) = Alerts::validate(&next.alert) {
         fails("alerts", why);
     }
+
     let state_dir = &next.agent.state_dir;
-    if let Some(missing) = [inbox::path(state_dir), sqlite::own_path(state_dir)]
-        .iter()
-        .find(|path| !path.exists())
-    {
+    let databases = [inbox::path(state_dir), sqlite::own_path(state_dir)];
+    if let Some(missing) = databases.iter().find(|path| !path.exists()) {
         fails(
             "state directory",
             format!(
@@ -72,13 +68,13 @@ fn socket_is_usable(path: &Path) -> Result<(), String> {
     if UnixStream::connect(path).is_ok() {
         return Err("another process is listening on it".into());
     }
-    match path
+
+    let folder = path
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty())
-        .unwrap_or(Path::new("."))
-    {
-        folder if folder == Path::new(RUNTIME_DIRECTORY) => Ok(()),
-        folder => access(folder, Access::WRITE_OK)
-            .map_err(|error| format!("{}: {error}", folder.display())),
+        .unwrap_or(Path::new("."));
+    if folder == Path::new(RUNTIME_DIRECTORY) {
+        return Ok(());
     }
+    access(folder, Access::WRITE_OK).map_err(|error| format!("{}: {error}", folder.display()))
 }

@@ -4,15 +4,15 @@ use serde::{Deserialize, Serialize};
 
 use super::count::Count;
 use super::jobs;
+use super::status_summary::summarize;
 use crate::base::clock::{self, DAY_MS};
-use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::model::problem::{Problem, ProblemKind};
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
 use crate::operations::health::adopt_review::unfinished_steps;
 use crate::operations::health::jobs::JobStatus;
 use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
-use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::service::unused;
@@ -94,6 +94,7 @@ impl Request for GetStatus {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
         let settings = &operator.settings;
+
         // Count outboxes before the inbox, so that a message ingested meanwhile is counted twice
         // rather than missed.
         let sources = if self.destination.is_none() {
@@ -101,11 +102,13 @@ impl Request for GetStatus {
         } else {
             Vec::new()
         };
+
         let now_ms = clock::wall_ms();
         let Count {
             mut loads,
             for_clock,
         } = operator.count(&reader, now_ms)?;
+
         for known in &settings.destinations {
             if !loads.iter().any(|(name, _)| *name == known.name) {
                 loads.push((known.name.clone(), Load::default()));
@@ -117,12 +120,13 @@ impl Request for GetStatus {
                 return Err(operator.no_destination(wanted));
             }
         }
+        // The order of the settings, and then the destinations that are not in them.
         loads.sort_by_key(|(name, _)| {
-            settings
+            let position = settings
                 .destinations
                 .iter()
-                .position(|one| one.name == *name)
-                .ok_or(())
+                .position(|one| one.name == *name);
+            position.unwrap_or(usize::MAX)
         });
 
         let day = Policy::new(settings).day(now_ms);
@@ -134,15 +138,17 @@ impl Request for GetStatus {
             if name.is_empty() {
                 continue; // PARKED, since no route has named one
             }
+
             let by_age = if self.by_age {
                 by_age(&inbox::ages(&reader, &name, now_ms)?)
             } else {
                 Vec::new()
             };
-            let mine = ended
+            let today = ended
                 .iter()
-                .filter(|(destination, ..)| *destination == name);
-            let today = mine.map(|(_, status, count)| (*status, *count)).collect();
+                .filter(|(destination, ..)| *destination == name)
+                .map(|(_, status, count)| (*status, *count))
+                .collect();
             destinations.push(DestinationStatus {
                 load,
                 today,
@@ -166,6 +172,7 @@ impl Request for GetStatus {
                 ..Load::default()
             });
         }
+
         let (expiring, expires_at_ms) = inbox::deadlines(&reader, now_ms + DAY_MS)?;
         let is_cut = |source: &SourceStatus| {
             source.kind() == SourceKind::Shared
@@ -173,31 +180,30 @@ impl Request for GetStatus {
         };
         let stops = obstacles.stops();
         let (paused_at_ms, paused_note) = obstacles.all_paused().unzip();
+
         let observed: Vec<_> = sources.iter().map(SourceStatus::observed).collect();
         let mut problems = operator.survey(&reader).all(&observed)?;
-        // Counts of messages cover all destinations.
-        let is_about_others = |problem: &Problem, wanted: &String| {
-            problem.count.is_some() || problem.destination().is_some_and(|name| name != wanted)
-        };
-        problems.retain(|problem| {
-            !self
-                .destination
-                .as_ref()
-                .is_some_and(|wanted| is_about_others(problem, wanted))
-        });
+        if let Some(wanted) = &self.destination {
+            // Counts of messages cover all destinations.
+            problems.retain(|problem| {
+                problem.count.is_none() && problem.destination().is_none_or(|name| name == wanted)
+            });
+        }
         let failed_threads = problems
             .iter()
             .filter(|problem| problem.kind == ProblemKind::ThreadFailed);
+
         let mut unused_input = unused::all(
             &reader,
             &settings.agent.state_dir,
             operator.dispatcher.as_ref(),
         )?;
-        unused_input.truncate(if self.destination.is_none() {
-            UNUSED_SHOWN
+        if self.destination.is_none() {
+            unused_input.truncate(UNUSED_SHOWN);
         } else {
-            0
-        });
+            unused_input.clear();
+        }
+
         let mut overview = Overview {
             jobs: jobs::all(&reader, &problems)?,
             unused_input,
@@ -225,6 +231,7 @@ impl Request for GetStatus {
             sources,
             problems,
         };
+
         let troubled = match &self.destination {
             Some(name) => views::troubled_at(&reader, name, now_ms)?,
             None => overview
@@ -233,12 +240,14 @@ impl Request for GetStatus {
                 .filter_map(|problem| problem.count)
                 .sum(),
         };
-        (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, troubled, now_ms);
+        (overview.text, overview.remarks) =
+            summarize(&overview, &stops, &obstacles, troubled, now_ms);
         if self.destination.is_none() {
             overview
                 .remarks
                 .extend(unfinished_steps(operator, &reader)?);
         }
+
         for status in &mut overview.destinations {
             let Some(destination) = settings.destination(&status.name) else {
                 continue;
@@ -249,108 +258,12 @@ impl Request for GetStatus {
     }
 }
 
-fn tell(
-    overview: &Overview,
-    stops: &[String],
-    obstacles: &Obstacles<'_>,
-    troubled: u32,
-    now_ms: i64,
-) -> (String, Vec<String>) {
-    let Overview {
-        total,
-        destinations,
-        sources,
-        ..
-    } = overview;
-    let blocked: Vec<&String> = destinations
-        .iter()
-        .filter_map(|one| one.text.as_ref())
-        .collect();
-
-    let mut remarks: Vec<String> = stops.iter().skip(1).cloned().collect();
-    let mut text = match (stops.first(), blocked.as_slice()) {
-        (None, [why]) if !overview.sends => format!("Not sending. {why}"),
-        (first, blocked) => {
-            remarks.extend(blocked.iter().copied().cloned());
-            match first {
-                Some(why) => why.clone(),
-                None if !overview.sends => "Not sending: no destination is open.".into(),
-                None => {
-                    let begin = if total.waiting + total.sending > 0 {
-                        "Sending"
-                    } else {
-                        "Ready"
-                    };
-                    let unusable = sources.iter().filter(|source| !source.is_ok());
-                    let unusable: Vec<String> =
-                        unusable.map(|source| words::outbox(&source.name)).collect();
-                    match unusable.as_slice() {
-                        [] if overview.failing_threads.is_empty() => format!("{begin}."),
-                        [] => format!("{begin}, but a thread has failed."),
-                        names => format!("{begin}, but {} cannot be used.", names.join(" and ")),
-                    }
-                }
-            }
-        }
-    };
-    let plus = if overview.more { "+" } else { "" };
-    let mut counts = match (
-        total.waiting,
-        total
-            .oldest_ms
-            .map(|ms| words::span(now_ms.saturating_sub(ms))),
-    ) {
-        (0, _) if sources.iter().any(|source| source.waiting.is_none()) => {
-            "Nothing else queued.".into()
-        }
-        (0, _) => "Nothing queued.".into(),
-        (1, Some(age)) => format!("1 queued (for {age})."),
-        (many, Some(age)) => format!("{many}{plus} queued (oldest {age})."),
-        (many, None) => format!("{many} queued."),
-    };
-    if let Some(next_ms) = total.next_ms {
-        let later = total.later;
-        let are = if total.later == 1 { "is" } else { "are" };
-        counts += &format!(
-            " {later}{plus} {are} scheduled, the first at {}.",
-            obstacles.time(next_ms)
-        );
-    }
-    if troubled > 0 {
-        counts += &format!(
-            " {}.",
-            words::count(troubled, "needs attention", "need attention")
-        );
-    }
-    // The reason is long, so the counts get their own line.
-    if overview.sends {
-        text += &format!(" {counts}");
-    } else {
-        remarks.insert(stops.len().saturating_sub(1), counts);
-    }
-    remarks.extend(overview.problems.iter().filter_map(remark));
-    (text, remarks)
-}
-
-/// `None` for a notice, and for a problem that the summary has already explained with the next
-/// retry.
-fn remark(problem: &Problem) -> Option<String> {
-    use ProblemKind::*;
-    let is_explained = problem.kind.suspends()
-        || matches!(
-            problem.kind,
-            Paused | AccountTrouble | DestinationDown | Throttled | KindsWait
-        );
-    (!is_explained && problem.severity != Severity::Notice).then(|| problem.text())
-}
-
+/// Counts ages in the buckets of [`AGES_S`], and a last one for all that are older.
 fn by_age(ages: &[i64]) -> Vec<u32> {
     let mut counts = vec![0; AGES_S.len() + 1];
     for age_ms in ages {
-        counts[AGES_S
-            .iter()
-            .position(|step| *age_ms < step * 1_000)
-            .unwrap_or(AGES_S.len())] += 1;
+        let bucket = AGES_S.iter().position(|step| *age_ms < step * 1_000);
+        counts[bucket.unwrap_or(AGES_S.len())] += 1;
     }
     counts
 }

@@ -22,16 +22,14 @@ struct Gap {
 pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings, problems: &[Problem]) {
     let alert = &settings.alert;
     let offsite = offsite(verdicts, &settings.agent.state_dir);
-    report(
-        verdicts,
-        [
-            alerts(alert),
-            heartbeat(alert),
-            backup(problems),
-            offsite,
-            time_daemon(),
-        ],
-    );
+    let gaps = [
+        alerts(alert),
+        heartbeat(alert),
+        backup(problems),
+        offsite,
+        time_daemon(),
+    ];
+    report(verdicts, gaps);
 }
 
 /// Reports the gaps in `[alert]`.
@@ -69,57 +67,51 @@ fn backup(problems: &[Problem]) -> Option<Gap> {
     })
 }
 
-/// A copy counts only when it has been read back.
+/// The gap in the off-site copy, which counts only once it has been read back. Also adds the
+/// verdict on a good copy, and the warning about a sample password.
 fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
     let what = "off-site copy";
-    let record = Record::read(state_dir);
-    if record
-        .as_ref()
-        .is_some_and(|record| record.has_sample_password)
-    {
+    let gap = |text: &str| {
+        Some(Gap {
+            what,
+            text: text.into(),
+        })
+    };
+
+    let Some(record) = Record::read(state_dir) else {
+        return gap(
+            "the data would be lost with this disk. Name a repository in restic.env beside the settings, and run `sudo onceward backup --offsite`",
+        );
+    };
+    if record.has_sample_password {
         verdicts.add(Grade::Warning, what, SAMPLE_PASSWORD);
     }
-
-    let text = match record.as_ref().map(|record| {
-        (
-            record,
-            record.age_ms(Step::Copy).zip(record.age_ms(Step::Proof)),
-        )
-    }) {
-        None => {
-            "the data would be lost with this disk. Name a repository in restic.env beside the settings, and run `sudo onceward backup --offsite`"
-        }
-        Some((record, _)) if record.is_on_local_disk => {
-            "the repository is on this server's own disk. Name another one in restic.env"
-        }
-        Some((_, None)) => "no copy has been read back yet. Run `sudo onceward backup --offsite`",
-        Some((record, Some((copy_ms, proof_ms)))) => {
-            // Otherwise it is a problem, which has a line of its own.
-            if [Step::Copy, Step::Proof]
-                .into_iter()
-                .all(|step| !record.has_failed(step) && !record.is_overdue(step))
-            {
-                let branch = record.branch.as_deref().unwrap_or_default();
-                verdicts.add(
-                    Grade::Ok,
-                    what,
-                    format!(
-                        "branch {branch}, checked {} ago, read back {} ago",
-                        span(copy_ms),
-                        span(proof_ms)
-                    ),
-                );
-            }
-            return None;
-        }
+    if record.is_on_local_disk {
+        return gap("the repository is on this server's own disk. Name another one in restic.env");
+    }
+    let Some((copy_ms, proof_ms)) = record.age_ms(Step::Copy).zip(record.age_ms(Step::Proof))
+    else {
+        return gap("no copy has been read back yet. Run `sudo onceward backup --offsite`");
     };
-    Some(Gap {
-        what,
-        text: text.into(),
-    })
+
+    // A failed or overdue step is a problem, which has a line of its own.
+    let is_healthy = [Step::Copy, Step::Proof]
+        .into_iter()
+        .all(|step| !record.has_failed(step) && !record.is_overdue(step));
+    if is_healthy {
+        let branch = record.branch.as_deref().unwrap_or_default();
+        let text = format!(
+            "branch {branch}, checked {} ago, read back {} ago",
+            span(copy_ms),
+            span(proof_ms)
+        );
+        verdicts.add(Grade::Ok, what, text);
+    }
+    None
 }
 
-/// The agent also trusts a clock that merely runs steadily, but such a clock drifts.
+/// The gap if no time daemon runs. The agent also trusts a clock that merely runs steadily, but
+/// such a clock drifts.
 fn time_daemon() -> Option<Gap> {
     (!kernel_clock::is_synchronised()).then(|| Gap {
         what: "time daemon",

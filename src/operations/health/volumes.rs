@@ -27,8 +27,8 @@ pub(crate) fn warnings(settings: &Settings) -> Vec<String> {
     state.into_iter().chain(witness).collect()
 }
 
-/// The demo and the tutorial use a mock vendor, in a temporary folder or in a developer's
-/// container.
+/// Whether the state is meant to be thrown away. The demo and the tutorial use a mock vendor, in a
+/// temporary folder or in a developer's container.
 fn is_trial(settings: &Settings) -> bool {
     let state_dir = &settings.agent.state_dir;
     let Some(mount) = Mount::of(state_dir) else {

@@ -1,10 +1,15 @@
 //! `source add --follow`: a source that the agent only reads.
+//!
+//! The agent copies the application's table `onceward_log` into a *mirror*, an outbox of its own. A
+//! new source gets its mirror here, once the operator has chosen what happens to the rows that
+//! exist already. A source that was followed before keeps its mirror, and continues where it
+//! stopped.
 
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::{check_name, check_not_registered, real_path, with_warnings};
+use super::registration::{check_name, check_not_registered, real_path, with_warnings};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{DbError, descriptors, location};
@@ -48,6 +53,7 @@ impl Request for FollowSource {
         check_name(name)?;
         let path = real_path(&self.path, state_dir, with_advice)?;
         check_not_registered(operator, name, &path)?;
+
         let mut log = SqliteLog::new(Path::new(&path));
         let mut table = log.describe().map_err(with_advice)?;
         let former_names = former_names(&*operator.read()?, &path)?;
@@ -65,6 +71,7 @@ impl Request for FollowSource {
         let mut lines = vec![format!(
             "The agent now follows the table {TABLE} in {named}, and never writes to that file."
         )];
+
         if mirror.path.exists() {
             let kept = Mirror::open(&mirror)?;
             kept.dismiss_missed()?;
@@ -74,61 +81,52 @@ impl Request for FollowSource {
                         .into(),
                 );
             }
+
             if let Some(choice) = self.existing {
-                lines.push(if followed_file(&*operator.read()?, name)?.is_some() {
-                    "--existing has no effect, because the source is followed already.".into()
+                let line = if followed_file(&*operator.read()?, name)?.is_some() {
+                    "--existing has no effect, because the source is followed already."
                 } else {
                     kept.choose_for_unread(choice, table.last_assigned_id)?;
-                    "--existing applies to the rows that were inserted since the source was removed.".into()
-                });
+                    "--existing applies to the rows that were inserted since the source was removed."
+                };
+                lines.push(line.into());
             }
-            lines.push(match adopt::served_by(&mirror)? == Some(agent) {
-                true => "Its mirror is kept, so reading continues where it had stopped.".into(),
-                false => {
-                    "Its mirror belongs to another agent. Run `onceward adopt` to transfer it to this agent."
-                        .into()
-                }
-            });
+
+            let line = if adopt::served_by(&mirror)? == Some(agent) {
+                "Its mirror is kept, so reading continues where it had stopped."
+            } else {
+                "Its mirror belongs to another agent. Run `onceward adopt` to transfer it to this agent."
+            };
+            lines.push(line.into());
         } else {
             let last_id = self.last_id.unwrap_or(table.last_assigned_id);
-            let Some(choice) = self
-                .existing
-                .or((table.rows == 0).then_some(Existing::Send))
-            else {
-                let at_least = if table.rows == Description::ROWS_MAX {
-                    "at least "
-                } else {
-                    ""
-                };
-                let rows = format!("{at_least}{}", words::count(table.rows, "row", "rows"));
-                return Ok(Followed::NeedsChoice {
-                    question: format!("{TABLE} in {path} already has {rows}"),
-                    last_id,
-                });
+            let choice = match self.existing {
+                Some(choice) => choice,
+                None if table.rows == 0 => Existing::Send,
+                None => {
+                    let question = question(&path, &table);
+                    return Ok(Followed::NeedsChoice { question, last_id });
+                }
             };
-            let copied = create_mirror(
-                operator,
-                &mirror,
-                &agent,
-                &mut log,
-                Review::of_existing(choice, last_id),
-            )?;
+
+            let review = Review::of_existing(choice, last_id);
+            let copied = create_mirror(operator, &mirror, &agent, &mut log, review)?;
             lines.extend(describe(&copied));
         }
+
         let by = By::new(who, Did::AddSource, None);
         let source = name.clone();
         let file = path.clone();
         operator.write(move |turn| {
             turn.follow_source(&source, &files::stored_path(&source), &named)?;
-            turn.remember_link_target(
-                &source,
-                &FollowedPath {
-                    named: named.clone(),
-                    target: file.clone(),
-                },
-            )?;
+            let link = FollowedPath {
+                named: named.clone(),
+                target: file.clone(),
+            };
+            turn.remember_link_target(&source, &link)?;
             turn.audit(&by, &source, None, Some(&file))
         })?;
+
         lines.push(format!(
             "Applications can read the results from the table outbox in {}.",
             mirror.path.display()
@@ -143,16 +141,25 @@ impl Request for FollowSource {
             .warnings
             .into_iter()
             .chain(location::warnings(Path::new(&path)));
-        Ok(Followed::Added(with_warnings(
-            lines.join("\n"),
-            &path,
-            warnings,
-        )))
+        let text = with_warnings(lines.join("\n"), &path, warnings);
+        Ok(Followed::Added(text))
     }
 }
 
-/// The path to store, so that a deployment can move a link in it. It must not depend on the folder
-/// that a `..` has left.
+/// Tells the operator how many rows await a choice.
+fn question(path: &str, table: &Description) -> String {
+    let at_least = if table.rows == Description::ROWS_MAX {
+        "at least "
+    } else {
+        ""
+    };
+    let rows = format!("{at_least}{}", words::count(table.rows, "row", "rows"));
+    format!("{TABLE} in {path} already has {rows}")
+}
+
+/// The absolute path to store. Its links stay unresolved, so that a deployment can move one. Only
+/// the part up to the last `..` is resolved, so that the path does not depend on a folder that it
+/// merely passes through.
 fn with_its_links(path: &Path) -> Option<String> {
     let stored = match path.ancestors().find(|start| start.ends_with("..")) {
         Some(start) => start
@@ -164,14 +171,17 @@ fn with_its_links(path: &Path) -> Option<String> {
     stored.into_os_string().into_string().ok()
 }
 
+/// Refuses a table whose rows could be missed or sent twice.
 fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusal> {
     let refuse = |kind, why: String| Err(Refusal::new(kind, format!("{path} {why}")));
+
     if !table.has_autoincrement {
         return refuse(
             Kind::BadData,
             format!("{NO_AUTOINCREMENT}. `onceward schema --follow` prints the table"),
         );
     }
+
     if let Some(former) = table
         .former_source
         .as_ref()
@@ -184,6 +194,7 @@ fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusa
             ),
         );
     }
+
     if let Some(outbox) = &table.abandoned_outbox {
         return refuse(
             Kind::TryAgain,
@@ -192,6 +203,7 @@ fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusa
             ),
         );
     }
+
     if descriptors::is_marked_elsewhere(Path::new(path)) {
         return refuse(
             Kind::Conflict,
@@ -199,13 +211,15 @@ fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusa
                 .into(),
         );
     }
+
     Ok(())
 }
 
 pub(super) const NO_AUTOINCREMENT: &str =
     "has no AUTOINCREMENT on onceward_log.id, so rows that are deleted unread can go unnoticed";
 
-/// The mirror appears with the operator's choice applied to every existing row, or not at all.
+/// Creates the mirror. It appears with the operator's choice applied to every existing row, or not
+/// at all.
 fn create_mirror(
     operator: &Operator,
     mirror: &Source,
@@ -214,12 +228,14 @@ fn create_mirror(
     review: Review,
 ) -> Result<Copied, Refusal> {
     let rules = CopyRules::read(&*operator.read()?, &operator.settings)?;
+
     let mut total = Copied::default();
     Mirror::create(mirror, agent, review, |mirror| {
         while !total.has_passed_existing {
             total.add(mirror.copy_page(log, &rules)?);
         }
-        mirror.dismiss_missed() // the answer has the counts
+        // The response to this request has the counts.
+        mirror.dismiss_missed()
     })
     .map_err(with_advice)?;
     Ok(total)
@@ -248,6 +264,7 @@ fn with_advice(error: DbError) -> Refusal {
         }
         _ => "",
     };
+
     let refusal = Refusal::from(error);
     Refusal {
         text: refusal.text + advice,

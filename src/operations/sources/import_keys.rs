@@ -36,6 +36,7 @@ impl Request for ImportKeys {
                 "{why}, so keys may be missing. Run `onceward adopt` first"
             )));
         }
+
         let old = status::files(operator, &reader)?
             .into_iter()
             .find(|old| old.name == *from);
@@ -44,6 +45,7 @@ impl Request for ImportKeys {
                 "the agent has not ingested all messages of {from} yet. Stop the application, check `onceward source list`, and try again"
             )));
         }
+
         let mut counts = ImportCounts::default();
         let mut last = None;
         while let ids @ [.., end] =
@@ -63,9 +65,11 @@ impl Request for ImportKeys {
                 "this agent has no keys from a source {from:?}"
             )));
         }
+
         let by = By::new(who, Did::ImportKeys, Some(from.clone()));
         let target = source.clone();
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+
         let mut text = format!(
             "Keys from {from}: {added} added to {source}, {} already known.",
             total - added

@@ -1,27 +1,19 @@
-//! Connects to shared PostgreSQL outboxes, and reassigns the messages of a lost agent.
+//! `source reassign`: reassigns the messages that a lost agent had claimed in a shared outbox.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::config::SourceSettings;
-use crate::ingest::route;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::db::DbError;
-use crate::store::inbox::{self, By, Did};
-use crate::store::outbox::shared::{
-    self, Reassigned, SharedRow, SharedStore, SharingAgent, name_there,
-};
+use crate::store::inbox::{By, Did};
+use crate::store::outbox::shared::{Reassigned, SharingAgent};
 
-/// The timeout for queries that an operator waits for.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long an outbox is skipped after a timeout, because a page polls every few seconds.
-const BACKOFF: Duration = Duration::from_secs(10);
-/// Reassigning a million messages takes a few minutes.
+/// The timeout for statements that change many rows. Reassigning a million messages takes a few
+/// minutes.
 pub(crate) const BULK_TIMEOUT: Duration = Duration::from_secs(540);
+
 /// Gives the messages of an agent that never comes back to this one.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
@@ -42,6 +34,7 @@ impl Request for Reassign {
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let (server, this) = operator.connect(&self.source)?;
         let mut server = server.with_patience(BULK_TIMEOUT);
+
         let host = format!("{}:", self.from);
         let agents = server.agents(&this)?;
         let is_meant = |one: &&SharingAgent| one.id == self.from || one.id.starts_with(&host);
@@ -66,6 +59,7 @@ impl Request for Reassign {
                 "cannot reassign from this agent to itself",
             ));
         }
+
         let settings = &operator.settings;
         let longest = settings
             .destinations
@@ -94,9 +88,11 @@ impl Request for Reassign {
                 ));
             }
         };
+
         let by = By::new(who, Did::Reassign, Some(from.clone()));
         let target = self.source.clone();
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+
         let free = words::count(free, "message was", "messages were");
         let mut text = format!(
             "{from} is unregistered. {free} definitely not sent, and can now be claimed by other agents."
@@ -119,63 +115,5 @@ impl Request for Reassign {
             );
         }
         Ok(text)
-    }
-}
-
-impl Operator {
-    /// Queries a shared outbox with a short timeout. `ask` receives this agent's name in that
-    /// outbox.
-    pub(in crate::operations) fn ask_shared<T>(
-        &self,
-        source: &SourceSettings,
-        ask: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
-    ) -> Result<T, String> {
-        let name = &source.name;
-        let begun = clock::mono();
-        let backoffs = || self.backoffs.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, why)) = backoffs().get(name).filter(|(until, _)| begun < *until) {
-            return Err(why.clone());
-        }
-        let ask = || {
-            let (server, this) = self.connect(name)?;
-            Ok(ask(server.with_patience(QUERY_TIMEOUT).as_mut(), &this)?)
-        };
-        ask().map_err(|refusal: Refusal| {
-            let now = clock::mono();
-            if now.saturating_duration_since(begun) >= QUERY_TIMEOUT {
-                backoffs().insert(name.clone(), (now + BACKOFF, refusal.text.clone()));
-            }
-            refusal.text
-        })
-    }
-
-    pub(in crate::operations) fn shared_named(
-        &self,
-        name: Option<&str>,
-    ) -> impl Iterator<Item = &SourceSettings> {
-        self.settings
-            .sources
-            .iter()
-            .filter(move |one| name.is_none_or(|name| name == one.name))
-    }
-
-    /// Connects to a shared outbox. Also returns this agent's name in it.
-    pub(crate) fn connect(&self, name: &str) -> Result<(Box<dyn SharedStore>, String), Refusal> {
-        let settings = self.settings_with_secrets()?;
-        let source = settings.sources.iter().find(|source| source.name == name);
-        let source = source.ok_or_else(|| {
-            Refusal::not_found(format!("the settings have no [[source]] {name:?}"))
-        })?;
-        Ok((
-            shared::connect(source)?.in_region(settings.agent.region),
-            name_there(&inbox::agent_id(&*self.read()?)?, name),
-        ))
-    }
-
-    /// Assigns the destination of a row that this agent does not own. All agents have the same
-    /// routes.
-    pub(in crate::operations) fn routed(&self, mut row: SharedRow) -> SharedRow {
-        route::assign(&mut row.record.message, &self.settings.routes);
-        row
     }
 }

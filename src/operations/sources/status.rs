@@ -91,6 +91,7 @@ impl SourceStatus {
             .map(Reason::parse)
             .map(Reason::into_parts)
             .unzip();
+
         let waiting = load.as_ref().map(|load| load.waiting);
         let Load {
             oldest_ms,
@@ -98,6 +99,7 @@ impl SourceStatus {
             next_ms,
             ..
         } = load.unwrap_or_default();
+
         let is_newly_failed = source.is_ok() && failed.is_some();
         Self {
             name: source.name,
@@ -146,13 +148,15 @@ pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatu
 fn status(operator: &Operator, reader: &Connection, mut source: AnySource<'_>) -> SourceStatus {
     let mut state = source.state().clone();
     let backlog = source.backlog(reader);
-    let may_have_drifted = backlog.as_ref().map_or_else(
-        |error| error.may_be_drift,
-        |_| may_be_stale(operator, &state),
-    );
+    let may_have_drifted = match &backlog {
+        Ok(_) => may_be_stale(operator, &state),
+        Err(error) => error.may_be_drift,
+    };
+
     if may_have_drifted && let Ok(drift) = source.drift() {
         show_drift(&mut state, &drift);
     }
+
     let follows = followed_file(reader, &state.name).ok().flatten();
     SourceStatus {
         follows,
@@ -160,29 +164,31 @@ fn status(operator: &Operator, reader: &Connection, mut source: AnySource<'_>) -
     }
 }
 
-/// A running relay reports drift at once, but a repair only after a moment.
+/// Whether the relay's last report on the schema may be out of date. A running relay reports drift
+/// at once, but a repair only after a moment.
 pub(super) fn may_be_stale(operator: &Operator, source: &SourceState) -> bool {
     operator.dispatcher.is_none() || source.reason_code == Some(ReasonCode::SourceDrift)
 }
 
 /// Replaces what the relay last reported about the schema.
 fn show_drift(source: &mut SourceState, drift: &Drift) {
-    if drift.stops_sending()
-        || source
-            .reason_code
-            .is_none_or(|code| code == ReasonCode::SourceDrift)
-    {
-        (source.reason_code, source.reason) = drift
-            .reason(&source.name)
-            .as_deref()
-            .map(Reason::parse)
-            .map(Reason::into_parts)
-            .unzip();
-        let condition = if drift.stops_sending() {
-            SourceCondition::Trouble
-        } else {
-            SourceCondition::Ok
-        };
-        source.state = condition.as_str().into();
+    let has_other_trouble = source
+        .reason_code
+        .is_some_and(|code| code != ReasonCode::SourceDrift);
+    if has_other_trouble && !drift.stops_sending() {
+        return;
     }
+
+    (source.reason_code, source.reason) = drift
+        .reason(&source.name)
+        .as_deref()
+        .map(Reason::parse)
+        .map(Reason::into_parts)
+        .unzip();
+    let condition = if drift.stops_sending() {
+        SourceCondition::Trouble
+    } else {
+        SourceCondition::Ok
+    };
+    source.state = condition.as_str().into();
 }

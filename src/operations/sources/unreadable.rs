@@ -1,5 +1,5 @@
-//! The applications' databases that a restored agent cannot read. No backup of the agent has them,
-//! or its membership of their groups.
+//! Finds the applications' databases that a restored agent cannot read. A backup of the agent
+//! includes neither those files nor its membership of their groups.
 
 use rusqlite::Connection;
 use rustix::fs::{Access, AtFlags, CWD, accessat};

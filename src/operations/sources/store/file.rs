@@ -45,6 +45,7 @@ impl<'a> FileSource<'a> {
         self.state.path.as_ref()
     }
 
+    /// The application's table, if this source is followed.
     fn log(&self, inbox: &Connection) -> Option<SqliteLog> {
         followed_file(inbox, &self.state.name)
             .ok()?
@@ -57,29 +58,27 @@ impl<'a> FileSource<'a> {
         let mut warnings = location::warnings(path);
         match log.map(SqliteLog::describe) {
             Some(Ok(table)) => {
-                warnings.extend((!table.has_autoincrement).then(|| NO_AUTOINCREMENT.to_owned()));
+                if !table.has_autoincrement {
+                    warnings.push(NO_AUTOINCREMENT.to_owned());
+                }
                 warnings.extend(table.warnings);
             }
             None if self.state.name != OWN => warnings.extend(location::group_warning(path)),
             _ => {}
         }
-        warnings.iter().for_each(|warning| {
-            verdicts.add(
-                Grade::Warning,
-                what,
-                format!("{} {warning}", path.display()),
-            )
-        });
+
+        for warning in &warnings {
+            let text = format!("{} {warning}", path.display());
+            verdicts.add(Grade::Warning, what, text);
+        }
         if side_files::has_stray_user(path) {
-            verdicts.add(
-                Grade::Bad,
-                what,
-                format!("{}: {}", path.display(), side_files::NOT_SHARED),
-            );
+            let text = format!("{}: {}", path.display(), side_files::NOT_SHARED);
+            verdicts.add(Grade::Bad, what, text);
         }
     }
 
-    /// The application may since use another file, which nothing leads to.
+    /// Warns if the link through which a source was added is gone. The application may since use
+    /// another file, which nothing leads to.
     fn check_link(&self, what: &str, verdicts: &mut Verdicts) {
         let name = &self.state.name;
         let path = self
@@ -113,13 +112,15 @@ impl<'a> FileSource<'a> {
             .and_then(|name| name.parse().ok())
             .unwrap_or_default();
         let is_known = |key: &str| inbox::has_key(&reader, source, key);
-        Ok(work(&Migration {
+
+        let migration = Migration {
             path,
             source,
             agent: &inbox::agent_id(&reader)?,
             table,
             is_known: &is_known,
-        })?)
+        };
+        Ok(work(&migration)?)
     }
 
     fn with_batches<T>(
@@ -127,10 +128,11 @@ impl<'a> FileSource<'a> {
         work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
     ) -> Result<T, Refusal> {
         assert_eq!(self.state.name, OWN, "an application's file has no batches");
-        let own = self
-            .own
-            .take()
-            .map_or_else(|| OwnOutbox::open(self.operator), Ok)?;
+
+        let own = match self.own.take() {
+            Some(own) => own,
+            None => OwnOutbox::open(self.operator)?,
+        };
         self.own.insert(own).run(work)
     }
 }
@@ -142,19 +144,23 @@ impl SourceStore for FileSource<'_> {
 
     fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable> {
         let count = || -> Result<Load, DbError> {
-            // In the order in which rows move, so that none is missed.
-            let (uncopied, first_ms) = self.log(inbox).map_or(Ok((0, None)), |mut log| {
-                Mirror::backlog(self.path(), &mut log)
-            })?;
+            // The log is counted before its mirror, in the order in which rows move, so that none
+            // is missed.
+            let (uncopied, first_ms) = match self.log(inbox) {
+                Some(mut log) => Mirror::backlog(self.path(), &mut log)?,
+                None => (0, None),
+            };
             let (waiting, oldest_ms) = waiting::count(self.path(), |key| {
                 inbox::has_key(inbox, &self.state.name, key)
             })?;
+
             Ok(Load {
                 waiting: waiting.saturating_add(uncopied),
                 oldest_ms: oldest_ms.or(first_ms),
                 ..Load::default()
             })
         };
+
         count().map_err(|error| Unreadable {
             reason: error.source_reason(),
             may_be_drift: matches!(error, DbError::Sqlite { .. }),
@@ -174,13 +180,9 @@ impl SourceStore for FileSource<'_> {
         if !filter.can_match_waiting() {
             return Ok(Vec::new());
         }
-        let rows = waiting::list_before(
-            self.operator.settings.agent.region,
-            self.path(),
-            filter,
-            before,
-            limit,
-        )?;
+
+        let region = self.operator.settings.agent.region;
+        let rows = waiting::list_before(region, self.path(), filter, before, limit)?;
         Ok(rows
             .into_iter()
             .map(|row| (row.place.id(), self.unowned(row)))
@@ -196,22 +198,23 @@ impl SourceStore for FileSource<'_> {
         let source = &self.state;
         let what = format!("source {}", source.name);
         let log = self.operator.read().ok().and_then(|inbox| self.log(&inbox));
-        let followed = log.as_ref().map_or(Ok(()), |log| log.describe().map(drop));
+        let followed = match &log {
+            Some(log) => log.describe().map(drop),
+            None => Ok(()),
+        };
+
         match followed.and_then(|()| sqlite::drift::inspect(self.path())) {
             Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
             Ok(drift) if drift.stops_sending() => {
-                verdicts.schema(&source.name, &drift, &OUTBOX.migrations)
+                verdicts.add_schema(&source.name, &drift, &OUTBOX.migrations)
             }
             Ok(_) if !source.is_ok() && source.reason_code != Some(ReasonCode::SourceDrift) => {
-                verdicts.add(
-                    Grade::Bad,
-                    &what,
-                    format!(
-                        "{}: {}",
-                        source.path,
-                        source.reason.as_deref().unwrap_or_default()
-                    ),
+                let text = format!(
+                    "{}: {}",
+                    source.path,
+                    source.reason.as_deref().unwrap_or_default()
                 );
+                verdicts.add(Grade::Bad, &what, text);
             }
             Ok(drift) => {
                 if source.name != OWN {
@@ -220,9 +223,10 @@ impl SourceStore for FileSource<'_> {
                     });
                     verdicts.add(Grade::Ok, &what, text.as_ref().unwrap_or(&source.path));
                 }
-                verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
+                verdicts.add_schema(&source.name, &drift, &OUTBOX.migrations);
             }
         }
+
         self.check_link(&what, verdicts);
         self.check_shared_file(log.as_ref(), &what, verdicts);
     }
@@ -258,9 +262,8 @@ impl SourceStore for FileSource<'_> {
     }
 
     fn batches(&mut self) -> Result<Vec<Definition>, Refusal> {
-        Ok(Definition::parse_all(
-            &self.with_batches(|outbox| batches::definitions(outbox))?,
-        ))
+        let stored = self.with_batches(|outbox| batches::definitions(outbox))?;
+        Ok(Definition::parse_all(&stored))
     }
 
     fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal> {

@@ -1,5 +1,5 @@
-//! One interface to every source, for operator commands. `tests/operator/sources.rs` runs one suite
-//! against each implementation.
+//! The one interface to SQLite and shared outboxes, for operator commands.
+//! `tests/operator/sources.rs` runs one suite against each implementation.
 //!
 //! What only agents that share an outbox do, such as `source reassign`, is in
 //! [`SharedStore`](crate::store::outbox::shared::SharedStore).
@@ -44,10 +44,12 @@ pub(crate) trait SourceStore {
     ) -> Result<Vec<(i64, SharedRow)>, Refusal>;
     /// The next rows that this agent is responsible for, finished or not.
     fn page(&mut self, after: i64, limit: u32) -> Result<OutboxPage, Refusal>;
+    /// Tests the source, for `check`.
     fn check(&mut self, verdicts: &mut Verdicts);
 
     /// The format versions of its kind of database.
     fn migrations(&mut self) -> Result<&'static Migrations, Refusal>;
+    /// How its schema differs from the expected one.
     fn drift(&mut self) -> Result<Drift, Refusal>;
     /// The SQL that [`Self::migrate`] would run. Empty if there is nothing to do.
     fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, Refusal>;
@@ -80,6 +82,7 @@ pub(crate) struct Unreadable {
     pub(crate) may_be_drift: bool,
 }
 
+/// How long a request waits for a shared outbox.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Timeout {
     /// For answers that are useful without this source.
@@ -104,17 +107,15 @@ impl Operator {
                 shared.push(SourceState::new(&source.name, &source.url));
             }
         }
-        let files = self
-            .sources(inbox)?
-            .into_iter()
-            .map(|state| Box::new(FileSource::new(self, state)) as AnySource<'_>);
-        Ok(files
-            .chain(
-                shared
-                    .into_iter()
-                    .map(|state| Box::new(SharedSource::new(self, state, timeout)) as _),
-            )
-            .collect())
+
+        let mut all: Vec<AnySource<'_>> = Vec::new();
+        for state in self.sources(inbox)? {
+            all.push(Box::new(FileSource::new(self, state)));
+        }
+        for state in shared {
+            all.push(Box::new(SharedSource::new(self, state, timeout)));
+        }
+        Ok(all)
     }
 
     /// The sources that this agent serves, or only the one with this name. Shared ones follow the
@@ -131,6 +132,7 @@ impl Operator {
                 .iter()
                 .position(|one| one.name == state.name)
         };
+
         let mut all = self.known_sources(inbox, timeout)?;
         all.retain(|one| one.state().kind() == SourceKind::File || position(one.state()).is_some());
         all.retain(|one| name.is_none_or(|name| name == one.state().name));
@@ -138,24 +140,21 @@ impl Operator {
         Ok(all)
     }
 
-    /// `outbox.db` or a shared outbox. An application's file has no batches.
+    /// The source that stores a list: `outbox.db` or a shared outbox. An application's file has no
+    /// batches.
     pub(crate) fn batch_source(&self, name: &str) -> AnySource<'_> {
         if name == OWN {
             let path = sqlite::own_path(&self.settings.agent.state_dir);
-            return Box::new(FileSource::new(
-                self,
-                SourceState::new(OWN, &path.to_string_lossy()),
-            ));
+            let state = SourceState::new(OWN, &path.to_string_lossy());
+            return Box::new(FileSource::new(self, state));
         }
+
         let url = self
             .shared_named(Some(name))
             .next()
             .map_or("", |source| &source.url);
-        Box::new(SharedSource::new(
-            self,
-            SourceState::new(name, url),
-            Timeout::Full,
-        ))
+        let state = SourceState::new(name, url);
+        Box::new(SharedSource::new(self, state, Timeout::Full))
     }
 
     pub(crate) fn is_shared(&self, source: &str) -> bool {

@@ -8,8 +8,7 @@ use crate::config::SourceSettings;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::operations::sources::sharing::BULK_TIMEOUT;
-use crate::operations::sources::status::COUNT_LIMIT;
-use crate::operations::sources::status::may_be_stale;
+use crate::operations::sources::status::{COUNT_LIMIT, may_be_stale};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Operator, Refusal, Selection};
 use crate::store::db::DbError;
@@ -49,16 +48,14 @@ impl<'a> SharedSource<'a> {
 
     /// For [`SourceStore::check`] with settings that the agent has not loaded yet.
     pub(crate) fn to_check(operator: &'a Operator, source: &'a SourceSettings) -> Self {
+        let state = SourceState::new(&source.name, &source.url);
         Self {
             settings: Some(source),
-            ..Self::new(
-                operator,
-                SourceState::new(&source.name, &source.url),
-                Timeout::Full,
-            )
+            ..Self::new(operator, state, Timeout::Full)
         }
     }
 
+    /// Runs `work` on a connection. It also receives this agent's name in the outbox.
     fn run<T>(
         &mut self,
         work: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
@@ -69,10 +66,11 @@ impl<'a> SharedSource<'a> {
                 .ask_shared(source, work)
                 .map_err(|why| Refusal::new(Kind::Io, why));
         }
-        let connection = self
-            .connection
-            .take()
-            .map_or_else(|| self.operator.connect(&self.state.name), Ok)?;
+
+        let connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => self.operator.connect(&self.state.name)?,
+        };
         let (store, this) = self.connection.insert(connection);
         Ok(work(store.as_mut(), this)?)
     }
@@ -85,26 +83,21 @@ impl SourceStore for SharedSource<'_> {
 
     fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable> {
         if self.settings.is_none() {
-            let reason = ReasonCode::SourceRemoved.with(
-                self.state
-                    .reason
-                    .as_deref()
-                    .unwrap_or("it is not in the settings"),
-            );
+            let detail = self.state.reason.as_deref();
+            let reason =
+                ReasonCode::SourceRemoved.with(detail.unwrap_or("it is not in the settings"));
             return Err(Unreadable {
                 reason,
                 may_be_drift: false,
             });
         }
+
         let name = self.state.name.clone();
         let is_in_transit = |key: &&String| !inbox::has_key(inbox, &name, key).unwrap_or(false);
         self.run(|store, this| {
             let mut load = store.waiting(COUNT_LIMIT)?;
-            load.waiting += store
-                .claimed_keys(this, COUNT_LIMIT)?
-                .iter()
-                .filter(is_in_transit)
-                .count() as u32;
+            let claimed = store.claimed_keys(this, COUNT_LIMIT)?;
+            load.waiting += claimed.iter().filter(is_in_transit).count() as u32;
             Ok(load)
         })
         .map_err(|refusal| Unreadable {
@@ -114,9 +107,8 @@ impl SourceStore for SharedSource<'_> {
     }
 
     fn find(&mut self, name: &str) -> Result<Option<SharedRow>, Refusal> {
-        Ok(self
-            .run(|store, this| store.find(name, this))?
-            .map(|row| self.operator.routed(row)))
+        let row = self.run(|store, this| store.find(name, this))?;
+        Ok(row.map(|row| self.operator.routed(row)))
     }
 
     fn search(
@@ -136,6 +128,7 @@ impl SourceStore for SharedSource<'_> {
             before,
             limit,
         };
+
         let rows = self
             .run(|store, this| store.search_page(filter, &operator.settings.routes, this, page))?;
         Ok(rows
@@ -150,7 +143,9 @@ impl SourceStore for SharedSource<'_> {
 
     fn check(&mut self, verdicts: &mut Verdicts) {
         let what = format!("source {}", self.state.name);
-        if let Some(Err(error)) = self.settings.map(|source| check(source, &what, verdicts)) {
+        if let Some(source) = self.settings
+            && let Err(error) = check(source, &what, verdicts)
+        {
             verdicts.add(Grade::Bad, &what, error.to_string());
         }
     }
@@ -176,6 +171,7 @@ impl SourceStore for SharedSource<'_> {
             self.operator
                 .write(move |turn| turn.suspend_source(&name))?;
         }
+
         store.migrate(&drift)?;
         Ok(drift)
     }
@@ -191,18 +187,15 @@ impl SourceStore for SharedSource<'_> {
     }
 
     fn batches(&mut self) -> Result<Vec<Definition>, Refusal> {
-        Ok(Definition::parse_all(
-            &self.run(|store, _| store.batch_definitions())?,
-        ))
+        let stored = self.run(|store, _| store.batch_definitions())?;
+        Ok(Definition::parse_all(&stored))
     }
 
     fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal> {
         self.run(|store, _| store.define_batches(&[(batch.key(), batch.to_json())]))?;
-        if self
-            .batches()?
-            .iter()
-            .any(|stored| stored.secret == batch.secret)
-        {
+
+        let defined = self.batches()?;
+        if defined.iter().any(|stored| stored.secret == batch.secret) {
             return Ok(());
         }
         Err(Refusal::try_again(
@@ -227,18 +220,18 @@ fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result
     let begun = clock::mono();
     let mut store = shared::connect(source)?;
     let drift = store.drift()?;
+
     if drift.stops_sending() {
-        verdicts.schema(&source.name, &drift, store.migrations());
+        verdicts.add_schema(&source.name, &drift, store.migrations());
         return Ok(());
     }
+
     let warnings = store.check()?;
     let ms = clock::mono().saturating_duration_since(begun).as_millis();
-    verdicts.add(
-        Grade::Ok,
-        what,
-        format!("{}: connected and ran a transaction in {ms} ms", source.url),
-    );
-    verdicts.schema(&source.name, &drift, store.migrations());
+    let text = format!("{}: connected and ran a transaction in {ms} ms", source.url);
+    verdicts.add(Grade::Ok, what, text);
+    verdicts.add_schema(&source.name, &drift, store.migrations());
+
     match store.never_due().map(|ids| ids.join(", ")) {
         Ok(ids) if ids.is_empty() => {}
         Ok(ids) => {
@@ -249,8 +242,9 @@ fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result
         }
         Err(error) => verdicts.add(Grade::Bad, what, error.to_string()),
     }
-    warnings
-        .into_iter()
-        .for_each(|text| verdicts.add(Grade::Warning, what, text));
+
+    for text in warnings {
+        verdicts.add(Grade::Warning, what, text);
+    }
     Ok(())
 }

@@ -1,0 +1,113 @@
+//! The sentences of `status`: its first line, and the remarks below it.
+
+use super::status::Overview;
+use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::operations::destinations::obstacle::Obstacles;
+use crate::operations::text::words;
+
+/// Returns the first line and the remarks. `stops` are the reasons why all sending is stopped, and
+/// `troubled` is the number of messages that need attention.
+pub(super) fn summarize(
+    overview: &Overview,
+    stops: &[String],
+    obstacles: &Obstacles<'_>,
+    troubled: u32,
+    now_ms: i64,
+) -> (String, Vec<String>) {
+    let blocked: Vec<&String> = overview
+        .destinations
+        .iter()
+        .filter_map(|one| one.text.as_ref())
+        .collect();
+
+    let mut remarks: Vec<String> = stops.iter().skip(1).cloned().collect();
+    let mut text = match (stops.first(), blocked.as_slice()) {
+        (None, [why]) if !overview.sends => format!("Not sending. {why}"),
+        (first, blocked) => {
+            remarks.extend(blocked.iter().copied().cloned());
+            match first {
+                Some(why) => why.clone(),
+                None if !overview.sends => "Not sending: no destination is open.".into(),
+                None => sending_state(overview),
+            }
+        }
+    };
+
+    let counts = backlog(overview, obstacles, troubled, now_ms);
+    if overview.sends {
+        text += &format!(" {counts}");
+    } else {
+        // The reason is long, so the counts get their own line.
+        remarks.insert(stops.len().saturating_sub(1), counts);
+    }
+
+    remarks.extend(overview.problems.iter().filter_map(remark));
+    (text, remarks)
+}
+
+/// The first sentence for an agent that can send.
+fn sending_state(overview: &Overview) -> String {
+    let begin = if overview.total.waiting + overview.total.sending > 0 {
+        "Sending"
+    } else {
+        "Ready"
+    };
+    let unusable: Vec<String> = overview
+        .sources
+        .iter()
+        .filter(|source| !source.is_ok())
+        .map(|source| words::outbox(&source.name))
+        .collect();
+
+    match unusable.as_slice() {
+        [] if overview.failing_threads.is_empty() => format!("{begin}."),
+        [] => format!("{begin}, but a thread has failed."),
+        names => format!("{begin}, but {} cannot be used.", names.join(" and ")),
+    }
+}
+
+/// How many messages are queued, are scheduled, and need attention.
+fn backlog(overview: &Overview, obstacles: &Obstacles<'_>, troubled: u32, now_ms: i64) -> String {
+    let Overview { total, sources, .. } = overview;
+    let plus = if overview.more { "+" } else { "" };
+    let age = total
+        .oldest_ms
+        .map(|ms| words::span(now_ms.saturating_sub(ms)));
+
+    let mut counts = match (total.waiting, age) {
+        (0, _) if sources.iter().any(|source| source.waiting.is_none()) => {
+            "Nothing else queued.".into()
+        }
+        (0, _) => "Nothing queued.".into(),
+        (1, Some(age)) => format!("1 queued (for {age})."),
+        (many, Some(age)) => format!("{many}{plus} queued (oldest {age})."),
+        (many, None) => format!("{many} queued."),
+    };
+    if let Some(next_ms) = total.next_ms {
+        let later = total.later;
+        let are = if total.later == 1 { "is" } else { "are" };
+        counts += &format!(
+            " {later}{plus} {are} scheduled, the first at {}.",
+            obstacles.time(next_ms)
+        );
+    }
+    if troubled > 0 {
+        counts += &format!(
+            " {}.",
+            words::count(troubled, "needs attention", "need attention")
+        );
+    }
+    counts
+}
+
+/// The remark on a problem. `None` for a notice, and for a problem that the summary has already
+/// explained with the next retry.
+fn remark(problem: &Problem) -> Option<String> {
+    use ProblemKind::*;
+    let is_explained = problem.kind.suspends()
+        || matches!(
+            problem.kind,
+            Paused | AccountTrouble | DestinationDown | Throttled | KindsWait
+        );
+    (!is_explained && problem.severity != Severity::Notice).then(|| problem.text())
+}
