@@ -1,8 +1,15 @@
 //! Operator queries and actions. Each is a typed [`Request`] that returns a typed response or a
 //! [`Refusal`]. The command line, the API and the page are thin layers over them.
 //!
-//! Queries read `inbox.db`. Actions go through the dispatcher. While the agent is down, a command
-//! runs the relays and the dispatcher itself, without workers.
+//! # Invariants
+//!
+//! - **Queries only read.** They use read-only connections to `inbox.db` ([`Operator::read`]).
+//! - **Only the dispatcher writes `inbox.db`.** An action submits a closure, which runs in one of
+//!   the dispatcher's turns ([`Operator::write`]). While the agent is stopped, a command that
+//!   changes data locks the state directory and runs the relays and the dispatcher in its own
+//!   process, without workers ([`Request::ACTS`]).
+//! - **A request keeps the settings that it began with.** A reload does not change an [`Operator`],
+//!   so a write fails if the destinations have changed since. The next request gets a successor.
 
 pub(crate) mod access;
 pub(crate) mod destinations;
@@ -102,17 +109,18 @@ pub struct Operator {
     reloader: Option<Reloader>,
     /// The version of the destinations in `settings`.
     names_version: NamesVersion,
+    /// Read-only connections to `inbox.db`.
     inbox: Arc<Pool>,
     last_count: LastCount,
     last_day: LastDay,
-    /// For reports that arrive by webhook.
+    /// Passes reports that arrive by webhook on to the other agents of a shared outbox.
     report_exchange: ReportExchange,
     /// Shared outboxes that timed out, each with the time until which it is skipped, and its error.
     backoffs: Mutex<HashMap<String, (Instant, String)>>,
 }
 
 impl Operator {
-    /// `dispatcher` is `None` while the agent is down.
+    /// Creates a context. `dispatcher` is `None` while the agent is down.
     pub fn new(settings: Arc<Settings>, dispatcher: Option<ToDispatcher>) -> Self {
         let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
         let names_version = dispatcher
@@ -121,7 +129,7 @@ impl Operator {
             .unwrap_or_default();
         // An agent does not start if this fails, so no webhook arrives.
         let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
-        let (last_count, last_day, backoffs) = Default::default();
+
         Self {
             settings,
             dispatcher,
@@ -129,10 +137,10 @@ impl Operator {
             reloader: None,
             names_version,
             inbox,
-            last_count,
-            last_day,
+            last_count: LastCount::default(),
+            last_day: LastDay::default(),
             report_exchange,
-            backoffs,
+            backoffs: Mutex::default(),
         }
     }
 
@@ -151,12 +159,11 @@ impl Operator {
         let settings = reloads
             .settings()
             .filter(|settings| !Arc::ptr_eq(settings, &self.settings))?;
-        let reloader = self.reloader.clone();
-        let inbox = self.inbox.clone();
+
         Some(Self {
-            reloader,
+            reloader: self.reloader.clone(),
             names_version,
-            inbox,
+            inbox: self.inbox.clone(),
             ..Self::new(settings, self.dispatcher.clone())
         })
     }
@@ -173,6 +180,7 @@ impl Operator {
                 == Some(Suspension::Stopping)
     }
 
+    /// The record of thread failures. Empty while the agent is down.
     pub(crate) fn health(&self) -> Health {
         self.dispatcher
             .as_ref()
@@ -180,6 +188,7 @@ impl Operator {
             .unwrap_or_default()
     }
 
+    /// The finder of problems, for these settings and this dispatcher.
     pub(crate) fn survey<'a>(&'a self, inbox: &'a Connection) -> Survey<'a> {
         Survey::new(&self.settings, inbox, self.dispatcher.as_ref())
     }
@@ -193,6 +202,7 @@ impl Operator {
             }
             reader => reader?,
         };
+
         INBOX.check(&reader, &inbox::path(&self.settings.agent.state_dir))?;
         Ok(reader)
     }
@@ -201,15 +211,12 @@ impl Operator {
     pub fn sources(&self, reader: &Connection) -> Result<Vec<SourceState>, Refusal> {
         let mut sources = inbox::sources(reader)?;
         sources.retain(|source| source.kind() == SourceKind::File);
+
         for source in &mut sources {
-            source.path = self
-                .settings
-                .agent
-                .state_dir
-                .join(&source.path)
-                .display()
-                .to_string();
+            let full_path = self.settings.agent.state_dir.join(&source.path);
+            source.path = full_path.display().to_string();
         }
+
         Ok(sources)
     }
 
@@ -238,14 +245,17 @@ impl Operator {
         names.join(", ")
     }
 
-    /// While the agent is stopped, a command has to read the secrets itself.
+    /// The settings with their secrets. While the agent is stopped, a command has to read them
+    /// itself.
     fn settings_with_secrets(&self) -> Result<Arc<Settings>, Refusal> {
         if self.settings.with_secrets {
             return Ok(self.settings.clone());
         }
+
         Ok(Arc::new(Settings::load_with_secrets(&self.settings.file)?))
     }
 
+    /// The dispatcher, or an error if there is none.
     pub(crate) fn running(&self) -> Result<&ToDispatcher, Refusal> {
         self.dispatcher
             .as_ref()

@@ -86,6 +86,7 @@ impl Refusal {
             line: None,
         }
     }
+
     /// An error in one field.
     pub fn in_field(kind: Kind, field: &str, text: impl Into<String>) -> Self {
         Self {
@@ -93,6 +94,7 @@ impl Refusal {
             ..Self::new(kind, text)
         }
     }
+
     /// A file cannot be read.
     pub fn unreadable(path: &Path, error: &std::io::Error) -> Self {
         let kind = if error.kind() == ErrorKind::NotFound {
@@ -102,14 +104,17 @@ impl Refusal {
         };
         Self::new(kind, format!("{}: {error}", path.display()))
     }
+
     /// A [`Kind::NotFound`] error.
     pub fn not_found(text: impl Into<String>) -> Self {
         Self::new(Kind::NotFound, text)
     }
+
     /// A [`Kind::Unavailable`] error.
     pub fn unavailable(text: impl Into<String>) -> Self {
         Self::new(Kind::Unavailable, text)
     }
+
     /// A [`Kind::TryAgain`] error.
     pub fn try_again(text: impl Into<String>) -> Self {
         Self::new(Kind::TryAgain, text)

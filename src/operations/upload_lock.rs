@@ -1,16 +1,17 @@
-//! What uploads and other commands wait for.
+//! The locks that serialise the uploads of lists, and let other commands wait for one.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 
-/// One file at a time bounds the agent's memory, and lets a double click see the result of the
-/// first.
+/// Held while an uploaded file is processed. One file at a time bounds the agent's memory, and lets
+/// a double click see the result of the first.
 pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
 
 /// The key of the batch whose confirmed upload is in progress.
 static WRITING: Mutex<Option<String>> = Mutex::new(None);
+/// Notified when that upload ends.
 static FINISHED: Condvar = Condvar::new();
 
-/// A confirmed upload has this while it holds [`UPLOAD`].
+/// A guard that announces a confirmed upload, which keeps it while it holds [`UPLOAD`].
 pub(crate) struct Writing;
 
 impl Writing {
@@ -30,13 +31,12 @@ impl Drop for Writing {
 /// Waits while a confirmed upload may add messages whose keys match `pattern`. It never waits for a
 /// preview.
 pub(crate) fn wait_for_upload(pattern: &str) {
-    let start = pattern.split(['*', '?', '[']).next().unwrap_or_default();
+    let prefix = pattern.split(['*', '?', '[']).next().unwrap_or_default();
     let may_match = |key: &mut Option<String>| {
         key.as_ref()
-            .is_some_and(|key| key.starts_with(start) || start.starts_with(key))
+            .is_some_and(|key| key.starts_with(prefix) || prefix.starts_with(key))
     };
-    drop(FINISHED.wait_while(
-        WRITING.lock().unwrap_or_else(PoisonError::into_inner),
-        may_match,
-    ));
+
+    let writing = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+    drop(FINISHED.wait_while(writing, may_match));
 }

@@ -32,9 +32,8 @@ impl Request for ListLogins {
     type Answer = Logins;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Logins, Refusal> {
-        Ok(Logins {
-            logins: logins::list(&*operator.read()?, clock::wall_ms())?,
-        })
+        let logins = logins::list(&*operator.read()?, clock::wall_ms())?;
+        Ok(Logins { logins })
     }
 }
 
@@ -50,17 +49,16 @@ impl Request for RevokeLogins {
                 "specify either login IDs or --all",
             ));
         }
+
         let Logins { mut logins } = ListLogins {}.answer(operator, who)?;
-        if let Some(unknown) = self
-            .ids
-            .iter()
-            .find(|id| logins.iter().all(|login| login.id != **id))
-        {
+        let is_unknown = |id: &&String| logins.iter().all(|login| login.id != **id);
+        if let Some(unknown) = self.ids.iter().find(is_unknown) {
             let text = format!(
                 "no login has the ID {unknown:?}, so nothing was revoked. See `onceward logins list`"
             );
             return Err(Refusal::not_found(text));
         }
+
         logins.retain(|login| self.all || self.ids.contains(&login.id));
         operator.end_logins(logins.clone(), By::new(who, Did::Revoke, None))?;
         Ok(Logins { logins })

@@ -1,4 +1,7 @@
 //! `page`: one-time login links, and the browser sessions that they create.
+//!
+//! A link carries a random code. Opening it uses the code up, and gives the browser a new random
+//! cookie. The inbox stores only the SHA-256 digest of each.
 
 use jiff::Span;
 use jiff::tz::TimeZone;
@@ -14,8 +17,8 @@ use crate::store::inbox::{self, Login, StoredLogin};
 const LINK_LIFETIME_MS: i64 = 10 * 60_000;
 /// The default lifetime of a browser session.
 pub const BROWSER_MS: i64 = 30 * 86_400_000;
-/// Browsers keep no cookie for longer than 400 days. The minimum refuses `6m`, which means minutes
-/// but is typed for months.
+/// The lifetimes that `--for` accepts. Browsers keep no cookie for longer than 400 days. The
+/// minimum refuses `6m`, which means minutes but is typed for months.
 const LIFETIMES_MS: std::ops::RangeInclusive<i64> = 3_600_000..=400 * 86_400_000;
 
 /// The path of a link to the loopback address, which logs in as soon as it is opened.
@@ -68,23 +71,25 @@ impl CreateLogin {
         let Some(text) = &self.lifetime else {
             return Ok(random::<16>());
         };
+
         let today = clock::local(clock::wall_ms(), &TimeZone::UTC).date();
         let lifetime = text
             .parse::<Span>()
             .and_then(|span| span.to_duration(today))
             .ok();
         let ms = lifetime.and_then(|lifetime| i64::try_from(lifetime.as_millis()).ok());
-        let ms = ms.filter(|ms| LIFETIMES_MS.contains(ms)).ok_or_else(|| {
-            Refusal::new(
+        let Some(ms) = ms.filter(|ms| LIFETIMES_MS.contains(ms)) else {
+            return Err(Refusal::new(
                 Kind::Usage,
                 "--for must be a duration from 1h to 400d, like 8h, 90d, 6mo or 1y",
-            )
-        })?;
+            ));
+        };
+
         Ok(format!("{}-{ms}", random::<16>()))
     }
 
-    /// Includes the creator, so that a chosen name cannot impersonate another user in the audit
-    /// log.
+    /// The login's name in the audit log. It includes the creator, so that a chosen name cannot
+    /// impersonate another user.
     fn audit_name(&self, creator: &str) -> Result<String, Refusal> {
         let Some(name) = self.name.as_deref().map(str::trim) else {
             return Ok(creator.to_owned());
@@ -94,6 +99,7 @@ impl CreateLogin {
             let text = format!("--name must be one line of 1 to {NAME_LENGTH_MAX} characters");
             return Err(Refusal::new(Kind::Usage, text));
         }
+
         Ok(format!("{name} ({creator})"))
     }
 }
@@ -110,11 +116,11 @@ impl Request for OpenPage {
     type Answer = Link;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
-        CreateLogin {
+        let request = CreateLogin {
             read_only: self.read_only,
             ..CreateLogin::default()
-        }
-        .answer(operator, who)
+        };
+        request.answer(operator, who)
     }
 }
 
@@ -128,10 +134,11 @@ impl Request for CreateLogin {
                 "a read-only login cannot send to a list. Use either --read-only or --send-lists";
             return Err(Refusal::new(Kind::Usage, text));
         }
-        let address = operator.settings.listen.http.ok_or_else(|| {
-            let what = "the web page is not enabled. Set http = \"127.0.0.1:7780\" under [listen] in the settings, and restart the agent";
-            Refusal::unavailable(what)
-        })?;
+        let Some(address) = operator.settings.listen.http else {
+            let text = "the web page is not enabled. Set http = \"127.0.0.1:7780\" under [listen] in the settings, and restart the agent";
+            return Err(Refusal::unavailable(text));
+        };
+
         let code = self.new_code()?;
         let link = digest_of(&code);
         let login = Login {
@@ -146,6 +153,7 @@ impl Request for CreateLogin {
             }
             Ok(())
         })?;
+
         let url = match &operator.settings.listen.public_url {
             Some(public) if !self.local => format!("{public}{PUBLIC_LINK}{code}"),
             _ => format!("http://{address}{LOCAL_LINK}{code}"),
@@ -161,6 +169,7 @@ impl Operator {
         let link = digest_of(code);
         let browser = digest_of(&cookie);
         let lifetime_ms = lifetime_ms(code);
+
         let opened = self
             .write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + lifetime_ms))?;
         Ok(opened.then_some(cookie))
@@ -172,6 +181,7 @@ impl Operator {
         Ok(found.filter(|login| login.is_link))
     }
 
+    /// The browser session that has this cookie.
     pub(crate) fn session(&self, cookie: &str) -> Result<Option<StoredLogin>, Refusal> {
         let found = logins::find_login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?;
         Ok(found.filter(|login| !login.is_link))
@@ -179,15 +189,12 @@ impl Operator {
 
     /// The login that this session cookie belongs to.
     pub fn login(&self, cookie: &str) -> Result<Option<Login>, Refusal> {
-        Ok(inbox::login(
-            &*self.read()?,
-            &digest_of(cookie),
-            clock::wall_ms(),
-        )?)
+        let reader = self.read()?;
+        Ok(inbox::login(&reader, &digest_of(cookie), clock::wall_ms())?)
     }
 }
 
-/// How long the login lasts that the link with this code creates.
+/// The lifetime of the login that a link with this code creates.
 pub(crate) fn lifetime_ms(code: &str) -> i64 {
     let given = code.split_once('-').and_then(|(_, ms)| ms.parse().ok());
     given

@@ -24,13 +24,15 @@ pub fn this_user() -> String {
 /// `own_word` is used if the kernel cannot tell, and for root and the agent's user, who could write
 /// anything into the database.
 pub fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
-    let word = own_word.map(|word| {
-        word.chars()
+    let reported = own_word.map(|text| {
+        text.chars()
             .filter(|letter| matches!(letter, ' '..='~'))
             .take(60)
             .collect::<String>()
     });
-    match (socket_peercred(stream).map(|peer| peer.uid.as_raw()), word) {
+    let uid = socket_peercred(stream).map(|peer| peer.uid.as_raw());
+
+    match (uid, reported) {
         (Ok(uid), Some(word)) if uid == 0 || uid == rustix::process::geteuid().as_raw() => word,
         (Ok(NOBODY), Some(word)) => format!("{word} (self-reported)"),
         (Ok(uid), _) => name(uid),

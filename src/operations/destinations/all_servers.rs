@@ -1,5 +1,8 @@
 //! `pause --all-servers` and `resume --all-servers`: an order in each shared outbox, which every
 //! agent applies and confirms.
+//!
+//! This server is switched first. The order is then stored in every shared outbox, and the command
+//! polls for up to two seconds until the other agents have confirmed its revision.
 
 use std::time::{Duration, Instant};
 
@@ -39,9 +42,11 @@ pub(crate) struct AllServersState {
     pub(crate) failed_sources: Vec<String>,
 }
 
+/// An order that is stored in one shared outbox.
 struct Published {
     store: Box<dyn SharedStore>,
-    this: String,
+    /// This agent's name in the outbox.
+    this_agent: String,
     revision: i64,
 }
 
@@ -58,16 +63,18 @@ impl Request for SwitchAllServers {
         } = self.clone();
         let scope = scope(operator, self.destination.as_deref())?;
         let name = scope.as_str();
+
         // This server comes first, because it needs no database.
         if pause {
-            Pause {
+            let request = Pause {
                 destination,
                 note: note.clone(),
-            }
-            .answer(operator, who)?;
+            };
+            request.answer(operator, who)?;
         } else {
             Resume { destination }.answer(operator, who)?;
         }
+
         let order = PauseOrder {
             destination: name.to_owned(),
             revision: 0,
@@ -76,30 +83,31 @@ impl Request for SwitchAllServers {
             note,
         };
         let mut state = broadcast(operator, &order);
+
         let obstacles = Obstacles::now(operator)?;
-        let here = match (pause, state.confirmed) {
-            (true, true) => obstacles.pause(name).unwrap_or_default(),
-            (true, false) => "Paused on this server, but others may still be sending.".to_owned(),
-            (false, _) if obstacles.pause(Scope::All.as_str()).is_some() => {
-                obstacles
-                    .tell(
-                        &format!("{name} stays paused, because all destinations are."),
-                        &[],
-                    )
-                    .text
-            }
-            (false, _) => obstacles.tell("Resumed.", &names(operator, scope)).text,
+        let here = if pause && state.confirmed {
+            obstacles.pause(name).unwrap_or_default()
+        } else if pause {
+            "Paused on this server, but others may still be sending.".to_owned()
+        } else if obstacles.pause(Scope::All.as_str()).is_some() {
+            let lead = format!("{name} stays paused, because all destinations are.");
+            obstacles.describe(&lead, &[]).text
+        } else {
+            obstacles.describe("Resumed.", &names(operator, scope)).text
         };
+
         state.text.insert_str(0, &here);
         Ok(state)
     }
 }
 
+/// Publishes the order in every shared outbox, and then waits for the confirmations.
 fn broadcast(operator: &Operator, order: &PauseOrder) -> AllServersState {
     let sources = operator.settings.sources.iter().map(|source| &source.name);
     let published: Vec<_> = sources
         .map(|source| (source, publish(operator, source, order.clone())))
         .collect();
+
     let mut state = AllServersState::default();
     let deadline = clock::mono() + TIMEOUT;
     for (source, published) in published {
@@ -114,6 +122,7 @@ fn broadcast(operator: &Operator, order: &PauseOrder) -> AllServersState {
             }
         }
     }
+
     state.confirmed = state.unconfirmed.is_empty() && state.failed_sources.is_empty();
     if !state.unconfirmed.is_empty() {
         state.text += &format!(
@@ -123,33 +132,38 @@ fn broadcast(operator: &Operator, order: &PauseOrder) -> AllServersState {
     } else if state.confirmed && !operator.settings.sources.is_empty() {
         state.text += " Every server has confirmed.";
     }
+
     state
 }
 
+/// Stores the order in one shared outbox, and applies it to the inbox.
 fn publish(operator: &Operator, source: &str, order: PauseOrder) -> Result<Published, Refusal> {
-    let (store, this) = operator.connect(source)?;
+    let (store, this_agent) = operator.connect(source)?;
     let mut store = store.with_patience(TIMEOUT);
     let Some(revision) = store.order_pause(&order)? else {
         return Err(Refusal::unavailable(format!(
             "its outbox needs `onceward migrate {source}`"
         )));
     };
+
     let source = source.to_owned();
     let orders = [PauseOrder { revision, ..order }];
     let clock_offset_ms = clock::wall_ms() - revision;
     operator.write(move |turn| turn.apply_pause_orders(&source, &orders, clock_offset_ms))?;
+
     Ok(Published {
         store,
-        this,
+        this_agent,
         revision,
     })
 }
 
 impl Published {
+    /// Waits until the other agents have confirmed. Returns those that have not by the deadline.
     fn unconfirmed_at(mut self, deadline: Instant) -> Result<Vec<String>, Refusal> {
         loop {
             let mut agents = self.store.unconfirmed_agents(self.revision)?;
-            agents.retain(|agent| *agent != self.this);
+            agents.retain(|agent| *agent != self.this_agent);
             if agents.is_empty() || clock::mono() >= deadline {
                 return Ok(agents);
             }

@@ -1,4 +1,6 @@
 //! `pause`, `resume` and `probe`: for one destination, or for all.
+//!
+//! In all three requests, `None` or `ALL` means every destination.
 
 use std::time::Duration;
 
@@ -10,8 +12,6 @@ use crate::engine::dispatcher::Event;
 use crate::model::condition::{DestinationCondition, Scope};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::{By, Did};
-
-// In all three requests, `None` or `ALL` means every destination.
 
 /// Sends nothing more there, until [`Resume`]. Kept across restarts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -62,6 +62,7 @@ impl Request for Pause {
         let by = By::new(who, Did::Pause, self.note.clone());
         let paused = scope.as_str().to_owned();
         operator.write(move |turn| turn.pause(&paused, &by))?;
+
         let obstacles = Obstacles::now(operator)?;
         Ok(Flow {
             text: obstacles.pause(scope.as_str()).unwrap_or_default(),
@@ -79,16 +80,17 @@ impl Request for Resume {
         let scope = scope(operator, self.destination.as_deref())?;
         let by = By::new(who, Did::Resume, None);
         let resumed = scope.as_str().to_owned();
-        let ended = operator.write(move |turn| turn.resume(&resumed, &by))?;
-        let begin = match ended {
-            _ if operator.is_paused_everywhere(scope) => {
-                "Resumed on this server only. To resume the others, add --all-servers."
-            }
-            true => "Resumed.",
-            false => "Nothing was paused.",
+        let was_paused = operator.write(move |turn| turn.resume(&resumed, &by))?;
+
+        let lead = if operator.is_paused_everywhere(scope) {
+            "Resumed on this server only. To resume the others, add --all-servers."
+        } else if was_paused {
+            "Resumed."
+        } else {
+            "Nothing was paused."
         };
         // Report anything else that still blocks sending.
-        Ok(Obstacles::now(operator)?.tell(begin, &names(operator, scope)))
+        Ok(Obstacles::now(operator)?.describe(lead, &names(operator, scope)))
     }
 }
 
@@ -102,14 +104,20 @@ impl Request for Probe {
         if let Some(why) = Obstacles::now(operator)?.stopped() {
             return Err(Refusal::unavailable(why));
         }
-        operator.running()?.send(Event::TryNow(
-            (scope != Scope::All).then(|| scope.as_str().to_owned()),
-        ));
-        operator.write(|_| Ok(()))?; // after this, the probe has started or awaits a message
+
+        let destination = match scope {
+            Scope::All => None,
+            Scope::One(_) => Some(scope.as_str().to_owned()),
+        };
+        operator.running()?.send(Event::TryNow(destination));
+        // After this turn, the probe has started or awaits a message.
+        operator.write(|_| Ok(()))?;
+
         let asked_ms = clock::wall_ms();
-        let end = clock::mono() + PROBE_TIMEOUT;
+        let deadline = clock::mono() + PROBE_TIMEOUT;
         loop {
             let obstacles = Obstacles::now(operator)?;
+            // A successful probe opens the destination, and a failed one sets the next retry.
             let is_tried = |name: &String| {
                 let state = obstacles.of(name);
                 state.condition() != Some(DestinationCondition::Closed)
@@ -117,11 +125,12 @@ impl Request for Probe {
                         .until_ms
                         .is_some_and(|next_ms| next_ms > asked_ms + 500)
             };
+
             if names.iter().all(is_tried) {
-                return Ok(obstacles.tell("Tried.", &names));
+                return Ok(obstacles.describe("Tried.", &names));
             }
-            if clock::mono() > end {
-                return Ok(obstacles.tell(
+            if clock::mono() > deadline {
+                return Ok(obstacles.describe(
                     "The vendor has not responded yet, or no message is queued to probe it with.",
                     &names,
                 ));
@@ -132,26 +141,26 @@ impl Request for Probe {
 }
 
 impl Obstacles<'_> {
-    /// Describes the state of these destinations, after the sentence `begin`.
-    pub(super) fn tell(&self, begin: &str, names: &[String]) -> Flow {
-        let mut text = begin.to_owned();
+    /// Describes the state of these destinations, after the sentence `lead`.
+    pub(super) fn describe(&self, lead: &str, names: &[String]) -> Flow {
         let states: Vec<_> = names.iter().map(|name| self.of(name)).collect();
         let stopped = self.stopped();
         let sends = stopped.is_none() && states.iter().any(|state| state.sends());
-        for why in stopped
-            .into_iter()
-            .chain(states.into_iter().filter_map(|state| state.text))
-        {
+
+        let mut text = lead.to_owned();
+        let of_destinations = states.into_iter().filter_map(|state| state.text);
+        for why in stopped.into_iter().chain(of_destinations) {
             text.push_str(&format!(" {why}"));
         }
         if sends && names.len() == 1 {
             text.push_str(&format!(" {} is open.", names[0]));
         }
+
         Flow { text, sends }
     }
 }
 
-/// Refuses a name that is not in the settings.
+/// Parses the destination of a request. Refuses a name that is not in the settings.
 pub(super) fn scope<'a>(operator: &Operator, given: Option<&'a str>) -> Result<Scope<'a>, Refusal> {
     match given.map_or(Scope::All, Scope::parse) {
         Scope::One(name) if operator.settings.destination(name).is_none() => {
@@ -161,6 +170,7 @@ pub(super) fn scope<'a>(operator: &Operator, given: Option<&'a str>) -> Result<S
     }
 }
 
+/// The names of the configured destinations that a scope covers.
 pub(super) fn names(operator: &Operator, scope: Scope<'_>) -> Vec<String> {
     let all = operator
         .settings

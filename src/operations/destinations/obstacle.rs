@@ -66,17 +66,15 @@ impl<'a> Obstacles<'a> {
 
     /// Every reason why all sending is stopped.
     pub fn stops(&self) -> Vec<String> {
-        let stopping = self
-            .operator
-            .is_shutting_down()
-            .then(|| "The agent is stopping, and is waiting for requests in flight.".to_owned());
-        let causes = self.causes().into_iter().filter_map(|(_, why)| why);
-        let told = causes.map(|why| format!("Sending is suspended: {why}."));
-        stopping
-            .into_iter()
-            .chain(told)
-            .chain(self.pause(Scope::All.as_str()))
-            .collect()
+        let mut stops = Vec::new();
+        if self.operator.is_shutting_down() {
+            stops.push("The agent is stopping, and is waiting for requests in flight.".to_owned());
+        }
+        for why in self.causes().into_iter().filter_map(|(_, why)| why) {
+            stops.push(format!("Sending is suspended: {why}."));
+        }
+        stops.extend(self.pause(Scope::All.as_str()));
+        stops
     }
 
     /// The status of a destination, without its message counts.
@@ -86,6 +84,7 @@ impl<'a> Obstacles<'a> {
             state: DestinationCondition::Open.as_str().into(),
             ..DestinationStatus::default()
         };
+
         if self.operator.settings.destination(name).is_none() {
             return DestinationStatus {
                 state: DestinationCondition::Removed.as_str().into(),
@@ -97,6 +96,7 @@ impl<'a> Obstacles<'a> {
                 ..open
             };
         }
+
         let find = |name: &str| self.all.iter().find(|known| known.name == name);
         // A global pause is reported once, not for each destination.
         for (paused, text) in [
@@ -114,6 +114,7 @@ impl<'a> Obstacles<'a> {
                 };
             }
         }
+
         let Some(known) = find(name) else {
             return open;
         };
@@ -126,11 +127,15 @@ impl<'a> Obstacles<'a> {
         let until_ms = known
             .until_ms
             .filter(|ms| is_running && *ms > clock::wall_ms());
-        let next = |begin: &str, now: &str| match until_ms.map(|ms| self.when(ms)) {
+        let next_try = |begin: &str, now: &str| match until_ms {
             _ if !is_running => String::new(),
-            Some(next) => format!(" {begin} {next}."),
+            Some(ms) => {
+                let next = self.when(ms);
+                format!(" {begin} {next}.")
+            }
             None => format!(" {now}."),
         };
+
         let blocking = [
             ProblemKind::AccountTrouble,
             ProblemKind::DestinationDown,
@@ -143,11 +148,12 @@ impl<'a> Obstacles<'a> {
                     .as_ref()
                     .map(|kinds| format!(" There were {kinds}."))
                     .unwrap_or_default(),
-                ProblemKind::Throttled => next("Sending resumes", "Sending resumes soon"),
-                _ => next("Next retry", "The next message will probe it"),
+                ProblemKind::Throttled => next_try("Sending resumes", "Sending resumes soon"),
+                _ => next_try("Next retry", "The next message will probe it"),
             };
             format!("{}.{next} {}.", problem.what(), problem.action)
         });
+
         DestinationStatus {
             state: known.state.clone(),
             reason,
@@ -181,7 +187,7 @@ impl<'a> Obstacles<'a> {
             .is_some_and(DestinationSettings::is_practice)
     }
 
-    /// `in 20 s`, `at 15:04`.
+    /// Formats a future time: `in 20 s`, `at 15:04`.
     fn when(&self, ms: i64) -> String {
         match ms - self.now_ms {
             left @ ..60_000 => format!("in {}", words::span(left)),

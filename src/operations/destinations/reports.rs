@@ -18,20 +18,22 @@ impl Operator {
             None => Names::read(&*self.read()?)?,
         };
         let destination = names.current(destination);
+
         // Secrets that were not loaded are empty, and anybody could sign with them.
-        let known = self
-            .settings
-            .destination(destination)
-            .filter(|_| self.settings.with_secrets);
-        let posted = match known.map(|known| known.adapter().read_webhook(request)) {
-            Some(Ok(posted)) => posted,
-            Some(Err(WebhookError::Malformed(why))) => {
+        let posted = match self.settings.destination(destination) {
+            Some(known) if self.settings.with_secrets => known.adapter().read_webhook(request),
+            _ => Err(WebhookError::Unverified),
+        };
+        let posted = match posted {
+            Ok(posted) => posted,
+            Err(WebhookError::Malformed(why)) => {
                 return Err(Refusal::new(Kind::BadData, why));
             }
-            Some(Err(WebhookError::Unverified)) | None => {
+            Err(WebhookError::Unverified) => {
                 return Err(Refusal::not_found("unknown webhook"));
             }
         };
+
         let region = self.settings.agent.region;
         let destination = DestinationName::new(destination);
         let name = destination.clone();
@@ -40,17 +42,19 @@ impl Operator {
             turn.take_vendor_opt_outs(&name, &posted.opt_outs, region)?;
             store(turn, &name)
         })?;
+
         let taken = self.report_exchange.pass_on(stored);
         if taken.is_err() {
-            // Not every vendor repeats a failed request.
+            // Not every vendor repeats a failed request, so the relays publish the reports later.
             let settings = self.settings.clone();
             self.write(move |turn| {
-                settings
-                    .sources
-                    .iter()
-                    .try_for_each(|source| turn.republish_reports(&source.name))
+                for source in &settings.sources {
+                    turn.republish_reports(&source.name)?;
+                }
+                Ok(())
             })?;
         }
+
         taken.map_err(Refusal::try_again)?.log(&destination);
         Ok(())
     }

@@ -1,4 +1,11 @@
 //! `init`: creates both databases, with their folders and permissions. Existing files are kept.
+//!
+//! # Invariants
+//!
+//! - **A database appears complete or not at all.** It is built under a temporary name, and then
+//!   renamed. Whatever was at its path is set aside, never overwritten.
+//! - **Root creates only the top folders,** and gives them and the secret files to the owner of the
+//!   state. It creates everything inside them as that owner.
 
 use std::fs::{DirBuilder, File, Permissions};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, fchown, lchown};
@@ -16,7 +23,8 @@ use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::lock::Lock;
 use crate::store::outbox::{OWN, sqlite};
 
-/// Applications in the group write to the outbox. Only the agent uses the inbox.
+/// The folders inside the state folder, with their modes. Applications in the group write to the
+/// outbox. Only the agent uses the inbox.
 const FOLDERS: [(&str, u32); 2] = [("outbox", 0o2770), ("inbox", 0o700)];
 
 /// Which databases were created. A new inbox beside an existing outbox means that the inbox was
@@ -38,8 +46,8 @@ pub(crate) enum Owner {
 }
 
 impl Owner {
-    /// Root continues as the owner of the state folder, so an owner that cannot use it would lock
-    /// root out, too.
+    /// Chooses the service only if it can use these settings. Root continues as the owner of the
+    /// state folder, so an owner that cannot use it would lock root out, too.
     pub(crate) fn of(settings: &Settings) -> Self {
         let is_for_service = settings.file == Path::new(DEFAULT_PATH)
             || (user::is_root()
@@ -77,13 +85,18 @@ pub(crate) fn init_with(
 /// Returns the files that have another owner but are outside it, or have a second name that may be.
 fn give_secrets(settings: &Settings) -> Result<Vec<PathBuf>, Refusal> {
     let state_dir = &settings.agent.state_dir;
-    let Some((uid, gid)) = user::owner_of(state_dir).filter(|_| user::is_root()) else {
+    let Some((uid, gid)) = user::owner_of(state_dir) else {
         return Ok(Vec::new());
     };
+    if !user::is_root() {
+        return Ok(Vec::new());
+    }
+
     let folder = settings.file.parent().unwrap_or(Path::new("/"));
     let folder = folder
         .canonicalize()
         .map_err(|error| cannot(folder, &error))?;
+
     let mut left = Vec::new();
     for reference in settings.references() {
         let Reference::SecretFile(path) = reference else {
@@ -92,6 +105,7 @@ fn give_secrets(settings: &Settings) -> Result<Vec<PathBuf>, Refusal> {
         if !std::fs::metadata(&path).is_ok_and(|file| file.uid() != uid) {
             continue;
         }
+
         let failed = |error| cannot(&path, &error);
         match open_beneath(&folder, &path).map_err(failed)? {
             Some(file) => fchown(file, Some(uid), Some(gid)).map_err(failed)?,
@@ -107,12 +121,14 @@ fn open_beneath(folder: &Path, path: &Path) -> std::io::Result<Option<File>> {
     let Ok(inside) = path.strip_prefix(folder) else {
         return Ok(None);
     };
+
     let mut file = File::open(folder)?;
     // The path has no links now, but whoever can write to a folder could add one.
     for name in inside {
         let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
         file = openat(&file, name, flags, Mode::empty())?.into();
     }
+
     let found = file.metadata()?;
     Ok((found.is_file() && found.nlink() == 1).then_some(file))
 }
@@ -120,9 +136,14 @@ fn open_beneath(folder: &Path, path: &Path) -> std::io::Result<Option<File>> {
 fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     user::become_owner_of(state_dir)?;
     make_inner_folders(state_dir)?;
+
     // A running agent has the lock, and both files.
     let is_complete = inbox::path(state_dir).exists() && sqlite::own_path(state_dir).exists();
-    let _lock = (!is_complete).then(|| Lock::take(state_dir)).transpose()?;
+    let _lock = if is_complete {
+        None
+    } else {
+        Some(Lock::take(state_dir)?)
+    };
 
     let [inbox_pages, outbox_pages] = page_bytes(state_dir);
     let path = inbox::path(state_dir);
@@ -132,12 +153,14 @@ fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
         let witness = Witness::open(state_dir).and_then(|witness| witness.begin(&agent, 0));
         witness.map_err(|error| db::other(error.to_string()))
     })?;
+
     let agent = inbox::agent_id(&Inbox::open_reader(&path)?)?;
     let schema = [db::schema("outbox"), db::schema("opt-outs")].concat();
     let path = sqlite::own_path(state_dir);
     let made_outbox = make(&path, 0o660, &schema, outbox_pages, |outbox| {
         sqlite::bind(outbox, OWN, &agent)
     })?;
+
     Ok(Made {
         inbox: made_inbox,
         outbox: made_outbox,
@@ -152,12 +175,12 @@ fn page_bytes(state_dir: &Path) -> [u32; 2] {
         db::open(&path, Use::Reading)
             .is_ok_and(|file| db::whole_file::page_bytes(&file) == Ok(db::FORMER_PAGE_BYTES))
     };
-    match [inbox::path(state_dir), sqlite::own_path(state_dir)]
-        .into_iter()
-        .any(has_former_size)
-    {
-        true => [db::FORMER_PAGE_BYTES; 2],
-        false => [db::INBOX_PAGE_BYTES, db::OUTBOX_PAGE_BYTES],
+
+    let files = [inbox::path(state_dir), sqlite::own_path(state_dir)];
+    if files.into_iter().any(has_former_size) {
+        [db::FORMER_PAGE_BYTES; 2]
+    } else {
+        [db::INBOX_PAGE_BYTES, db::OUTBOX_PAGE_BYTES]
     }
 }
 
@@ -185,7 +208,10 @@ fn make_top_folders(
         give(&witness_dir.join("witness"), owner)?;
     }
     give(&witness_dir, owner)?;
-    secrets.iter().try_for_each(|secret| give(secret, owner))
+    for secret in secrets {
+        give(secret, owner)?;
+    }
+    Ok(())
 }
 
 /// Changes the owner of a file or folder, if it exists. It follows only a link that root has made.
@@ -214,9 +240,10 @@ fn give(path: &Path, (uid, gid): (u32, u32)) -> Result<(), Refusal> {
 }
 
 fn make_inner_folders(state_dir: &Path) -> Result<(), Refusal> {
-    FOLDERS
-        .iter()
-        .try_for_each(|(name, mode)| make_folder(&state_dir.join(name), *mode))
+    for (name, mode) in FOLDERS {
+        make_folder(&state_dir.join(name), mode)?;
+    }
+    Ok(())
 }
 
 /// Creates the folders without databases, so that a restore does not take empty ones for the
@@ -232,6 +259,7 @@ pub fn make_folder(path: &Path, mode: u32) -> Result<(), Refusal> {
     if path.is_dir() {
         return Ok(());
     }
+
     // mkdir applies the umask, and ignores the set-group-id bit.
     let made = DirBuilder::new()
         .recursive(true)
@@ -252,6 +280,7 @@ fn make(
     if path.exists() {
         return Ok(false);
     }
+
     let new = db::beside(path, ".new");
     remove(&new)?;
     let connection = db::create_with_pages(&new, schema, page_bytes)?;
@@ -259,6 +288,7 @@ fn make(
     connection
         .close()
         .map_err(|(_, error)| DbError::new(&new, error))?;
+
     put_in_place(&new, path, mode)?;
     Ok(true)
 }
@@ -273,6 +303,7 @@ pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
         .map(|name| db::beside(path, &name))
         .find(|aside| !aside.exists())
         .expect("the names never run out");
+
     for suffix in ["-wal", "-shm", ""] {
         let old = db::beside(path, suffix);
         let aside = db::beside(&aside, suffix);
@@ -282,26 +313,29 @@ pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
             std::fs::rename(&old, aside).map_err(|error| cannot(&old, &error))?;
         }
     }
+
     let folder = path.parent().unwrap_or(Path::new("."));
     // Readers may rely on the folder's group. This fails if the user is not in it.
     let group = std::fs::metadata(folder)
         .map_err(|error| cannot(folder, &error))?
         .gid();
     let _ = lchown(new, None, Some(group));
+
     std::fs::set_permissions(new, Permissions::from_mode(mode))
         .and_then(|()| std::fs::rename(new, path))
         .and_then(|()| File::open(folder)?.sync_all())
         .map_err(|error| cannot(path, &error))
 }
 
+/// Deletes a database and the files that SQLite keeps beside it.
 pub(crate) fn remove(path: &Path) -> Result<(), Refusal> {
-    let files: Vec<PathBuf> = ["", "-wal", "-shm", "-journal"]
-        .map(|suffix| db::beside(path, suffix))
-        .into();
-    files
-        .iter()
-        .filter(|file| file.exists())
-        .try_for_each(|file| std::fs::remove_file(file).map_err(|error| cannot(file, &error)))
+    for suffix in ["", "-wal", "-shm", "-journal"] {
+        let file = db::beside(path, suffix);
+        if file.exists() {
+            std::fs::remove_file(&file).map_err(|error| cannot(&file, &error))?;
+        }
+    }
+    Ok(())
 }
 
 /// The error for a file or folder that cannot be created.

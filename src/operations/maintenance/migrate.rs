@@ -61,20 +61,18 @@ impl Request for MigrationScript {
             targets.retain(|target| target.name != OWN);
         }
         let [target] = &mut targets[..] else {
-            return Err(Refusal::new(
-                Kind::Usage,
-                format!(
-                    "a script applies to one database. Name one source: {}",
-                    names(&targets)
-                ),
-            ));
+            let text = format!(
+                "a script applies to one database. Name one source: {}",
+                names(&targets)
+            );
+            return Err(Refusal::new(Kind::Usage, text));
         };
+
         let script = target.source.migration_script(self.0.refuse_old_agents)?;
-        Ok(if script.is_empty() {
-            format!("-- {} is up to date.\n", target.name)
-        } else {
-            script
-        })
+        if script.is_empty() {
+            return Ok(format!("-- {} is up to date.\n", target.name));
+        }
+        Ok(script)
     }
 }
 
@@ -88,6 +86,7 @@ impl Migrate {
                 source,
             })
             .collect();
+
         if let Some(name) = &self.source {
             if targets.iter().all(|target| target.name != *name) {
                 return Err(Refusal::not_found(format!(
@@ -97,16 +96,15 @@ impl Migrate {
             }
             targets.retain(|target| target.name == *name);
         }
-        if self.refuse_old_agents
-            && targets
-                .iter()
-                .any(|target| target.source.state().kind() == SourceKind::File)
-        {
+
+        let is_file = |target: &Target<'_>| target.source.state().kind() == SourceKind::File;
+        if self.refuse_old_agents && targets.iter().any(is_file) {
             return Err(Refusal::new(
                 Kind::Usage,
                 "--refuse-old-agents applies only to an outbox in PostgreSQL",
             ));
         }
+
         Ok(targets)
     }
 }
@@ -117,41 +115,43 @@ impl Target<'_> {
         let drift = self.source.migrate()?;
         let latest = self.source.migrations()?.latest();
         let previous = drift.version;
-        let change = match (drift.is_empty(), previous == latest) {
-            (true, true) => return Ok(format!("{name}: up to date (format version {latest}).")),
-            (true, false) => format!("migrated from format version {previous} to {latest}"),
-            (false, _) => format!("repaired {drift}. The format version is {latest}"),
+        if drift.is_empty() && previous == latest {
+            return Ok(format!("{name}: up to date (format version {latest})."));
+        }
+
+        let change = if drift.is_empty() {
+            format!("migrated from format version {previous} to {latest}")
+        } else {
+            format!("repaired {drift}. The format version is {latest}")
         };
         Ok(self.audit(operator, who, change)? + &self.advice(&drift)?)
     }
 
+    /// What to do after a repair. Empty if the drift did not stop sending.
     fn advice(&mut self, drift: &Drift) -> Result<String, Refusal> {
         if !drift.stops_sending() {
             return Ok(String::new());
         }
+
         let mut advice = String::from(
             "\nMessages whose rows were changed, deleted or duplicated meanwhile are put on hold: see `onceward queue --state HELD`.\n\
              Without the triggers, ON CONFLICT DO NOTHING drops new content under a known key. Insert any such correction again.",
         );
-        advice.extend(
-            self.source
-                .advice_after_repair()?
-                .map(|more| format!("\n{more}")),
-        );
+        if let Some(more) = self.source.advice_after_repair()? {
+            advice += &format!("\n{more}");
+        }
         Ok(advice)
     }
 
     fn refuse_old_agents(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let (mut server, _) = operator.connect(&self.name)?;
         server.refuse_old_agents()?;
-        self.audit(
-            operator,
-            who,
-            format!(
-                "agents older than {} are refused",
-                env!("CARGO_PKG_VERSION")
-            ),
-        )
+
+        let change = format!(
+            "agents older than {} are refused",
+            env!("CARGO_PKG_VERSION")
+        );
+        self.audit(operator, who, change)
     }
 
     /// Records a change in the audit log, and returns it as a line for the user.

@@ -14,8 +14,8 @@ use crate::store::inbox::{self, Erasure};
 
 const RELAY_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(20);
-/// Outlasts ordinary transactions, including those of our own relays. After a longer reader, the
-/// maintenance thread truncates our WALs.
+/// How long a blocked WAL truncation is retried. It outlasts ordinary transactions, including those
+/// of our own relays. After a longer reader, the maintenance thread truncates our WALs.
 const TRUNCATE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Deletes texts, numbers and keys whose retention period has ended.
@@ -42,6 +42,7 @@ impl Request for Purge {
             let text = "the clock is not synchronised and may be wrong. Try again when it has been stable for ten minutes";
             return Err(Refusal::try_again(text));
         }
+
         end_undecided(operator)?;
 
         let mut purged = Purged::default();
@@ -51,17 +52,25 @@ impl Request for Purge {
             purged.wiped += aged.wiped;
             purged.forgotten += aged.forgotten;
             if !aged.more {
-                let retention = EventRetention::new(&operator.settings);
-                while operator.write(move |turn| turn.expire_events(retention))? {}
-                return erase(operator, Method::Rebuild).map(|_| purged).map_err(|refusal| {
-                    let text = format!("old texts are deleted, but not yet erased from the files: {}. Run `onceward purge` again", refusal.text);
-                    Refusal { text, ..refusal }
-                });
+                break;
             }
         }
+
+        let retention = EventRetention::new(&operator.settings);
+        while operator.write(move |turn| turn.expire_events(retention))? {}
+
+        if let Err(refusal) = erase(operator, Method::Rebuild) {
+            let text = format!(
+                "old texts are deleted, but not yet erased from the files: {}. Run `onceward purge` again",
+                refusal.text
+            );
+            return Err(Refusal { text, ..refusal });
+        }
+        Ok(purged)
     }
 }
 
+/// Applies `[retention] undecided` to the whole inbox, unless the agent needs `adopt`.
 fn end_undecided(operator: &Operator) -> Result<(), Refusal> {
     if inbox::needs_adopt(&*operator.read()?)?.is_some() {
         return Ok(());
@@ -82,11 +91,14 @@ fn end_undecided(operator: &Operator) -> Result<(), Refusal> {
 pub(crate) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
+
+    // The relays must first write the wipes back. Only a relay that makes no progress times out.
     let mut awaited = 0;
     let mut since = clock::mono();
     while let Some(change) = files.awaited_change(erasure)? {
         if change != awaited {
-            (awaited, since) = (change, clock::mono());
+            awaited = change;
+            since = clock::mono();
         } else if clock::mono() > since + RELAY_STALL_TIMEOUT {
             return Err(Refusal::try_again(
                 "outbox.db or a mirror is not being updated (see `onceward status`)",
@@ -94,14 +106,17 @@ pub(crate) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>,
         }
         std::thread::sleep(POLL);
     }
+
     files.scrub(erasure, method, operator.running()?, &mut |time| {
         std::thread::sleep(time);
         true
     })?;
-    Ok(retry_truncation(
+
+    let blocked = retry_truncation(
         || files.truncate_wals(),
         |result| result.as_ref().is_ok_and(|blocked| !blocked.is_empty()),
-    )?)
+    )?;
+    Ok(blocked)
 }
 
 /// Repeats a WAL truncation while it is blocked. SQLite's own busy timeout would keep all writers

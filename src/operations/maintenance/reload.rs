@@ -1,6 +1,6 @@
 //! `reload`: applies the settings file and its secrets to the running agent.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -34,25 +34,19 @@ impl Request for Reload {
             ));
         };
         let file = &operator.settings.file;
-        if self.file != *file
-            && self
-                .file
-                .canonicalize()
-                .ok()
-                .is_none_or(|asked| file.canonicalize().ok() != Some(asked))
-        {
-            return Err(Refusal::new(
-                Kind::No,
-                format!(
-                    "the agent uses {}, not {}. Nothing was reloaded",
-                    file.display(),
-                    self.file.display()
-                ),
-            ));
+        if !is_same_file(&self.file, file) {
+            let text = format!(
+                "the agent uses {}, not {}. Nothing was reloaded",
+                file.display(),
+                self.file.display()
+            );
+            return Err(Refusal::new(Kind::No, text));
         }
+
         let in_doubt = retries::waiting(&*operator.read()?)?;
         let need_restart = reloader.reload().map_err(refusal)?;
         log::info!("settings reloaded from {}", file.display());
+
         let by = By::new(who, Did::Reload, None);
         let stopped = dispatcher.write(move |turn| {
             turn.audit(&by, "settings", None, None)?;
@@ -77,8 +71,16 @@ impl Request for Reload {
             );
             lines.push(format!("{many} now in ERROR, because only the same account would recognise the repeat. See `onceward queue --trouble`."));
         }
+
         Ok(Reloaded { lines })
     }
+}
+
+fn is_same_file(asked: &Path, used: &Path) -> bool {
+    asked == used
+        || asked
+            .canonicalize()
+            .is_ok_and(|asked| used.canonicalize().ok() == Some(asked))
 }
 
 fn refusal(error: ReloadError) -> Refusal {
@@ -92,6 +94,7 @@ fn refusal(error: ReloadError) -> Refusal {
             "The settings are in force, but alerts or events may have stopped. Reload again.",
         ),
     };
+
     log::warn!("a reload has failed. {outcome}");
     Refusal::new(kind, format!("{error}\n{outcome}"))
 }

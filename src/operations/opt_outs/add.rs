@@ -57,13 +57,13 @@ impl Request for AddOptOuts {
             covers,
             note,
         } = self.clone();
-        ImportOptOuts {
+        let request = ImportOptOuts {
             recipients,
             covers,
             note,
             dry_run: false,
-        }
-        .answer(operator, who)
+        };
+        request.answer(operator, who)
     }
 }
 
@@ -75,6 +75,7 @@ impl Request for ImportOptOuts {
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
         let scope = scope::normalize(&self.covers, operator)?;
         scope::validate(&scope, operator)?;
+
         let mut result = OptOutsChanged::default();
         let valid = self.validate(&scope, &operator.settings, &mut result);
         for batch in valid.chunks(5 * BATCH as usize) {
@@ -84,10 +85,12 @@ impl Request for ImportOptOuts {
         if self.dry_run {
             return Ok(result.summarize("would be added", "already there"));
         }
+
         let by = By::new(who, Did::OptOut, self.note.clone());
         replicate::additions(operator, &valid, &scope, self.note.as_deref(), &mut result)?;
         sync(operator, &mut result);
         record(operator, by, &valid, &mut result);
+
         Ok(result.summarize("added", "already there"))
     }
 }
@@ -104,6 +107,7 @@ impl ImportOptOuts {
         let mut valid = Vec::new();
         let mut has_doubtful = false;
         let mut has_numeric_ids = false;
+
         for (at, text) in self.recipients.iter().enumerate() {
             match recipient::strict::parse(text, region) {
                 Ok(Recipient::Phone(Phone { confidence, .. })) => {
@@ -122,18 +126,20 @@ impl ImportOptOuts {
                     has_numeric_ids |= recipient::strict::is_numeric(text);
                 }
             }
+
             // The agent judges the stored form, so an accepted opt-out must not fail `check` later.
             let stored = recipient::stored_form(text, region);
-            match (stored != *text)
-                .then(|| defect(RecipientKind::of(&stored, region), scope, settings))
-                .flatten()
+            if stored != *text
+                && defect(RecipientKind::of(&stored, region), scope, settings).is_some()
             {
-                Some(_) => result
+                result
                     .bad
-                    .push((at, RecipientError::NotAPhoneNumber.to_string())),
-                None => valid.push(stored),
+                    .push((at, RecipientError::NotAPhoneNumber.to_string()));
+            } else {
+                valid.push(stored);
             }
         }
+
         if has_doubtful {
             result.warnings.push(format!(
                 "Some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code."
@@ -157,11 +163,12 @@ impl ImportOptOuts {
                 scope.channel
             ));
         }
+
         valid
     }
 
-    /// Writes one transaction. Returns the number of recipients that had no such opt-out in any
-    /// spelling.
+    /// Adds opt-outs in one transaction. Returns the number of recipients that had no such opt-out
+    /// in any spelling.
     fn add(
         &self,
         recipients: &[String],
@@ -171,6 +178,7 @@ impl ImportOptOuts {
         let at_ms = clock::wall_ms();
         let region = operator.settings.agent.region;
         let known = find(operator, recipients)?;
+
         let mut new = HashSet::new();
         let mut spellings = recipients.to_vec();
         for text in recipients {
@@ -187,6 +195,7 @@ impl ImportOptOuts {
                 spellings.push(keys[0].clone());
             }
         }
+
         if !self.dry_run {
             let is_replicated = !operator.settings.sources.is_empty();
             in_outbox(operator, Use::Own, |outbox| {
@@ -199,11 +208,13 @@ impl ImportOptOuts {
                         rows::set_time(&tx, &row.identity, at_ms)?;
                     }
                 }
+
                 // A known row may come from a producer that did not sync its commit.
                 crate::store::outbox::sqlite::put::force_sync_on_commit(&tx)?;
                 tx.commit()
             })?;
         }
+
         Ok(new.len() as u32)
     }
 }

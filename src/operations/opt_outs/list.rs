@@ -45,37 +45,38 @@ impl Request for ListOptOuts {
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutPage, Refusal> {
         let limit = if self.limit == 0 { 50 } else { self.limit };
         let before = self.after.unwrap_or(i64::MAX);
+
         let (text, mut rows) = match &self.recipient {
             Some(recipient) => {
                 let rows = suppress::newest(&find(operator, &[recipient])?, before, limit);
-                (
-                    format!(
-                        "This recipient has {}opted out.",
-                        if rows.is_empty() { "not " } else { "" }
-                    ),
-                    rows,
-                )
+                let text = format!(
+                    "This recipient has {}opted out.",
+                    if rows.is_empty() { "not " } else { "" }
+                );
+                (text, rows)
             }
             None => in_outbox(operator, Use::Reading, |outbox| {
                 let total = words::count(suppress::count(outbox)?, "opt-out", "opt-outs");
-                Ok((
-                    format!("{total}."),
-                    suppress::list(outbox, None, before, limit)?,
-                ))
+                let rows = suppress::list(outbox, None, before, limit)?;
+                Ok((format!("{total}."), rows))
             })?,
         };
-        let next = rows
-            .last()
-            .map(|row| row.id)
-            .filter(|_| rows.len() == limit as usize);
+        let is_full = rows.len() == limit as usize;
+        let next = match rows.last() {
+            Some(last) if is_full => Some(last.id),
+            _ => None,
+        };
+
         if !self.reveal {
-            rows.iter_mut()
-                .for_each(|row| row.recipient = words::masked(&row.recipient));
+            for row in &mut rows {
+                row.recipient = words::masked(&row.recipient);
+            }
         } else if operator.dispatcher.is_some() && !rows.is_empty() {
             let by = By::new(who, Did::Export, None);
             let target = words::count(rows.len() as u32, "opt-out", "opt-outs");
             operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         }
+
         Ok(OptOutPage {
             text,
             opt_outs: rows,

@@ -1,5 +1,8 @@
 //! The `suppress` commands. They write the table `suppress` in `outbox.db` as any program does, and
 //! then wait for the index.
+//!
+//! A change is in effect once `outbox.db` has committed it. A later failure to replicate, index or
+//! audit it is therefore only a warning in the response.
 
 mod add;
 mod list;
@@ -42,6 +45,7 @@ pub struct OptOutsChanged {
 }
 
 impl OptOutsChanged {
+    /// Sets `text`. The arguments say what happened to the changed and the unchanged recipients.
     fn summarize(mut self, changed: &str, unchanged: &str) -> Self {
         self.text = format!(
             "{} {changed}",
@@ -55,6 +59,7 @@ impl OptOutsChanged {
                 self.text += &format!(", {} {what}", words::count(count, "was", "were"));
             }
         }
+
         self.text = format!("{}. {}", self.text, self.warnings.join(" "))
             .trim_end()
             .to_owned();
@@ -62,6 +67,7 @@ impl OptOutsChanged {
     }
 }
 
+/// The opt-outs of these recipients, in any spelling.
 fn find(operator: &Operator, recipients: &[impl AsRef<str>]) -> Result<Matches, Refusal> {
     let inbox = operator.read().ok();
     in_outbox(operator, Use::Reading, |outbox| {
@@ -76,10 +82,8 @@ fn find(operator: &Operator, recipients: &[impl AsRef<str>]) -> Result<Matches, 
 
 /// Waits until the change is in both databases. It is in effect even if that fails.
 fn sync(operator: &Operator, result: &mut OptOutsChanged) {
-    if let Some(Err(error)) = operator
-        .dispatcher
-        .as_ref()
-        .map(|dispatcher| dispatcher.sync_opt_outs())
+    if let Some(dispatcher) = &operator.dispatcher
+        && let Err(error) = dispatcher.sync_opt_outs()
     {
         result.warnings.push(format!(
             "The change is in effect, but only stored in outbox.db so far: {error}."
@@ -87,9 +91,13 @@ fn sync(operator: &Operator, result: &mut OptOutsChanged) {
     }
 }
 
+/// Writes the change to the audit log, if there was one.
 fn record(operator: &Operator, by: By, recipients: &[String], result: &mut OptOutsChanged) {
+    if result.changed == 0 {
+        return;
+    }
+
     let target = match recipients {
-        _ if result.changed == 0 => return,
         [one] => words::masked(one),
         many => format!("{} recipients", many.len()),
     };
@@ -100,6 +108,7 @@ fn record(operator: &Operator, by: By, recipients: &[String], result: &mut OptOu
     }
 }
 
+/// Runs `work` on a new connection to `outbox.db`.
 fn in_outbox<T>(
     operator: &Operator,
     purpose: Use,

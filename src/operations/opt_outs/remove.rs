@@ -41,12 +41,14 @@ impl Request for RemoveOptOuts {
                 _ => valid.push(text.trim().to_owned()),
             }
         }
+
         if let Some(dispatcher) = &operator.dispatcher {
             // A merge that is still pending would undo the removal.
             dispatcher
                 .sync_opt_outs()
                 .map_err(|error| Refusal::try_again(error.to_string()))?;
         }
+
         let mut matches = find(operator, &valid)?;
         let is_listed = |scope: &Covers| {
             valid
@@ -57,6 +59,7 @@ impl Request for RemoveOptOuts {
         if !is_listed(&scope) {
             scope::validate(&scope, operator)?;
         }
+
         // Rows keep the name that their destination had when they were added.
         let mut scopes: Vec<Covers> = Names::read(&*operator.read()?)?
             .aliases(&scope.destination)
@@ -67,6 +70,7 @@ impl Request for RemoveOptOuts {
             .filter(is_listed)
             .collect();
         scopes.push(scope);
+
         let mut spellings = valid.clone();
         in_outbox(operator, Use::Own, |outbox| {
             let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
@@ -76,31 +80,27 @@ impl Request for RemoveOptOuts {
                     deleted.extend(matches.delete(&tx, text, scope, i64::MAX)?);
                 }
                 result.changed += u32::from(!deleted.is_empty());
-                spellings.extend(
-                    deleted
-                        .iter()
-                        .map(|identity| identity.recipient.lossy().into_owned()),
-                );
+                for identity in &deleted {
+                    spellings.push(identity.recipient.lossy().into_owned());
+                }
             }
             log::mark_audited(&tx, spellings.len() - valid.len())?;
             tx.commit()
         })?;
         result.unchanged = valid.len() as u32 - result.changed;
-        scopes
-            .iter()
-            .for_each(|scope| replicate::removals(operator, &spellings, scope, &mut result));
+
+        for scope in &scopes {
+            replicate::removals(operator, &spellings, scope, &mut result);
+        }
         sync(operator, &mut result);
         if find(operator, &valid)?.rows().next().is_some() {
             result
                 .warnings
                 .push("Other opt-outs still apply: see `onceward suppress list NUMBER`.".into());
         }
-        record(
-            operator,
-            By::new(who, Did::OptIn, None),
-            &valid,
-            &mut result,
-        );
+        let by = By::new(who, Did::OptIn, None);
+        record(operator, by, &valid, &mut result);
+
         Ok(result.summarize("removed", "not there"))
     }
 }

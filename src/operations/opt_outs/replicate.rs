@@ -13,6 +13,13 @@ use crate::store::db::Use;
 use crate::store::inbox::opt_outs::Identity;
 use crate::store::outbox::suppress::rows;
 
+#[derive(Clone, Copy, PartialEq)]
+enum Change {
+    Addition,
+    Removal,
+}
+
+/// Publishes new opt-outs, and gives their local rows the time of the shared outbox.
 pub(super) fn additions(
     operator: &Operator,
     recipients: &[String],
@@ -20,40 +27,45 @@ pub(super) fn additions(
     note: Option<&str>,
     result: &mut OptOutsChanged,
 ) -> Result<(), Refusal> {
-    let Some(at_ms) = publish(operator, recipients, scope, note, false, result) else {
+    let Some(at_ms) = publish(operator, recipients, scope, note, Change::Addition, result) else {
         return Ok(());
     };
+
     // Removals are compared by time, so all agents use the server's clock.
     in_outbox(operator, Use::Own, |outbox| {
         let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        recipients
-            .iter()
-            .try_for_each(|text| rows::set_time(&tx, &Identity::new(text, scope), at_ms))?;
+        for text in recipients {
+            rows::set_time(&tx, &Identity::new(text, scope), at_ms)?;
+        }
         tx.commit()
     })
 }
 
+/// Publishes the removal of opt-outs.
 pub(super) fn removals(
     operator: &Operator,
     recipients: &[String],
     scope: &Covers,
     result: &mut OptOutsChanged,
 ) {
-    publish(operator, recipients, scope, None, true, result);
+    publish(operator, recipients, scope, None, Change::Removal, result);
 }
 
-/// Returns the time of the change at the first server that accepted it.
+/// Publishes a change in every shared outbox, with a warning for each one that fails. Returns the
+/// time of the change at the first server that accepted it.
 fn publish(
     operator: &Operator,
     recipients: &[String],
     scope: &Covers,
     note: Option<&str>,
-    opt_in: bool,
+    change: Change,
     result: &mut OptOutsChanged,
 ) -> Option<i64> {
     if operator.settings.sources.is_empty() || recipients.is_empty() {
         return None;
     }
+
+    let opt_in = change == Change::Removal;
     let region = operator.settings.agent.region;
     let forms: Vec<String> = recipients
         .iter()
@@ -64,25 +76,26 @@ fn publish(
         !opt_in || seen.insert((number::canonical(form), recipient::keys(form, region)))
     };
     let forms: Vec<&str> = forms.iter().map(String::as_str).filter(is_needed).collect();
+
     // Release 0.1.0 knows neither aliases nor groups of channels.
     let standard = channel::normalize(&scope.channel);
     let mut channels = BTreeSet::from([scope.channel.as_str(), &standard]);
     channels.extend(channel::members(&standard));
+
     let mut first_ms = None;
     for source in &operator.settings.sources {
         let published = operator.ask_shared(source, |server, _| {
-            channels.iter().try_fold(0, |_, &channel| {
-                server.tell_opt_outs(
-                    &forms,
-                    &Covers {
-                        channel: channel.to_owned(),
-                        ..scope.clone()
-                    },
-                    note,
-                    opt_in,
-                )
-            })
+            let mut at_ms = 0;
+            for &channel in &channels {
+                let covers = Covers {
+                    channel: channel.to_owned(),
+                    ..scope.clone()
+                };
+                at_ms = server.tell_opt_outs(&forms, &covers, note, opt_in)?;
+            }
+            Ok(at_ms)
         });
+
         match published {
             Ok(at_ms) => first_ms = first_ms.or(Some(at_ms)),
             Err(error) => {

@@ -12,22 +12,23 @@ pub(super) fn normalize(scope: &Covers, operator: &Operator) -> Result<Covers, R
     if destination == "all" && operator.settings.destination("all").is_none() {
         destination.clear();
     }
+
     let class = match scope.class.trim().to_ascii_uppercase().as_str() {
         "" | "ALL" => "",
-        name => Class::parse(name)
-            .ok_or_else(|| {
-                Refusal::in_field(
-                    Kind::BadData,
-                    "class",
-                    "must be TRANSACTIONAL or ADVERTISING",
-                )
-            })?
-            .as_str(),
+        name => {
+            let Some(class) = Class::parse(name) else {
+                let text = "must be TRANSACTIONAL or ADVERTISING";
+                return Err(Refusal::in_field(Kind::BadData, "class", text));
+            };
+            class.as_str()
+        }
     };
+
     let channel = match channel::normalize(&scope.channel) {
         standard if standard.is_empty() || !scope.channel.is_ascii() => standard,
         _ => scope.channel.trim().to_ascii_lowercase(),
     };
+
     Ok(Covers {
         destination,
         channel,
@@ -49,6 +50,7 @@ pub(super) fn validate(scope: &Covers, operator: &Operator) -> Result<(), Refusa
         }
         _ => "",
     };
+
     Err(Refusal::in_field(
         Kind::BadData,
         "channel",

@@ -16,6 +16,7 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
     if messages.is_empty() {
         return Vec::new();
     }
+
     let region = operator.settings.agent.region;
     let inbox = operator.read().ok();
     let keys = messages
@@ -26,6 +27,7 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
     }) else {
         return Vec::new();
     };
+
     let names = inbox
         .and_then(|inbox| Names::under(&inbox, &operator.settings).ok())
         .unwrap_or_default();
@@ -34,6 +36,7 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
         names.update(&mut routed);
         // Rendering a rendered message changes neither its class nor its channels.
         let rendered = render::predict(&operator.settings, &mut routed);
+
         let mut scopes = matches.scopes(&consent::keys(message, region));
         names.extend_opt_outs(&mut scopes);
         scopes.retain(|scope| {
@@ -41,5 +44,6 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
         });
         consent::judge_at(&operator.settings, &scopes, &rendered.apply(routed)).is_some()
     };
+
     messages.iter().copied().map(is_covered).collect()
 }

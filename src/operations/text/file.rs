@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::operations::{Kind, Refusal};
 use crate::spreadsheet::table::{self, Sheet};
 
-/// Base64 in JSON.
+/// The bytes of a file, which are Base64 in JSON.
 #[derive(Clone, Default)]
 pub(crate) struct FileBytes(pub Vec<u8>);
 

@@ -12,10 +12,11 @@ use crate::policy::Policy;
 
 /// Parses a time into UTC milliseconds.
 pub fn moment(text: &str, towards: Towards, zone: &TimeZone) -> Result<i64, Refusal> {
-    let moment = time::parse(text, towards, &clock::local(clock::wall_ms(), zone));
-    Ok(moment
-        .map_err(|error| Refusal::new(Kind::Usage, format!("{text:?} {error}")))?
-        .as_millisecond())
+    let now = clock::local(clock::wall_ms(), zone);
+    match time::parse(text, towards, &now) {
+        Ok(moment) => Ok(moment.as_millisecond()),
+        Err(error) => Err(Refusal::new(Kind::Usage, format!("{text:?} {error}"))),
+    }
 }
 
 /// Parses a time, and refuses one in the past.
@@ -40,8 +41,7 @@ pub(crate) fn send_time(settings: &Settings, class: Class, ms: i64) -> String {
     } else {
         ""
     };
-    format!(
-        "{}{caveat}",
-        clock::local(ms, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M (%Q)")
-    )
+
+    let local = clock::local(ms, &settings.agent.timezone);
+    format!("{}{caveat}", local.strftime("%Y-%m-%d %H:%M (%Q)"))
 }

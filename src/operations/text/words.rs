@@ -5,7 +5,7 @@ pub use crate::base::text::format::{count, span, time};
 use crate::model::reason;
 use crate::store::outbox::OWN;
 
-/// `A`, `A or B`, `A, B or C`.
+/// Lists alternatives: `A`, `A or B`, `A, B or C`.
 pub fn any_of<T: ToString>(all: &[T]) -> String {
     let all: Vec<String> = all.iter().map(ToString::to_string).collect();
     match all.as_slice() {
@@ -44,8 +44,8 @@ pub fn sentence(text: &str) -> String {
     format!("{first}{}.", rest.as_str())
 }
 
-/// `010****78`: enough to recognise a number, not to call it. Many shops ask customers for their
-/// last four digits as a proof of who they are, so these are not shown.
+/// Masks a number as `010****78`: enough to recognise it, not to call it. Many shops ask customers
+/// for their last four digits as a proof of who they are, so these are not shown.
 pub fn masked(recipient: &str) -> String {
     let all: Vec<char> = recipient.chars().collect();
     match all.len() {
