@@ -1,5 +1,9 @@
 //! Loads and validates the settings. The keys and their defaults are defined in `src/settings/` and
 //! `src/adapters/`.
+//!
+//! Reading always produces complete settings and a list of problems, with stand-ins for invalid
+//! values (`src/settings/reader.rs`). The ways to load differ in which secrets they read, and in
+//! which problems they tolerate.
 
 mod references;
 mod reread;
@@ -52,6 +56,7 @@ pub struct Settings {
     pub file: PathBuf,
     /// The path as it was given. If it is relative, so are the paths derived from it.
     pub(crate) file_as_named: PathBuf,
+    /// The file's text, for reading it again with other secrets.
     pub(crate) text: SourceText,
     /// `[agent]`
     pub agent: AgentSettings,
@@ -67,9 +72,11 @@ pub struct Settings {
     pub routes: Vec<Route>,
     /// The fallbacks of those routes that have one.
     pub fallbacks: Vec<Fallback>,
+    /// The `max_age` of those routes that have one.
     pub(crate) max_ages: Vec<MaxAge>,
     /// The routes with `on_conflict = "keep_first"`.
     pub(crate) keeping_first: Vec<Route>,
+    /// `[[template]]`
     pub(crate) templates: Vec<crate::model::content::Template>,
     /// `[[source]]`
     pub sources: Vec<SourceSettings>,
@@ -107,11 +114,8 @@ pub enum SettingsError {
 
 fn in_lines(path: &Path, problems: &[Problem]) -> String {
     let line = |Problem { line, place, what }: &Problem| {
-        format!(
-            "{}:{line}: {}",
-            path.display(),
-            format!("{place} {what}").trim_start()
-        )
+        let text = format!("{place} {what}");
+        format!("{}:{line}: {}", path.display(), text.trim_start())
     };
     problems.iter().map(line).collect::<Vec<_>>().join("\n")
 }
@@ -127,17 +131,21 @@ impl Settings {
     /// reference is checked. For all commands but `run`, because only the service can read a
     /// systemd credential.
     pub fn load(path: &Path) -> Result<Self, SettingsError> {
-        sound(path, read(path, &text(path)?, Reading::Nothing))
+        require_valid(path, read(path, &text(path)?, Reading::Nothing))
     }
 
     /// Loads the settings and all their secrets, as needed to call a vendor.
     pub fn load_with_secrets(path: &Path) -> Result<Self, SettingsError> {
-        sound(path, read(path, &text(path)?, Reading::All))
+        require_valid(path, read(path, &text(path)?, Reading::All))
     }
 
     /// Whether the settings are valid apart from the secrets that only the service is given.
     pub(crate) fn is_valid_outside_service(path: &Path) -> bool {
-        text(path).is_ok_and(|text| read(path, &text, Reading::Files).1.is_empty())
+        let Ok(text) = text(path) else {
+            return false;
+        };
+        let (_, problems) = read(path, &text, Reading::Files);
+        problems.is_empty()
     }
 
     /// Like [`Settings::load`], but uses defaults for invalid keys outside `[agent]` and
@@ -146,19 +154,26 @@ impl Settings {
         path: &Path,
     ) -> Result<(Self, Option<SettingsError>), SettingsError> {
         let (settings, problems) = read(path, &text(path)?, Reading::Nothing);
+        if problems.is_empty() {
+            return Ok((settings, None));
+        }
+
+        // A syntax error has no place, and may be in any section.
         let vital = ["[agent]", "[listen]"];
         let is_vital = |place: &str| {
             place.is_empty() || vital.iter().any(|section| place.starts_with(section))
         };
         let is_usable = !problems.iter().any(|problem| is_vital(&problem.place));
-        let mistakes =
-            (!problems.is_empty()).then(|| SettingsError::Wrong(path.to_owned(), problems));
-        match mistakes {
-            Some(mistakes) if !is_usable => Err(mistakes),
-            mistakes => Ok((settings, mistakes)),
+
+        let mistakes = SettingsError::Wrong(path.to_owned(), problems);
+        if is_usable {
+            Ok((settings, Some(mistakes)))
+        } else {
+            Err(mistakes)
         }
     }
 
+    /// The destination of this name, if it takes vendor-neutral payloads.
     pub(crate) fn neutral_destination(&self, name: &str) -> Option<&DestinationSettings> {
         self.destination(name)
             .filter(|destination| destination.capabilities().neutral.is_some())
@@ -177,7 +192,7 @@ impl FromStr for Settings {
     type Err = SettingsError;
     fn from_str(text: &str) -> Result<Self, SettingsError> {
         let path = Path::new("onceward.toml");
-        sound(path, read(path, text, Reading::Nothing))
+        require_valid(path, read(path, text, Reading::Nothing))
     }
 }
 
@@ -188,7 +203,7 @@ fn text(path: &Path) -> Result<String, SettingsError> {
     })
 }
 
-fn sound(
+fn require_valid(
     path: &Path,
     (settings, problems): (Settings, Vec<Problem>),
 ) -> Result<Settings, SettingsError> {
@@ -199,43 +214,44 @@ fn sound(
     }
 }
 
+/// Reads `text` as the content of the file `path`.
 fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem>) {
     let secrets = Secrets::new(reading, path.parent().unwrap_or(Path::new("")));
     let (settings, problems) = read_text(text, secrets);
+
     // Absolute, because the agent reloads the file for `onceward check`.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    (
-        Settings {
-            file,
-            file_as_named: path.to_owned(),
-            text: SourceText::new(text),
-            ..settings
-        },
-        problems,
-    )
+    let settings = Settings {
+        file,
+        file_as_named: path.to_owned(),
+        text: SourceText::new(text),
+        ..settings
+    };
+    (settings, problems)
 }
 
 fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
     let (document, errors) = DeTable::parse_recoverable(text);
     let notes = Notes::new(text);
+
     for error in errors {
         let at = error.span().map_or(0, |span| span.start);
-        let line = text
-            .lines()
-            .nth(text.bytes().take(at).filter(|byte| *byte == b'\n').count());
+        let lines_before = text.bytes().take(at).filter(|byte| *byte == b'\n').count();
+        let line = text.lines().nth(lines_before);
         let hint = line
             .and_then(invisible::character)
             .map(|stray| format!(". The line has {stray}"));
-        notes.syntax_error(
-            at,
-            &format!("{}{}", error.message(), hint.unwrap_or_default()),
-        );
+        let message = format!("{}{}", error.message(), hint.unwrap_or_default());
+        notes.syntax_error(at, &message);
     }
-    let settings = all(Section::root(&notes, document.get_ref()), secrets);
-    (settings, notes.into_parts().0)
+
+    let settings = read_sections(Section::root(&notes, document.get_ref()), secrets);
+    let (problems, _) = notes.into_parts();
+    (settings, problems)
 }
 
-fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
+/// Reads every section. The fields that describe the file itself are left empty.
+fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let agent = AgentSettings::read(root.table("agent"), secrets);
     let state_dir = agent.state_dir.clone();
     let secrets = Secrets {
@@ -243,6 +259,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         ..secrets
     };
     let threads = root.table("worker").get("threads", "5", whole(1, 256));
+
     let sections = root.tables("destination");
     if sections.is_empty() && !root.has("destination") {
         root.missing(
@@ -250,10 +267,11 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
             "is missing: at least one destination is required",
         );
     }
+
     let mut destinations: Vec<DestinationSettings> = Vec::new();
     let mut names = Vec::new();
     for section in sections {
-        let (name, read) = DestinationSettings::read(
+        let (name, destination) = DestinationSettings::read(
             section,
             threads,
             agent.region,
@@ -262,8 +280,9 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
             &names,
         );
         names.push(name);
-        destinations.extend(read);
+        destinations.extend(destination);
     }
+
     let mut routes = Vec::new();
     let mut fallbacks = Vec::new();
     let mut max_ages = Vec::new();
@@ -277,10 +296,12 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         }
         routes.push(route);
     }
+
     let mut sources = Vec::new();
     for section in root.tables("source") {
         sources.push(SourceSettings::read(section, secrets, &sources));
     }
+
     let (retention, undecided) = RetentionSettings::read(root.table("retention"));
     Settings {
         file: PathBuf::new(),
@@ -309,6 +330,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
 
 /// Every key with its default: what `docs/reference/settings.md` has to list.
 pub fn keys() -> Vec<Key> {
+    // Reading records every key that is asked for, so this reads one section of every kind.
     let destinations = registry::TYPES.iter().map(|one| {
         format!(
             "[[destination]]\ntype = '{}'\n{}\n",
@@ -317,13 +339,15 @@ pub fn keys() -> Vec<Key> {
     });
     let text = &(destinations.collect::<String>()
         + "[[route]]\n[[source]]\n[[template]]\nalimtalk = {}\nbrand = {}\n");
+
     let document = DeTable::parse(text).expect("TOML");
     let notes = Notes::new(text);
-    all(
+    read_sections(
         Section::root(&notes, document.get_ref()),
         Secrets::new(Reading::Nothing, Path::new("")),
     );
-    notes.into_parts().1
+    let (_, keys) = notes.into_parts();
+    keys
 }
 
 #[cfg(test)]

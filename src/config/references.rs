@@ -21,13 +21,12 @@ impl Settings {
         let mut found = secrets.take();
 
         let mut certificates = vec![settings.alert.ca_file];
-        certificates.extend(settings.events.webhook.map(|webhook| webhook.ca_file));
-        certificates.extend(
-            settings
-                .destinations
-                .into_iter()
-                .map(|destination| destination.ca_file),
-        );
+        if let Some(webhook) = settings.events.webhook {
+            certificates.push(webhook.ca_file);
+        }
+        for destination in settings.destinations {
+            certificates.push(destination.ca_file);
+        }
         for source in settings.sources {
             let Ok(url) = PostgresUrl::parse(&source.url, source.ca_file.as_deref()) else {
                 continue;
@@ -38,19 +37,14 @@ impl Settings {
                 found.push(Reference::SecretFile(client.key));
             }
         }
-        found.extend(
-            certificates
-                .into_iter()
-                .flatten()
-                .map(Reference::Certificate),
-        );
-        found.extend(
-            settings
-                .alert
-                .command
-                .first()
-                .map(|program| Reference::Program(program.into())),
-        );
+
+        for path in certificates.into_iter().flatten() {
+            found.push(Reference::Certificate(path));
+        }
+        if let Some(program) = settings.alert.command.first() {
+            found.push(Reference::Program(program.into()));
+        }
+
         found.sort();
         found.dedup();
         found

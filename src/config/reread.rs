@@ -45,9 +45,12 @@ impl Settings {
     /// Gives the keys that only a restart can apply their `running` values, and names those that
     /// differed.
     pub(crate) fn keep_fixed_keys_of(&mut self, running: &Self) -> Vec<&'static str> {
+        /// Restores the running value, and returns whether the new one differed.
         fn keep<T: Clone + PartialEq>(new: &mut T, running: &T) -> bool {
             std::mem::replace(new, running.clone()) != *running
         }
+
+        // Of the sources, only the passwords can change without a restart.
         let mut sources = running.sources.clone();
         for source in &mut sources {
             let is_same =
@@ -56,9 +59,10 @@ impl Settings {
                 source.password.clone_from(&new.password);
             }
         }
-        self.destinations
-            .iter_mut()
-            .for_each(|destination| destination.region = running.agent.region);
+        for destination in &mut self.destinations {
+            destination.region = running.agent.region;
+        }
+
         let keys = [
             (
                 "[agent] state_dir",
@@ -88,34 +92,33 @@ impl Settings {
     /// they may be unfinished.
     pub(crate) fn with_current_secrets(&self, names: &[String]) -> Option<Self> {
         let (mut current, problems) = read(&self.file_as_named, self.text.as_str(), Reading::All);
-        let lines = (1..).zip(self.text.as_str().lines());
-        let starts = Vec::from_iter(
-            lines
-                .filter(|(_, text)| text.trim_start().starts_with("[[destination]]"))
-                .map(|(line, _)| line),
-        );
-        // If the sections are written in another way, a problem may be about any of them.
+        current.keep_fixed_keys_of(self);
+
+        // A problem belongs to the last `[[destination]]` header above it. If the sections are
+        // written in another way, it may be about any of them.
+        let header_lines: Vec<usize> = (1..)
+            .zip(self.text.as_str().lines())
+            .filter(|(_, text)| text.trim_start().starts_with("[[destination]]"))
+            .map(|(line, _)| line)
+            .collect();
         let is_unreadable = |index: usize| {
             problems
                 .iter()
                 .filter(|problem| problem.place.starts_with("[[destination]]"))
                 .any(|problem| {
-                    starts.len() != self.destinations.len()
-                        || starts.partition_point(|start| *start <= problem.line) == index + 1
+                    header_lines.len() != self.destinations.len()
+                        || header_lines.partition_point(|start| *start <= problem.line) == index + 1
                 })
         };
-        current.keep_fixed_keys_of(self);
+
         let mut settings = self.clone();
-        for (index, (old, new)) in settings
-            .destinations
-            .iter_mut()
-            .zip(current.destinations)
-            .enumerate()
-        {
+        let pairs = settings.destinations.iter_mut().zip(current.destinations);
+        for (index, (old, new)) in pairs.enumerate() {
             if names.contains(&old.name) && !is_unreadable(index) {
                 *old = new;
             }
         }
+
         (settings != *self).then_some(settings)
     }
 }
@@ -135,6 +138,7 @@ impl SettingsError {
         let Self::Wrong(path, problems) = self else {
             return self.to_string();
         };
+
         let place = |problem: &Problem| {
             format!("line {} {}", problem.line, problem.place)
                 .trim_end()

@@ -63,10 +63,11 @@ impl Route {
         let destination = section.required("destination", "\"bizppurio\"", |value| {
             destination_name(value, destinations)
         });
-        if let Some(first) = above
+
+        let earlier = above
             .iter()
-            .find(|route| route.kind == "*" || route.kind == kind)
-        {
+            .find(|route| route.kind == "*" || route.kind == kind);
+        if let Some(first) = earlier {
             section.problem(
                 "kind",
                 format!(
@@ -75,6 +76,7 @@ impl Route {
                 ),
             );
         }
+
         Self { kind, destination }
     }
 }
@@ -91,10 +93,12 @@ impl Fallback {
         if section.has("fallback_after") && !section.has("fallback") {
             section.problem("fallback_after", "has no effect without fallback");
         }
+
         let destination = destination?;
         if destination == route.destination {
             section.problem("fallback", "must differ from the route's destination");
         }
+
         let mut both = destinations
             .iter()
             .filter(|one| one.name == destination || one.name == route.destination);
@@ -107,6 +111,7 @@ impl Fallback {
                 ),
             );
         }
+
         Some(Self {
             route: route.clone(),
             destination,
@@ -121,6 +126,7 @@ fn destination_name(value: &DeValue<'_>, destinations: &[String]) -> Result<Stri
     if destinations.contains(&name) || destinations.iter().any(String::is_empty) {
         return Ok(name);
     }
+
     let hint = nearest(&name, destinations.iter().map(String::as_str))
         .map(|near| format!("; did you mean {near}?"));
     let expected = format!("the name of a [[destination]]: {}", destinations.join(", "));

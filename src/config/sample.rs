@@ -13,9 +13,10 @@ pub fn sample(state_dir: &Path, socket: &Path) -> String {
     Preset::default().settings(state_dir, socket)
 }
 
+/// The sample settings for one vendor.
 #[derive(Clone)]
 pub(crate) struct Preset {
-    /// Also the name of the destination.
+    /// The vendor's name, which is also that of the destination.
     pub name: &'static str,
     /// The destination's keys, except `name`. They point to the sandbox.
     keys: String,
@@ -32,15 +33,15 @@ impl Preset {
             .chain(PRESETS.iter().map(Self::of_http))
     }
 
-    fn of_http(
-        HttpPreset {
+    fn of_http(preset: &HttpPreset) -> Self {
+        let HttpPreset {
             name,
             url,
             sandbox_path,
             keys,
             secrets,
-        }: &HttpPreset,
-    ) -> Self {
+        } = preset;
+
         let advice =
             format!("# The mock vendor, `onceward sandbox`. To send real messages, use {url}");
         let keys = format!(
@@ -53,15 +54,15 @@ impl Preset {
         }
     }
 
-    fn of(
-        AdapterType {
+    fn of(kind: &AdapterType) -> Self {
+        let AdapterType {
             name,
             default_url,
             sample,
             sample_secrets,
             ..
-        }: &AdapterType,
-    ) -> Self {
+        } = kind;
+
         let advice = if default_url.is_some() {
             "remove this line"
         } else {
@@ -80,15 +81,14 @@ impl Preset {
     /// The text of the settings file.
     pub fn settings(&self, state_dir: &Path, socket: &Path) -> String {
         let quoted = |path: &Path| serde_json::Value::from(path.to_string_lossy()).to_string();
+        let zone = system_zone().unwrap_or_else(|| "Asia/Seoul".into());
+
         include_str!("sample.toml")
             .replace("@NAME@", self.name)
             .replace("@KEYS@", self.keys.trim_end())
             .replace("@STATE_DIR@", &quoted(state_dir))
             .replace("@SOCKET@", &quoted(socket))
-            .replace(
-                "@TIMEZONE@",
-                &system_zone().unwrap_or_else(|| "Asia/Seoul".into()),
-            )
+            .replace("@TIMEZONE@", &zone)
     }
 }
 
