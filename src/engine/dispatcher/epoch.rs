@@ -34,9 +34,11 @@ pub(super) struct Epoch {
 impl Epoch {
     /// At startup: loads the stored epoch, and tells the clock how long it has been steady.
     pub(super) fn resume(stored: Option<&str>, now: Now, mono: Instant) -> Option<Self> {
-        let epoch: Self = serde_json::from_str(stored?)
-            .ok()
-            .filter(|epoch: &Self| epoch.boot_id == clock::boot_id())?;
+        let epoch: Self = serde_json::from_str(stored?).ok()?;
+        if epoch.boot_id != clock::boot_id() {
+            return None;
+        }
+
         if !epoch.has_jumped(now, mono) {
             let age = Duration::from_millis(u64::try_from(now.ms - epoch.since_ms).unwrap_or(0));
             clock::set_steady_for(if epoch.is_trusted { clock::STEADY } else { age });
@@ -52,12 +54,10 @@ impl Epoch {
         mono: Instant,
     ) -> rusqlite::Result<Self> {
         let epoch = match previous {
-            Some(epoch) if !epoch.has_jumped(now, mono) && (now.trusted || !epoch.is_trusted) => {
-                Self {
-                    is_trusted: now.trusted,
-                    ..epoch.clone()
-                }
-            }
+            Some(epoch) if epoch.continues(now, mono) => Self {
+                is_trusted: now.trusted,
+                ..epoch.clone()
+            },
             _ => Self {
                 boot_id: clock::boot_id().to_owned(),
                 offset_ms: now.ms - clock::uptime_ms(mono),
@@ -67,10 +67,17 @@ impl Epoch {
                 is_trusted: now.trusted,
             },
         };
+
         if previous != Some(&epoch) {
             turn.store_clock_epoch(&serde_json::to_string(&epoch).unwrap_or_default())?;
         }
         Ok(epoch)
+    }
+
+    /// An epoch ends when the clock jumps, or stops being trusted.
+    fn continues(&self, now: Now, mono: Instant) -> bool {
+        let has_lost_trust = self.is_trusted && !now.trusted;
+        !self.has_jumped(now, mono) && !has_lost_trust
     }
 
     fn has_jumped(&self, now: Now, mono: Instant) -> bool {
@@ -88,10 +95,14 @@ impl Epoch {
     pub(super) fn vouches_for(&self, waiting: &Waiting, taken_at_ms: i64, now_ms: i64) -> bool {
         let message = &waiting.message;
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
-        let inserted = self.since_ms - JUMP_MS..=taken_at_ms.saturating_add(JUMP_MS);
-        let saw_it_arrive = self.includes(waiting) && inserted.contains(&message.created_at_ms);
-        let cannot_wait =
-            deadline_ms.saturating_sub(message.created_at_ms) <= clock::ms(SHORT_LIFE);
+
+        let plausible_insert_ms = self.since_ms - JUMP_MS..=taken_at_ms.saturating_add(JUMP_MS);
+        let saw_it_arrive =
+            self.includes(waiting) && plausible_insert_ms.contains(&message.created_at_ms);
+
+        let lifetime_ms = deadline_ms.saturating_sub(message.created_at_ms);
+        let cannot_wait = lifetime_ms <= clock::ms(SHORT_LIFE);
+
         message.class == Class::Transactional
             && saw_it_arrive
             && now_ms < deadline_ms

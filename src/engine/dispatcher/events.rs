@@ -76,10 +76,14 @@ pub struct SourcePermission {
 
 /// The result of one message's request.
 pub struct FinishedRequest {
+    /// Index of the destination.
     pub(super) destination: usize,
+    /// The inbox row.
     pub(super) id: i64,
     pub(super) kind: String,
+    /// When the turn that claimed the message began.
     pub(super) began: Instant,
+    /// 1 for the message's first request.
     pub(super) attempt: u32,
     pub(super) finished: Finished,
 }
@@ -164,11 +168,9 @@ impl ToDispatcher {
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, WriteError> {
         let (reply, answer) = crossbeam_channel::bounded(1);
-        self.send(Event::Write(Box::new(Work {
-            work,
-            done: None,
-            reply,
-        })));
+        self.submit(work, reply);
+
+        // The simulation runs everything on one thread, which must not block.
         #[cfg(debug_assertions)]
         while clock::simulated::wait() {
             match answer.try_recv() {
@@ -177,6 +179,7 @@ impl ToDispatcher {
                 Err(TryRecvError::Disconnected) => break,
             }
         }
+
         channel::receive(&answer)
             .unwrap_or_else(|| Err(WriteError::NotNow("the agent is stopping".into())))
     }
@@ -187,11 +190,20 @@ impl ToDispatcher {
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<()> + Send + 'static,
     ) {
         let (reply, _) = crossbeam_channel::bounded(1);
-        self.send(Event::Write(Box::new(Work {
+        self.submit(work, reply);
+    }
+
+    fn submit<T: Send + 'static>(
+        &self,
+        work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
+        reply: Sender<Result<T, WriteError>>,
+    ) {
+        let work = Work {
             work,
             done: None,
             reply,
-        })));
+        };
+        self.send(Event::Write(Box::new(work)));
     }
 
     /// Sends an event, which is dropped if the dispatcher has exited.
@@ -200,8 +212,10 @@ impl ToDispatcher {
     }
 }
 
+/// A closure that runs as a [`Write`].
 struct Work<F, T> {
     work: F,
+    /// Its result, which the caller gets only after the commit.
     done: Option<rusqlite::Result<T>>,
     reply: Sender<Result<T, WriteError>>,
 }
@@ -218,12 +232,16 @@ impl<F: FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send, T: Send> Write for Work<
     }
 
     fn answer(self: Box<Self>, failed: Option<&str>) {
-        let answer = match (failed, self.done) {
-            (None, Some(done)) => done.map_err(WriteError::Refused),
-            (reason, _) => Err(WriteError::NotNow(
-                reason.unwrap_or("the change was not committed").to_owned(),
-            )),
+        let answer = if let Some(why) = failed {
+            Err(WriteError::NotNow(why.to_owned()))
+        } else if let Some(done) = self.done {
+            done.map_err(WriteError::Refused)
+        } else {
+            Err(WriteError::NotNow(
+                "the change was not committed".to_owned(),
+            ))
         };
+
         let _ = self.reply.send(answer);
     }
 }

@@ -3,6 +3,12 @@
 //!
 //! A turn moves only as many messages as the fallback can start at once. The backlog therefore
 //! stays at its own destination, which sends it after recovering.
+//!
+//! # Invariants
+//!
+//! - **Only a message that no vendor can have changes its destination.** A message that a vendor
+//!   had is sent again only as a copy (`src/store/inbox/actions/resend.rs`).
+//! - A move never evades an opt-out: those of both destinations apply.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -75,37 +81,31 @@ impl Failover {
                 .iter()
                 .position(|one| one.name == name)
         };
-        let both_directions =
-            |fallback: &Fallback| {
-                let primary = index(&fallback.route.destination)?;
-                let other = index(&fallback.destination)?;
-                Some([(primary, other, false), (other, primary, true)].map(
-                    |(from, to, is_return)| Direction {
-                        fallback: fallback.clone(),
-                        from,
-                        to,
-                        is_return,
-                        skipped: HashMap::new(),
-                        rescan_at: None,
-                        has_moved: false,
-                    },
-                ))
+
+        let mut directions = Vec::new();
+        for fallback in &settings.fallbacks {
+            let Some(primary) = index(&fallback.route.destination) else {
+                continue;
             };
-        Self {
-            directions: settings
-                .fallbacks
-                .iter()
-                .filter_map(both_directions)
-                .flatten()
-                .collect(),
-            demand,
+            let Some(other) = index(&fallback.destination) else {
+                continue;
+            };
+
+            directions.push(Direction::new(fallback, primary, other));
+            directions.push(Direction {
+                is_return: true,
+                ..Direction::new(fallback, other, primary)
+            });
         }
+
+        Self { directions, demand }
     }
 
-    /// The time for which a destination has been down belongs to the destination, so it survives
-    /// this.
+    /// Takes the routes from new settings. A destination knows itself how long it has been down, so
+    /// a reload does not restart the delay.
     pub(super) fn reconfigure(&mut self, settings: &Settings) {
         let old = std::mem::replace(self, Self::new(settings, self.demand.clone()));
+
         for new in &mut self.directions {
             let is_same =
                 |old: &&Direction| old.fallback == new.fallback && old.is_return == new.is_return;
@@ -121,22 +121,26 @@ impl Failover {
     pub(super) fn run(&mut self, planner: &Planner<'_>, plan: &mut Plan) -> rusqlite::Result<()> {
         let mut demand = Vec::new();
         for direction in &mut self.directions {
-            let capacity = if plan.suspension.is_none() {
-                direction.capacity(&plan.destinations, planner.mono)
-            } else {
-                0
-            };
-            if capacity > 0
-                && direction.move_messages(planner, plan, capacity)? == Scan::RanOut
-                && !direction.is_return
-            {
+            if plan.suspension.is_some() {
+                break;
+            }
+
+            let capacity = direction.capacity(&plan.destinations, planner.mono);
+            if capacity == 0 {
+                continue;
+            }
+
+            let scan = direction.move_messages(planner, plan, capacity)?;
+            if scan == Scan::RanOut && !direction.is_return {
                 demand.push(plan.destinations[direction.from].name.clone());
             }
         }
+
         *self.demand.0.lock().unwrap_or_else(PoisonError::into_inner) = demand;
         Ok(())
     }
 
+    /// The failovers that are moving messages now, for `status`.
     pub(super) fn active(&self, destinations: &[Destination]) -> BTreeSet<ActiveFailover> {
         self.directions
             .iter()
@@ -162,72 +166,86 @@ impl Planner<'_> {
         done: &FinishedRequest,
     ) -> rusqlite::Result<Option<Outcome>> {
         let reply = &done.finished.reply;
-        let settings = self.rules.policy.settings();
-        if destination.track_availability(reply, self.mono)
-            && let Outcome::NotSent {
-                kind: NotSentKind::Refused,
-                code,
-                reason,
-                proof,
-            } = reply.outcome.clone()
-            && let Some(fallback) = route::fallback(settings, &done.kind)
-            && [fallback.route.destination.as_str(), &fallback.destination]
-                .contains(&destination.name.as_str())
-            && render::is_neutral(settings, &self.turn.input(done.id)?)
-        {
-            destination.pause_while_unavailable(self.mono);
-            return Ok(Some(Outcome::NotSent {
-                kind: NotSentKind::Postponed,
-                code,
-                reason,
-                proof,
-            }));
-        }
-        if let Outcome::NotSent {
-            kind: NotSentKind::NotAllowed,
+        let is_unavailable = destination.track_availability(reply, self.mono);
+        let Outcome::NotSent {
+            kind,
+            code,
             reason,
-            ..
+            proof,
         } = &reply.outcome
-            && Reason::parse(reason).code == ReasonCode::Consent
-            && origin(self.turn, &self.turn.input(done.id)?.message_id)?.is_some()
-            && let Outcome::NotSent {
-                code,
-                reason,
-                proof,
-                ..
-            } = reply.outcome.clone()
-        {
-            return Ok(Some(Outcome::NotSent {
-                kind: NotSentKind::Postponed,
-                code,
-                reason,
-                proof,
-            }));
+        else {
+            return Ok(None);
+        };
+
+        match kind {
+            NotSentKind::Refused if is_unavailable && self.can_leave(destination, done)? => {
+                destination.pause_while_unavailable(self.mono);
+            }
+            NotSentKind::NotAllowed if self.is_opt_out_after_move(reason, done.id)? => {}
+            _ => return Ok(None),
         }
-        Ok(None)
+
+        Ok(Some(Outcome::NotSent {
+            kind: NotSentKind::Postponed,
+            code: code.clone(),
+            reason: reason.clone(),
+            proof: proof.clone(),
+        }))
     }
 
+    /// Whether the message has a neutral payload, and its route offers another destination.
+    fn can_leave(
+        &self,
+        destination: &Destination,
+        done: &FinishedRequest,
+    ) -> rusqlite::Result<bool> {
+        let settings = self.rules.policy.settings();
+        let Some(fallback) = route::fallback(settings, &done.kind) else {
+            return Ok(false);
+        };
+
+        let pair = [fallback.route.destination.as_str(), &fallback.destination];
+        Ok(pair.contains(&destination.name.as_str())
+            && render::is_neutral(settings, &self.turn.input(done.id)?))
+    }
+
+    fn is_opt_out_after_move(&self, reason: &str, id: i64) -> rusqlite::Result<bool> {
+        if Reason::parse(reason).code != ReasonCode::Consent {
+            return Ok(false);
+        }
+
+        let message_id = self.turn.input(id)?.message_id;
+        Ok(origin(self.turn, &message_id)?.is_some())
+    }
+
+    /// The reason to skip the message, if its recipient has opted out.
     pub(super) fn opt_out(&self, message: &Message) -> rusqlite::Result<Option<String>> {
         let opt_outs = opt_outs::of_recipient(self.turn, message, self.region)?;
-        Ok(consent::judge_at(
-            self.rules.policy.settings(),
-            &opt_outs,
-            message,
-        ))
+        let settings = self.rules.policy.settings();
+        Ok(consent::judge_at(settings, &opt_outs, message))
     }
 
     /// Moves a message back to its original destination, unless the recipient has opted out there
     /// too.
     pub(super) fn return_to_origin(&self, waiting: &Waiting) -> rusqlite::Result<Placement> {
-        let origin = origin(self.turn, &waiting.message.message_id)?;
-        if let Some(origin) = origin.filter(|origin| *origin != waiting.message.destination)
-            && let Some((rendered, moved)) = self.render_for(waiting, &origin)?
-            && self.opt_out(&moved)?.is_none()
-        {
-            self.turn.fail_over(waiting, &origin, &rendered)?;
-            return Ok(Placement::Moved);
+        let Some(origin) = self.moved_from(waiting)? else {
+            return Ok(Placement::Stays);
+        };
+        let Some((rendered, moved)) = self.render_for(waiting, &origin)? else {
+            return Ok(Placement::Stays);
+        };
+        if self.opt_out(&moved)?.is_some() {
+            return Ok(Placement::Stays);
         }
-        Ok(Placement::Stays)
+
+        self.turn.fail_over(waiting, &origin, &rendered)?;
+        Ok(Placement::Moved)
+    }
+
+    /// The message's original destination, if it waits at another one now.
+    fn moved_from(&self, waiting: &Waiting) -> rusqlite::Result<Option<DestinationName>> {
+        let origin = origin(self.turn, &waiting.message.message_id)?;
+        Ok(origin.filter(|origin| *origin != waiting.message.destination))
     }
 
     /// A moved message as its original destination would send it, with the channels that the
@@ -236,12 +254,12 @@ impl Planner<'_> {
         if route::fallback(self.rules.policy.settings(), &waiting.message.kind).is_none() {
             return Ok(None);
         }
-        match origin(self.turn, &waiting.message.message_id)? {
-            Some(origin) if origin != waiting.message.destination => Ok(self
-                .render_for(waiting, &origin)?
-                .map(|(_, message)| message)),
-            _ => Ok(None),
-        }
+        let Some(origin) = self.moved_from(waiting)? else {
+            return Ok(None);
+        };
+
+        let unmoved = self.render_for(waiting, &origin)?;
+        Ok(unmoved.map(|(_, message)| message))
     }
 
     /// Renders the message for the destination `to`. Returns `None` if it must not be moved, or
@@ -258,23 +276,20 @@ impl Planner<'_> {
         if !may_move {
             return Ok(None);
         }
+
         let input = turn.input(waiting.id)?;
         let settings = &turn.settings_to_render(waiting.id, settings)?;
         let is_rendered = !render::is_needed(settings, &waiting.message, waiting.message_type);
-        let rendered = render::moved(
-            settings,
-            &input,
-            is_rendered.then_some(&waiting.message),
-            to,
-        )
-        .ok();
-        Ok(rendered.map(|rendered| {
-            let moved = rendered.apply(Message {
-                destination: to.clone(),
-                ..input
-            });
-            (rendered, moved)
-        }))
+        let current = is_rendered.then_some(&waiting.message);
+        let Ok(rendered) = render::moved(settings, &input, current, to) else {
+            return Ok(None);
+        };
+
+        let moved = rendered.apply(Message {
+            destination: to.clone(),
+            ..input
+        });
+        Ok(Some((rendered, moved)))
     }
 }
 
@@ -292,6 +307,7 @@ fn is_down_for(destination: &Destination, time: Duration, now: Instant) -> bool 
         .is_some_and(|since| now.saturating_duration_since(since) >= time)
 }
 
+/// Whether a message has changed its destination.
 #[derive(PartialEq)]
 pub(super) enum Placement {
     Moved,
@@ -308,18 +324,32 @@ enum Scan {
 }
 
 impl Direction {
+    fn new(fallback: &Fallback, from: usize, to: usize) -> Self {
+        Self {
+            fallback: fallback.clone(),
+            from,
+            to,
+            is_return: false,
+            skipped: HashMap::new(),
+            rescan_at: None,
+            has_moved: false,
+        }
+    }
+
+    /// How many messages may move in this turn.
     fn capacity(&mut self, destinations: &[Destination], now: Instant) -> usize {
         let from = &destinations[self.from];
-        let is_down = is_down_for(
-            from,
-            if self.is_return {
-                Duration::ZERO
-            } else {
-                self.fallback.after
-            },
-            now,
-        );
-        self.has_moved &= is_down;
+        let delay = if self.is_return {
+            Duration::ZERO
+        } else {
+            self.fallback.after
+        };
+
+        let is_down = is_down_for(from, delay, now);
+        if !is_down {
+            self.has_moved = false;
+        }
+
         // If the destination that is down may send a trial message now, nothing moves in this turn.
         if is_down && !from.paused && free_slots(from, now) == 0 {
             free_slots(&destinations[self.to], now)
@@ -344,17 +374,17 @@ impl Direction {
         let to = &plan.destinations[self.to].name;
 
         let mut examined = 0;
-        for urgency in inbox::queue_heads(turn, from)?
-            .into_iter()
-            .map(|head| head.urgency)
-        {
+        for head in inbox::queue_heads(turn, from)? {
+            let urgency = head.urgency;
+
+            // Messages with a close deadline go first, wherever they stand in the queue.
             let close = turn.due_by_deadline(from, urgency, CLOSE_DEADLINES_MAX)?;
             let mut moved = 0;
             for waiting in close {
                 if let Some(rendered) = self.render_if_movable(planner, plan, &waiting)?
                     && self.move_one(planner, &waiting, to, &rendered)? == Placement::Moved
                 {
-                    plan.more = true;
+                    plan.has_more_work = true;
                     moved += 1;
                 }
                 if moved == capacity {
@@ -366,28 +396,30 @@ impl Direction {
             while let Some((next, waiting)) = turn.due_after(from, urgency, position)? {
                 position = next;
                 examined += 1;
-                plan.more |= examined > EXAMINED_MAX;
-                if examined > EXAMINED_MAX
-                    || turn.has_messages_ahead(to, urgency, position.due_ms, capacity)?
-                {
+                if examined > EXAMINED_MAX {
+                    plan.has_more_work = true;
+                    return Ok(Scan::Stopped);
+                }
+                if turn.has_messages_ahead(to, urgency, position.due_ms, capacity)? {
                     return Ok(Scan::Stopped);
                 }
 
-                match self.render_if_movable(planner, plan, &waiting)? {
-                    None => self.skip(urgency, position, planner.mono),
-                    // Start the next turn at once: if the message is SKIPPED, no request ends to
-                    // trigger one.
-                    Some(rendered) => {
-                        plan.more |=
-                            self.move_one(planner, &waiting, to, &rendered)? == Placement::Moved
-                    }
+                let Some(rendered) = self.render_if_movable(planner, plan, &waiting)? else {
+                    self.skip(urgency, position, planner.mono);
+                    continue;
+                };
+
+                if self.move_one(planner, &waiting, to, &rendered)? == Placement::Moved {
+                    // If the message is SKIPPED there, no request ends to trigger the next turn.
+                    plan.has_more_work = true;
                 }
             }
         }
+
         Ok(Scan::RanOut)
     }
 
-    /// The message stays if it must first wait for its outbox's requests to be read.
+    /// Moves one message, unless it must first wait for its outbox's requests to be read.
     fn move_one(
         &mut self,
         planner: &Planner<'_>,
@@ -403,7 +435,9 @@ impl Direction {
         planner.turn.fail_over(waiting, to, rendered)?;
 
         let is_news = !self.is_return || !is_returning;
-        if is_news && !std::mem::replace(&mut self.has_moved, true) {
+        if is_news && !self.has_moved {
+            self.has_moved = true;
+
             let from = &waiting.message.destination;
             let kind = &self.fallback.route.kind;
             log::warn!("{from} is down: neutral messages of the route {kind:?} go to {to}");
@@ -416,6 +450,7 @@ impl Direction {
         *self.rescan_at.get_or_insert(now + RESCAN_AFTER) += RESCAN_PER_SKIPPED;
     }
 
+    /// Renders the message for the other destination. Returns `None` if it has to stay.
     fn render_if_movable(
         &self,
         planner: &Planner<'_>,
@@ -426,45 +461,50 @@ impl Direction {
         let settings = planner.rules.policy.settings();
         let to = &plan.destinations[self.to];
         let message = &waiting.message;
+
+        let own = origin(turn, &message.message_id)?.unwrap_or_else(|| message.destination.clone());
+        let is_going_home = own == to.name;
+
+        // Of the fallback's own messages, only those move that an earlier route has assigned to it.
+        if self.is_return && !is_going_home && turn.may_have_named_its_destination(waiting)? {
+            return Ok(None);
+        }
+
+        let is_on_this_route = route::fallback(settings, &message.kind) == Some(&self.fallback);
         let has_lost_lease = plan
             .leases
             .iter()
             .any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
-        let own = origin(turn, &message.message_id)?.unwrap_or_else(|| message.destination.clone());
-        // Of the fallback's own messages, only those move that an earlier route has assigned to it.
-        if self.is_return && own != to.name && turn.may_have_named_its_destination(waiting)? {
+        if !is_on_this_route || has_lost_lease {
             return Ok(None);
         }
 
-        let may_move = route::fallback(settings, &message.kind) == Some(&self.fallback)
-            && !has_lost_lease
-            && (own == to.name
-                || is_down_for(
-                    &plan.destinations[self.from],
-                    self.fallback.after,
-                    planner.mono,
-                ))
-            && matches!(
-                planner.judge(message, to, planner.is_timed_by_arrival(waiting)?),
-                Verdict::Go(_)
-            );
-        if !may_move {
+        let from = &plan.destinations[self.from];
+        if !is_going_home && !is_down_for(from, self.fallback.after, planner.mono) {
             return Ok(None);
         }
-        let Some((rendered, moved)) = planner.render_for(waiting, &to.name)? else {
+
+        let is_timed_by_arrival = planner.is_timed_by_arrival(waiting)?;
+        let Verdict::Go(_) = planner.judge(message, to, is_timed_by_arrival) else {
             return Ok(None);
         };
+        let Some((rendered, mut moved)) = planner.render_for(waiting, &to.name)? else {
+            return Ok(None);
+        };
+
         // Opt-outs at the message's original destination still apply, and may cover a channel that
         // only the fallback would use.
-        let is_opted_out_there = planner.opt_out(&moved)?.is_some()
-            || planner
-                .opt_out(&Message {
-                    destination: own,
-                    ..moved
-                })?
-                .is_some();
+        let mut is_opted_out_there = planner.opt_out(&moved)?.is_some();
+        if !is_opted_out_there {
+            moved.destination = own;
+            is_opted_out_there = planner.opt_out(&moved)?.is_some();
+        }
+
         // If the recipient has opted out at both destinations, move the message anyway, so that it
         // is SKIPPED now, not after the outage.
-        Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
+        if is_opted_out_there && planner.opt_out(message)?.is_none() {
+            return Ok(None);
+        }
+        Ok(Some(rendered))
     }
 }

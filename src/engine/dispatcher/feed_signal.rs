@@ -26,8 +26,8 @@ struct State {
 }
 
 impl FeedSignal {
-    /// Call this before reading the feed, and pass the result to [`Self::wait`], so that no commit
-    /// in between is missed.
+    /// The number of notifications so far. Call this before reading the feed, and pass the result
+    /// to [`Self::wait`], so that no commit in between is missed.
     pub(crate) fn version(&self) -> u64 {
         self.lock().version
     }
@@ -37,12 +37,14 @@ impl FeedSignal {
     pub(crate) fn wait(&self, version: u64, timeout: Duration) -> bool {
         let mut state = self.lock();
         state.waiters += 1;
+
         let (mut state, _) = self
             .changed
             .wait_timeout_while(state, timeout.min(WAIT_MAX), |state| {
                 state.version == version && !state.is_closed
             })
             .unwrap_or_else(PoisonError::into_inner);
+
         state.waiters -= 1;
         !state.is_closed
     }
@@ -50,7 +52,10 @@ impl FeedSignal {
     /// Reserves one of the slots for long polls until the result is dropped.
     pub(crate) fn reserve_long_poll(&self) -> Option<Arc<()>> {
         let _state = self.lock();
-        (Arc::strong_count(&self.long_polls) <= LONG_POLLS_MAX).then(|| self.long_polls.clone())
+        if Arc::strong_count(&self.long_polls) > LONG_POLLS_MAX {
+            return None;
+        }
+        Some(self.long_polls.clone())
     }
 
     pub(super) fn notify(&self) {

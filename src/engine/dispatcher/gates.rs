@@ -1,4 +1,8 @@
 //! The checks that a due message must pass to be claimed, in their order.
+//!
+//! They run in the claim's transaction, so nothing that they have read can change before the claim
+//! is committed. A new gate needs a case in the view `wait_reason`, which tells operators why a
+//! message waits.
 
 use std::time::{Duration, Instant};
 
@@ -38,6 +42,7 @@ const NO_LEASE_DELAY_MS: i64 = 5_000;
 
 type Gate = fn(&Planner<'_>, &mut Candidate<'_>) -> rusqlite::Result<Decision>;
 
+/// What a gate decides about a message.
 enum Decision {
     Pass,
     /// The message stays PENDING, and is due again at `until_ms`.
@@ -52,8 +57,9 @@ enum Decision {
 }
 
 impl Decision {
-    fn pass_unless(is_recorded: bool) -> Self {
-        if is_recorded {
+    /// For a gate that has stored the message's new state itself if it stops the message.
+    fn recorded_if(is_stopped: bool) -> Self {
+        if is_stopped {
             Self::Recorded
         } else {
             Self::Pass
@@ -68,6 +74,7 @@ pub(super) enum Admission {
     Stopped,
 }
 
+/// A due message on its way through the gates.
 struct Candidate<'a> {
     waiting: Waiting,
     destination: &'a Destination,
@@ -80,14 +87,14 @@ struct Candidate<'a> {
 
 impl Candidate<'_> {
     fn must_begin_before(&mut self, limit: Instant) {
-        self.begin_before = Some(
-            self.begin_before
-                .map_or(limit, |earlier| earlier.min(limit)),
-        );
+        let earlier = self.begin_before.unwrap_or(limit);
+        self.begin_before = Some(earlier.min(limit));
     }
 }
 
 impl Planner<'_> {
+    /// Runs the gates, and makes the message SENDING if it passes all of them. `at` is the index of
+    /// its destination.
     pub(super) fn claim_one(
         &self,
         at: usize,
@@ -108,44 +115,42 @@ impl Planner<'_> {
             match gate(self, &mut candidate)? {
                 Decision::Pass => continue,
                 Decision::Postpone { until_ms, reason } => {
-                    self.turn.postpone(id, until_ms, &reason)?
+                    self.turn.postpone(id, until_ms, &reason)?;
                 }
-                Decision::End(status, reason) => self
-                    .turn
-                    .move_on(id, Status::Pending, status, Some(&reason))
-                    .map(drop)?,
+                Decision::End(status, reason) => {
+                    self.turn
+                        .move_on(id, Status::Pending, status, Some(&reason))?;
+                }
                 Decision::Recorded => {}
             }
             return Ok(Admission::Stopped);
         }
 
-        let Candidate {
-            waiting,
-            begin_before,
-            is_timed_by_arrival,
-            ..
-        } = candidate;
         let cleared_at = opt_outs::cursor(self.turn)?;
         if !self.turn.claim(id)? {
             return Ok(Admission::Stopped);
         }
+
         Ok(Admission::Claimed(Claim {
             destination: at,
-            waiting,
-            begin_before,
-            is_timed_by_arrival,
+            waiting: candidate.waiting,
+            begin_before: candidate.begin_before,
+            is_timed_by_arrival: candidate.is_timed_by_arrival,
             cleared_at,
         }))
     }
 
+    /// Whether the message may go although the clock is not trusted. See `epoch.rs`.
     pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
-        Ok(!self.now.trusted
-            && !self.rules.policy.is_late(&waiting.message, self.now.ms)
-            && self
-                .epoch
-                .vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
+        if self.now.trusted || self.rules.policy.is_late(&waiting.message, self.now.ms) {
+            return Ok(false);
+        }
+
+        let taken_at_ms = self.turn.taken_at_ms(waiting.id)?;
+        Ok(self.epoch.vouches_for(waiting, taken_at_ms, self.now.ms))
     }
 
+    /// Whether the destination and the sending rules let the message go now.
     pub(super) fn judge(
         &self,
         message: &Message,
@@ -162,6 +167,7 @@ impl Planner<'_> {
                 reason,
             };
         }
+
         match self.rules.policy.judge(message, Stage::Claim, self.now) {
             Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
             verdict => verdict,
@@ -174,10 +180,9 @@ fn source_not_suspended(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    planner
-        .turn
-        .postpone_if_suspended(candidate.waiting.id, &candidate.waiting.source)
-        .map(Decision::pass_unless)
+    let Waiting { id, source, .. } = &candidate.waiting;
+    let is_postponed = planner.turn.postpone_if_suspended(*id, source)?;
+    Ok(Decision::recorded_if(is_postponed))
 }
 
 /// Postpones the message if the lease has ended, because the shared outbox may then give it to
@@ -189,6 +194,7 @@ fn lease_is_valid(
     if candidate.lease_end.is_none_or(|end| planner.mono < end) {
         return Ok(Decision::Pass);
     }
+
     let source = &candidate.waiting.source;
     let reason = ReasonCode::Outbox.with(format_args!("the outbox of {source} is not responding"));
     Ok(Decision::Postpone {
@@ -202,10 +208,8 @@ fn not_cancelled_in_flight(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    planner
-        .turn
-        .apply_late_cancel(candidate.waiting.id)
-        .map(Decision::pass_unless)
+    let is_cancelled = planner.turn.apply_late_cancel(candidate.waiting.id)?;
+    Ok(Decision::recorded_if(is_cancelled))
 }
 
 /// Blocks the message while its outbox may have an unread request to cancel or reschedule it.
@@ -213,9 +217,8 @@ fn requests_were_read(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    Ok(Decision::pass_unless(
-        !planner.requests.admits(planner.turn, &candidate.waiting)?,
-    ))
+    let is_admitted = planner.requests.admits(planner.turn, &candidate.waiting)?;
+    Ok(Decision::recorded_if(!is_admitted))
 }
 
 /// Lets a message in doubt pass only if the vendor would still deduplicate the request.
@@ -225,6 +228,7 @@ fn not_in_doubt(
 ) -> rusqlite::Result<Decision> {
     let turn = planner.turn;
     let id = candidate.waiting.id;
+
     match turn.doubt(id)? {
         None => Ok(Decision::Pass),
         Some(Cause::Retry) => match planner.retry_window(id, candidate.destination)? {
@@ -233,29 +237,30 @@ fn not_in_doubt(
                 candidate.must_begin_before(planner.mono + time_left);
                 Ok(Decision::Pass)
             }
-            Some(Err(cause)) => turn
-                .stop_retries(id, Status::Pending, Some(&cause.to_string()))
-                .map(|()| Decision::Recorded),
+            Some(Err(cause)) => {
+                turn.stop_retries(id, Status::Pending, Some(&cause.to_string()))?;
+                Ok(Decision::Recorded)
+            }
         },
         // `release` would have cleared this doubt, so the message returned to the queue some other
         // way. Hold it again.
-        Some(Cause::Restore | Cause::Unrecorded) => turn
-            .hold(&[id], adopt::MAY_BE_SENT)
-            .map(|()| Decision::Recorded),
+        Some(Cause::Restore | Cause::Unrecorded) => {
+            turn.hold(&[id], adopt::MAY_BE_SENT)?;
+            Ok(Decision::Recorded)
+        }
     }
 }
 
-/// A copy from `resend` is cancelled if its original turns out not to have failed.
+/// Cancels a copy from `resend` if its original turns out not to have failed.
 fn copy_is_still_needed(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    let reason = planner
-        .turn
-        .needless_copy(candidate.waiting.id, &candidate.waiting.message)?;
-    Ok(reason.map_or(Decision::Pass, |reason| {
-        Decision::End(Status::Cancelled, reason)
-    }))
+    let Waiting { id, message, .. } = &candidate.waiting;
+    match planner.turn.needless_copy(*id, message)? {
+        Some(reason) => Ok(Decision::End(Status::Cancelled, reason)),
+        None => Ok(Decision::Pass),
+    }
 }
 
 /// Renders a message that was not rendered at ingest, such as one queued by an earlier version of
@@ -270,6 +275,7 @@ fn can_be_rendered(
     if !render::is_needed(settings, &waiting.message, waiting.message_type) {
         return Ok(Decision::Pass);
     }
+
     let input = planner.turn.input(waiting.id)?;
     let settings = &planner.turn.settings_to_render(waiting.id, settings)?;
     match render::again(settings, &input, waiting.message_type) {
@@ -280,26 +286,23 @@ fn can_be_rendered(
             Ok(Decision::Pass)
         }
         Err(unfit) => {
-            planner
-                .turn
-                .store_rendered(waiting.id, &render::invalid(settings, &input))?;
+            let invalid = render::invalid(settings, &input);
+            planner.turn.store_rendered(waiting.id, &invalid)?;
             Ok(Decision::End(Status::Parked, unfit.reason))
         }
     }
 }
 
-/// After a change of `[agent] region`, a template's filters would take the recipient for a number
-/// of another country.
+/// Sends the number as it was read at ingest. After a change of `[agent] region`, a template's
+/// filters would take the recipient for a number of another country.
 fn keeps_its_number(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
     let Waiting { id, message, .. } = &mut candidate.waiting;
-    let destination = planner
-        .rules
-        .policy
-        .settings()
-        .destination(message.destination.as_str());
+    let settings = planner.rules.policy.settings();
+    let destination = settings.destination(message.destination.as_str());
+
     if destination.is_some_and(|destination| destination.reads_numbers_late())
         && let Some(number) = planner.turn.former_number(*id)?
     {
@@ -314,13 +317,14 @@ fn not_opted_out(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    Ok(match planner.opt_out(&candidate.waiting.message)? {
-        None => Decision::Pass,
-        Some(_) if planner.return_to_origin(&candidate.waiting)? == Placement::Moved => {
-            Decision::Recorded
-        }
-        Some(reason) => Decision::End(Status::Skipped, reason),
-    })
+    let Some(reason) = planner.opt_out(&candidate.waiting.message)? else {
+        return Ok(Decision::Pass);
+    };
+
+    match planner.return_to_origin(&candidate.waiting)? {
+        Placement::Moved => Ok(Decision::Recorded),
+        Placement::Stays => Ok(Decision::End(Status::Skipped, reason)),
+    }
 }
 
 /// Checks the send time, the deadline, lateness, the hours for advertising, and the allowed
@@ -330,30 +334,29 @@ fn policy_allows_it_now(
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
     candidate.is_timed_by_arrival = planner.is_timed_by_arrival(&candidate.waiting)?;
-    Ok(
-        match planner.judge(
-            &candidate.waiting.message,
-            candidate.destination,
-            candidate.is_timed_by_arrival,
-        ) {
+    let verdict = planner.judge(
+        &candidate.waiting.message,
+        candidate.destination,
+        candidate.is_timed_by_arrival,
+    );
+
+    match verdict {
+        Verdict::Go(Some(deadline_ms)) if candidate.is_timed_by_arrival => {
             // The worker cannot check this deadline against an untrusted wall clock, so convert it
             // to monotonic time.
-            Verdict::Go(Some(deadline_ms)) if candidate.is_timed_by_arrival => {
-                candidate.must_begin_before(
-                    planner.mono + Duration::from_millis(deadline_ms.abs_diff(planner.now.ms)),
-                );
-                Decision::Pass
-            }
-            Verdict::Go(_) => Decision::Pass,
-            Verdict::Wait { until_ms, reason } => Decision::Postpone { until_ms, reason },
-            Verdict::Skip(reason) => Decision::End(Status::Skipped, reason),
-            Verdict::Expire(reason) => Decision::End(Status::Expired, reason),
-        },
-    )
+            let time_left = Duration::from_millis(deadline_ms.abs_diff(planner.now.ms));
+            candidate.must_begin_before(planner.mono + time_left);
+            Ok(Decision::Pass)
+        }
+        Verdict::Go(_) => Ok(Decision::Pass),
+        Verdict::Wait { until_ms, reason } => Ok(Decision::Postpone { until_ms, reason }),
+        Verdict::Skip(reason) => Ok(Decision::End(Status::Skipped, reason)),
+        Verdict::Expire(reason) => Ok(Decision::End(Status::Expired, reason)),
+    }
 }
 
-/// After a reboot, a clock that has fallen behind makes an old message look fresh. If its age
-/// matters, it waits until the clock is trusted.
+/// Postpones a message whose age matters until the clock is trusted. After a reboot, a clock that
+/// has fallen behind makes an old message look fresh.
 fn age_is_known(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
@@ -377,12 +380,11 @@ fn within_limits(
     let Some(limiter) = &planner.limiter else {
         return Ok(Decision::Pass);
     };
+
     let waiting = &candidate.waiting;
-    let settings = planner.rules.policy.settings();
     let unmoved = planner.before_failover(waiting)?;
-    Ok(Decision::pass_unless(!limiter.admit(
-        waiting.id,
-        unmoved.as_ref().unwrap_or(&waiting.message),
-        settings,
-    )?))
+    let counted = unmoved.as_ref().unwrap_or(&waiting.message);
+
+    let is_admitted = limiter.admit(waiting.id, counted, planner.rules.policy.settings())?;
+    Ok(Decision::recorded_if(!is_admitted))
 }

@@ -14,7 +14,9 @@ use crate::store::inbox::inspection::{self, HEARTBEAT_EVERY};
 use crate::store::inbox::privacy::undecided::Walk;
 use crate::store::inbox::queue::sweep::SweepPosition;
 
+/// How often the periodic tasks run. It is also the longest time between two turns.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+/// The most messages that one task ends in a turn, so that a backlog cannot delay sending.
 const EXPIRED_MAX: u32 = 256;
 
 pub(super) struct Housekeeping {
@@ -26,6 +28,7 @@ pub(super) struct Housekeeping {
     next_heartbeat: Option<Instant>,
     max_age_sweep: SweepPosition,
     undecided: Walk,
+    /// The version of the schema that was last found able to record outcomes.
     checked_schema: Option<i64>,
 }
 
@@ -43,8 +46,8 @@ impl Housekeeping {
     }
 
     pub(super) fn reconfigure(&mut self, settings: &Settings) {
-        (self.retention, self.event_retention) =
-            (settings.retention.clone(), EventRetention::new(settings));
+        self.retention = settings.retention.clone();
+        self.event_retention = EventRetention::new(settings);
     }
 
     pub(super) fn has_never_run(&self) -> bool {
@@ -67,78 +70,100 @@ impl Housekeeping {
         self.next_heartbeat.is_some_and(|next| next <= mono)
     }
 
-    /// Expires messages and deletes old data. `is_copy` means that the inbox was restored or
-    /// copied, and waits for `adopt`.
-    pub(super) fn expire(&mut self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
+    /// Runs the periodic tasks. `is_copy` means that the inbox was restored or copied, and waits
+    /// for `adopt`.
+    pub(super) fn run(&mut self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
         let turn = planner.turn;
         turn.check_can_record(&mut self.checked_schema)?;
+
         if self.is_heartbeat_due(planner.mono) {
+            let zone = &planner.rules.policy.settings().agent.timezone;
             inspection::store_heartbeat(turn, turn.now_ms)?;
             planner.attempt("extend the calendar", |turn| {
-                inspection::extend_calendar(
-                    turn,
-                    &planner.rules.policy.settings().agent.timezone,
-                    turn.now_ms,
-                )
+                inspection::extend_calendar(turn, zone, turn.now_ms)
             })?;
         }
+
         turn.stop_overdue_retries(clock::uptime_ms(planner.mono), EXPIRED_MAX)?;
         planner.attempt("recover lost copies", |turn| turn.continue_copy_search())?;
         if let Some(limiter) = &planner.limiter {
             planner.attempt("delete old counts of [limits]", |_| limiter.expire())?;
         }
+
         // A restored or copied inbox may not know that a message was already sent, so nothing may
         // expire until `adopt`.
         if planner.now.trusted && !is_copy {
-            turn.expire(EXPIRED_MAX)?;
-            planner.attempt("apply max_age", |turn| {
-                self.expire_by_age(turn, &planner.rules.policy)
-            })?;
-            planner.attempt("expire fallbacks", |turn| {
-                turn.expire_fallbacks(EXPIRED_MAX)
-            })?;
-            let settings = planner.rules.policy.settings();
-            let has_reports = |name: &str| {
-                settings
-                    .destination(name)
-                    .is_some_and(|one| one.capabilities().has_reports())
-            };
-            if settings
-                .destinations
-                .iter()
-                .any(|one| has_reports(&one.name))
-            {
-                planner.attempt("look for overdue results", |turn| {
-                    turn.mark_overdue_results(has_reports)
-                })?;
-            }
-            planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
-            planner.attempt("end undecided messages", |turn| {
-                self.undecided = turn.end_undecided(settings, self.undecided)?;
-                Ok(())
-            })?;
-            if self.is_heartbeat_due(planner.mono) {
-                planner.attempt("delete old unused input", |turn| turn.delete_ended_unused())?;
-            }
-            planner.attempt("delete old events", |turn| {
-                turn.expire_events(self.event_retention)
-            })?;
+            self.expire_messages(planner)?;
+            self.delete_old_data(planner)?;
         }
-        if self
-            .last_run
-            .is_some_and(|last| has_jumped(last, (planner.mono, planner.now)))
-        {
+
+        if self.has_clock_changed(planner.mono, planner.now) {
             turn.forget_waits()?;
         }
         Ok(())
     }
 
-    /// The claim enforces `max_age`. This expires messages that are not being claimed, as during an
-    /// outage.
+    /// Ends the waits that have lasted too long: for a request, for a fallback and for a result.
+    fn expire_messages(&mut self, planner: &Planner<'_>) -> rusqlite::Result<()> {
+        let policy = &planner.rules.policy;
+
+        planner.turn.expire(EXPIRED_MAX)?;
+        planner.attempt("apply max_age", |turn| self.expire_by_age(turn, policy))?;
+        planner.attempt("expire fallbacks", |turn| {
+            turn.expire_fallbacks(EXPIRED_MAX)
+        })?;
+
+        let settings = policy.settings();
+        let has_reports = |name: &str| {
+            let destination = settings.destination(name);
+            destination.is_some_and(|one| one.capabilities().has_reports())
+        };
+        let expects_reports = settings
+            .destinations
+            .iter()
+            .any(|one| has_reports(&one.name));
+        if expects_reports {
+            planner.attempt("look for overdue results", |turn| {
+                turn.mark_overdue_results(has_reports)
+            })?;
+        }
+        Ok(())
+    }
+
+    fn delete_old_data(&mut self, planner: &Planner<'_>) -> rusqlite::Result<()> {
+        let settings = planner.rules.policy.settings();
+
+        planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
+        planner.attempt("end undecided messages", |turn| {
+            self.undecided = turn.end_undecided(settings, self.undecided)?;
+            Ok(())
+        })?;
+
+        if self.is_heartbeat_due(planner.mono) {
+            planner.attempt("delete old unused input", |turn| turn.delete_ended_unused())?;
+        }
+        planner.attempt("delete old events", |turn| {
+            turn.expire_events(self.event_retention)
+        })
+    }
+
+    /// Whether the wall clock has jumped since the last run, or has gained or lost trust.
+    fn has_clock_changed(&self, mono: Instant, now: Now) -> bool {
+        let Some((mono_then, then)) = self.last_run else {
+            return false;
+        };
+
+        let expected_ms = then.ms + clock::ms(mono.saturating_duration_since(mono_then));
+        then.trusted != now.trusted || (now.ms - expected_ms).abs() > clock::JUMP_MS
+    }
+
+    /// Applies `max_age` to messages that are not being claimed, as during an outage. The claim
+    /// enforces it for the others.
     fn expire_by_age(&mut self, turn: &Turn<'_>, policy: &Policy) -> rusqlite::Result<()> {
         if policy.settings().max_ages.is_empty() {
             return Ok(());
         }
+
         for message in turn.sweep(&mut self.max_age_sweep, EXPIRED_MAX as usize)? {
             if let Some(reason) = policy.too_old(&message.kind, message.meant_ms, turn.now_ms) {
                 turn.move_on(message.id, Status::Pending, Status::Expired, Some(&reason))?;
@@ -156,12 +181,17 @@ pub(super) fn check_destinations(
     plan: &Plan,
 ) -> rusqlite::Result<()> {
     turn.show_failovers(&failover.active(&plan.destinations))?;
-    plan.destinations
-        .iter()
-        .filter(|_| plan.suspension.is_none())
-        .try_for_each(|one| turn.park_unreachable(&one.name))
+
+    if plan.suspension.is_none() {
+        for destination in &plan.destinations {
+            turn.park_unreachable(&destination.name)?;
+        }
+    }
+    Ok(())
 }
 
+/// Stores what the inbox needs to know of new settings. A command has not read the credentials, so
+/// it cannot tell the accounts.
 pub(super) fn record_settings(
     turn: &Turn<'_>,
     settings: &Settings,
@@ -171,13 +201,11 @@ pub(super) fn record_settings(
     turn.start_counters(plan.destinations.iter().map(|one| one.name.as_str()))?;
     turn.note_names(settings)?;
     turn.note_routes(settings)?;
-    for destination in plan.destinations.iter().filter(|_| has_credentials) {
-        turn.note_account(&destination.name, destination.receiver.account)?;
+
+    if has_credentials {
+        for destination in &plan.destinations {
+            turn.note_account(&destination.name, destination.receiver.account)?;
+        }
     }
     Ok(())
-}
-
-fn has_jumped((mono, then): (Instant, Now), (mono_now, now): (Instant, Now)) -> bool {
-    let expected_ms = then.ms + clock::ms(mono_now.saturating_duration_since(mono));
-    then.trusted != now.trusted || (now.ms - expected_ms).abs() > clock::JUMP_MS
 }

@@ -1,14 +1,29 @@
 //! The agent's main loop, and the only writer of `inbox.db`.
 //!
-//! Each turn writes the pending events and the next claims in one synced transaction, and only then
-//! replies and assigns jobs. Memory changes only after the commit, so any turn can be rolled back.
-//! Start with `turn.rs`. `gates.rs` lists the checks before a claim, `events.rs` has the input,
-//! `trouble.rs` handles failed commits, and `reload.rs` new settings.
+//! The dispatcher works in *turns*. A turn is one transaction, which writes everything that has
+//! arrived together with the next claims. All of them share one sync, so the cost of the disk does
+//! not grow with the number of workers.
+//!
+//! Read `turn.rs` first, then `plan.rs`, `claim.rs`, `gates.rs` and `finish.rs`. `events.rs` has
+//! the input, `recovery.rs` handles a start, and `trouble.rs` a failed commit. Each of the other
+//! files is a feature that a turn calls.
+//!
+//! # Invariants
+//!
+//! - **Replies and jobs leave only after the commit.** So every request has a SENDING row on disk.
+//! - **In-memory state changes only after the commit,** so any turn can be rolled back. A turn
+//!   works on a copy of that state, the `Plan`.
+//! - **No outcome is dropped.** After a failed commit, the dispatcher keeps the outcomes and writes
+//!   them first. The turn's other writes fail, and their callers can retry.
+//! - **Only this thread writes `inbox.db`.** Other threads submit a closure with
+//!   [`ToDispatcher::write`].
 
+mod claim;
 mod epoch;
 mod events;
 mod failover;
 mod feed_signal;
+mod finish;
 mod gates;
 mod housekeeping;
 mod opt_outs;
@@ -18,6 +33,7 @@ mod plan;
 mod recovery;
 mod reload;
 mod request_gate;
+mod shown_state;
 mod suspension;
 mod trouble;
 mod turn;
@@ -93,8 +109,10 @@ pub struct Dispatcher {
     inbox: Inbox,
     events: Receiver<Event>,
     handle: ToDispatcher,
+    /// One entry for each destination, in the order of the settings. So are the next two fields.
     workers: Vec<Workers>,
     destinations: Vec<Destination>,
+    /// What `inbox.db` currently shows of each destination.
     stored_states: Vec<DestinationState>,
     leases: Vec<SourcePermission>,
     rules: Rules,
@@ -103,14 +121,17 @@ pub struct Dispatcher {
     state_dir: PathBuf,
     /// Whether requests may be made. False when a command runs the dispatcher without workers.
     sends: bool,
+    /// Wakes the relays when there are statuses to write back.
     wakers: Wakers,
     stopping: bool,
+    /// Set from the start, or from a failed commit, until the next successful commit.
     trouble: Option<Trouble>,
     epoch: Option<Epoch>,
     failover: Failover,
     pause_gate: PauseGate,
     /// Set from a reload until the next commit.
     reloaded: Option<Reloaded>,
+    /// When the next turn runs, unless an event comes first.
     next_turn: Instant,
 }
 
@@ -129,35 +150,42 @@ impl Dispatcher {
         let mono = clock::mono();
         inbox.region = settings.agent.region;
         let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
+
         let Recovered { closed, shared } =
             clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)
                 .map_err(|error| DbError::new(inbox.path(), error))?;
+
         let (events, receiver) = unbounded();
         let opt_outs = OptOutSync::start(rules.opt_outs.clone(), &mut inbox, settings.agent.region);
         let handle = ToDispatcher::new(events, opt_outs);
+
+        let destinations = settings
+            .destinations
+            .iter()
+            .map(|settings| Destination::new(settings, closed.contains(&settings.name), mono))
+            .collect();
+
+        // Leases start expired, so that nothing from a shared outbox is sent until its relay has
+        // reached the database.
+        let expired_lease = |source| SourcePermission {
+            source,
+            until: mono,
+            agents: 1,
+        };
+        let leases = shared.into_iter().map(expired_lease).collect();
+
+        let first_heartbeat = sends.then_some(mono);
+        let shared_sources = settings.sources.iter().map(|source| source.name.clone());
         let dispatcher = Self {
             inbox,
             events: receiver,
             handle: handle.clone(),
-            destinations: settings
-                .destinations
-                .iter()
-                .map(|settings| Destination::new(settings, closed.contains(&settings.name), mono))
-                .collect(),
+            destinations,
             stored_states: vec![DestinationState::default(); workers.len()],
-            // Leases start expired, so that nothing from a shared outbox is sent until its relay
-            // has reached the database.
-            leases: shared
-                .into_iter()
-                .map(|source| SourcePermission {
-                    source,
-                    until: mono,
-                    agents: 1,
-                })
-                .collect(),
+            leases,
             workers,
             rules,
-            housekeeping: Housekeeping::new(settings, sends.then_some(mono)),
+            housekeeping: Housekeeping::new(settings, first_heartbeat),
             limits: settings.limits,
             state_dir: settings.agent.state_dir.clone(),
             sends,
@@ -166,14 +194,14 @@ impl Dispatcher {
             trouble: Some(Trouble::new(mono)),
             epoch,
             failover: Failover::new(settings, handle.failover_demand.clone()),
-            pause_gate: PauseGate::new(
-                settings.sources.iter().map(|source| source.name.clone()),
-                mono,
-            ),
+            pause_gate: PauseGate::new(shared_sources, mono),
             reloaded: None,
             next_turn: mono,
         };
-        handle.publish((!sends).then_some(Suspension::NoWorkers));
+
+        if !sends {
+            handle.publish(Some(Suspension::NoWorkers));
+        }
         Ok((dispatcher, handle))
     }
 
@@ -182,19 +210,18 @@ impl Dispatcher {
         loop {
             let wait = self.next_turn.saturating_duration_since(clock::mono());
             let first = channel::receive_within(&self.events, wait);
-            match self
-                .handle
-                .health
-                .clone()
-                .guard(Thread::Dispatcher, || self.turn(first))
-            {
-                Some(false) => {}
-                Some(true) => return self.handle.opt_outs.close(),
-                None => {
-                    return self.handle.publish(Some(Suspension::Unwritable(
-                        "the dispatcher crashed, and the agent is about to exit".into(),
-                    )));
-                }
+
+            let health = self.handle.health.clone();
+            let Some(was_last_turn) = health.guard(Thread::Dispatcher, || self.turn(first)) else {
+                let why = "the dispatcher crashed, and the agent is about to exit";
+                self.handle
+                    .publish(Some(Suspension::Unwritable(why.into())));
+                return;
+            };
+
+            if was_last_turn {
+                self.handle.opt_outs.close();
+                return;
             }
         }
     }

@@ -5,6 +5,13 @@
 //! continue from the last entry that the index has applied (its cursor), one of the files was
 //! restored. The index and `suppress` then each receive the opt-outs that only the other has, and
 //! nothing is removed.
+//!
+//! # Invariants
+//!
+//! - **Only a logged removal lifts an opt-out.** Triggers log each change of `suppress`, so a row
+//!   that is merely missing was lost, not removed.
+//! - **No request starts while the index is behind.** A message is checked at ingest, at the claim,
+//!   and by its worker, which syncs first.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -35,6 +42,7 @@ pub(crate) enum SyncError {
     Write(#[from] WriteError),
 }
 
+/// Writes one update of the index, and waits until it is on disk.
 type Commit<'a> = &'a mut dyn FnMut(Update) -> Result<(), WriteError>;
 
 /// Syncs the index on behalf of any thread of the agent.
@@ -67,19 +75,19 @@ impl ToDispatcher {
         &self,
         query: impl FnOnce(&Connection) -> rusqlite::Result<T>,
     ) -> Result<T, DbError> {
-        let OptOutSync {
-            inbox_path,
-            inbox_place,
-            ..
-        } = &*self.opt_outs;
-        query(&Inbox::reopen_reader(inbox_path, inbox_place)?)
-            .map_err(|error| DbError::new(inbox_path, error))
+        let path = &self.opt_outs.inbox_path;
+        let reader = Inbox::reopen_reader(path, &self.opt_outs.inbox_place)?;
+        query(&reader).map_err(|error| DbError::new(path, error))
     }
 
     /// Returns once the index contains every opt-out that was committed before the call.
     pub(crate) fn sync_opt_outs(&self) -> Result<(), SyncError> {
         self.opt_outs
-            .sync(&mut |update| self.write(move |turn| turn.update_opt_outs(&update)))
+            .sync(&mut |update| self.commit_opt_outs(update))
+    }
+
+    fn commit_opt_outs(&self, update: Update) -> Result<(), WriteError> {
+        self.write(move |turn| turn.update_opt_outs(&update))
     }
 
     /// Returns the recipient's current opt-outs. `cleared_at` is the log position at which the
@@ -94,17 +102,14 @@ impl ToDispatcher {
         if cleared_at == Some(sync.list.head()?.position) {
             return Ok(Vec::new());
         }
+
         // Keep the lock while reading the index. Otherwise another sync could be halfway through
         // replacing an opt-out, with the DELETE applied but not yet the INSERT.
         let mut state = lock(&sync.state);
-        sync.sync_locked(&mut state, &mut |update| {
-            self.write(move |turn| turn.update_opt_outs(&update))
-        })?;
-        Ok(index::of_recipient(
-            &sync.readers(&mut state)?.inbox,
-            message,
-            sync.region,
-        )?)
+        sync.sync_locked(&mut state, &mut |update| self.commit_opt_outs(update))?;
+
+        let inbox = &sync.readers(&mut state)?.inbox;
+        Ok(index::of_recipient(inbox, message, sync.region)?)
     }
 }
 
@@ -119,15 +124,17 @@ impl OptOutSync {
             inbox_place: FilePlace::of(inbox.path()),
             state: Mutex::default(),
         };
+
         let mut commit = |update| {
-            let turn = inbox.begin(clock::wall_ms(), "");
-            let committed =
-                turn.and_then(|turn| turn.update_opt_outs(&update).and_then(|()| turn.commit()));
-            Ok(committed.inspect_err(|_| inbox.distrust_wal())?)
+            let committed = commit_directly(inbox, &update);
+            if committed.is_err() {
+                inbox.distrust_wal();
+            }
+            Ok(committed?)
         };
-        if let Err(error) =
-            systemd::extending_timeout("indexing opt-outs", || sync.sync(&mut commit))
-        {
+
+        let synced = systemd::extending_timeout("indexing opt-outs", || sync.sync(&mut commit));
+        if let Err(error) = synced {
             log::warn!("{error}. Messages wait until the opt-outs are indexed");
         }
         sync
@@ -140,6 +147,7 @@ impl OptOutSync {
         if let Ok(mut state) = self.state.try_lock() {
             *state = State::default();
         }
+
         // Open and close a writable connection, so that SQLite removes the WAL. A leftover WAL
         // would corrupt a backup that is later copied over the database file.
         if self.list.check_place().is_ok() {
@@ -150,24 +158,25 @@ impl OptOutSync {
     /// Deletes the log entries that have been applied to the index.
     pub(crate) fn trim_log(&self) -> Result<(), DbError> {
         let failed = |error| DbError::new(self.path(), error);
-        let cursor = match &*lock(&self.state) {
-            State {
-                readers: Some(readers),
-                synced: Some(cursor),
-            } if cursor.seq > 0
-                && change_log::needs_trim(&readers.outbox, *cursor).map_err(failed)? =>
-            {
-                *cursor
-            }
-            _ => return Ok(()),
+
+        let state = lock(&self.state);
+        let (Some(readers), Some(cursor)) = (&state.readers, state.synced) else {
+            return Ok(());
         };
-        change_log::trim(&OUTBOX.open(self.path(), Use::Own)?, cursor).map_err(failed)
+        if cursor.seq <= 0 || !change_log::needs_trim(&readers.outbox, cursor).map_err(failed)? {
+            return Ok(());
+        }
+        drop(state);
+
+        let outbox = OUTBOX.open(self.path(), Use::Own)?;
+        change_log::trim(&outbox, cursor).map_err(failed)
     }
 
     fn path(&self) -> &Path {
         self.list.path()
     }
 
+    /// The connections for reading, which are opened on first use.
     fn readers<'a>(&self, state: &'a mut State) -> Result<&'a Readers, DbError> {
         let readers = match state.readers.take() {
             Some(readers) => readers,
@@ -192,18 +201,23 @@ impl OptOutSync {
                 Err(error) => return Err(error.into()),
             }
         }
+
         if state.synced == Some(head.position) {
             return Ok(());
         }
+
         state.synced = None;
         let readers = self.readers(state)?;
         let regions = self.remember_regions(readers, commit)?;
-        state.synced = Some(match head.has_log {
-            true => self.follow_log(readers, &regions, commit)?,
-            // A lock kept the log from being installed. Index `suppress` now.
-            // A later sync copies back the opt-outs that only the index has.
-            false => index_all(&readers.outbox, head.position, &regions, commit)?,
-        });
+
+        let position = if head.has_log {
+            self.follow_log(readers, &regions, commit)?
+        } else {
+            // A lock kept the log from being installed, so index `suppress` now. A later sync
+            // copies back the opt-outs that only the index has.
+            index_all(&readers.outbox, head.position, &regions, commit)?
+        };
+        state.synced = Some(position);
         Ok(())
     }
 
@@ -224,9 +238,11 @@ impl OptOutSync {
             all.iter()
                 .any(|one| *one != Region::KOREA && !known.contains(one))
         };
+
         if lacks_some(index::regions(&readers.inbox)?) {
             commit(Update::RememberRegions(all.clone()))?;
         }
+
         if lacks_some(rows::regions(&readers.outbox)?) {
             match rows::remember_regions(&OUTBOX.open(self.path(), Use::Own)?, &all) {
                 Err(error) if db::is_busy(&error) => {} // retried when the opt-outs next change
@@ -236,6 +252,7 @@ impl OptOutSync {
         Ok(all)
     }
 
+    /// Applies the change log to the index, and returns the position at its end.
     fn follow_log(
         &self,
         readers: &Readers,
@@ -244,7 +261,12 @@ impl OptOutSync {
     ) -> Result<LogPosition, SyncError> {
         let mut cursor = index::cursor(&readers.inbox)?;
         loop {
-            let position = cursor.map_or_else(|| self.merge(readers, regions, commit), Ok)?;
+            let position = match cursor {
+                Some(position) => position,
+                None => self.merge(readers, regions, commit)?,
+            };
+
+            // The batch has no cursor if the log does not continue from `position`.
             let batch = change_log::read(&readers.outbox, position, regions)?;
             cursor = batch.cursor;
             if cursor != Some(position) {
@@ -253,7 +275,10 @@ impl OptOutSync {
                     cursor,
                 })?;
             }
-            if let Some(last) = cursor.filter(|_| !batch.has_more) {
+
+            if !batch.has_more
+                && let Some(last) = cursor
+            {
                 return Ok(last);
             }
         }
@@ -269,17 +294,28 @@ impl OptOutSync {
     ) -> Result<LogPosition, SyncError> {
         let start =
             change_log::head(&readers.outbox)?.ok_or_else(|| db::other("suppress_log is empty"))?;
+
         let restored = rows::merge_index(&OUTBOX.open(self.path(), Use::Own)?, &readers.inbox)?;
         if restored > 0 {
             log::warn!(
                 "opt-outs were missing from outbox.db without a logged removal: {restored} restored from inbox.db"
             );
         }
+
         let _ = kill::point("opt-outs-half-merged");
         index_all(&readers.outbox, start, regions, commit)
     }
 }
 
+/// Writes an update while no dispatcher runs yet.
+fn commit_directly(inbox: &mut Inbox, update: &Update) -> rusqlite::Result<()> {
+    let turn = inbox.begin(clock::wall_ms(), "")?;
+    turn.update_opt_outs(update)?;
+    turn.commit()
+}
+
+/// Adds all of `suppress` to the index. The cursor is stored last, so an interrupted run is
+/// repeated.
 fn index_all(
     outbox: &Connection,
     cursor: LogPosition,
@@ -296,6 +332,7 @@ fn index_all(
             cursor: None,
         })?;
     }
+
     commit(Update::Apply {
         changes: Vec::new(),
         cursor: Some(cursor),

@@ -1,4 +1,17 @@
 //! Maps a request's outcome to the message's next status.
+//!
+//! | Outcome | Next status |
+//! |---|---|
+//! | The vendor accepted it | SENT |
+//! | The vendor rejected it for good | FAILED |
+//! | Provably not sent | PENDING again, and PARKED after the last attempt. SKIPPED or EXPIRED if the final check forbade it. |
+//! | Unknown | ERROR |
+//!
+//! # Invariant
+//!
+//! **An unknown outcome is not retried.** `Outcome::NotSent` cannot be built without a
+//! `NotSentProof`. The one exception is a vendor that deduplicates requests: the message is then
+//! recorded as in doubt, and retried only within that vendor's window.
 
 use std::time::Duration;
 
@@ -13,8 +26,10 @@ use crate::store::inbox::NextStatus;
 /// Retry delay for a message that the worker's final check has postponed.
 const POSTPONED_MS: i64 = 1_000;
 
+/// What to do about an unknown outcome.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unknown {
+    /// Leave the message to a report, a lookup or a person.
     Error,
     /// Retry the message, which is safe because the vendor deduplicates requests.
     Retry,
@@ -29,38 +44,39 @@ pub(super) fn next_status(
     retry: &RetrySettings,
     now_ms: i64,
 ) -> NextStatus {
-    let next = |status, due_ms, counts| NextStatus {
+    let spent_attempt = |status, due_ms| NextStatus {
         status,
         due_ms: Some(due_ms),
-        counts,
+        counts: true,
     };
-    let keeps_its_place = NextStatus {
-        status: Status::Pending,
-        due_ms: None,
+    let free_attempt = |status, due_ms| NextStatus {
+        status,
+        due_ms,
         counts: false,
     };
+    let retry_or_park = || match retry::pause(retry, attempt) {
+        Some(pause) => spent_attempt(Status::Pending, now_ms + clock::ms(pause)),
+        None => spent_attempt(Status::Parked, now_ms),
+    };
+    let keep_its_place = free_attempt(Status::Pending, None);
+
     match outcome {
-        Outcome::Accepted { .. } => next(Status::Sent, now_ms, true),
-        Outcome::Rejected { .. } => next(Status::Failed, now_ms, true),
-        Outcome::Unknown { .. } if unknown == Unknown::Error => next(Status::Error, now_ms, true),
-        Outcome::Unknown { .. } if unknown == Unknown::FreeRetry => keeps_its_place,
-        Outcome::Unknown { .. }
-        | Outcome::NotSent {
-            kind: NotSentKind::Refused,
-            ..
-        } => match retry::pause(retry, attempt) {
-            Some(pause) => next(Status::Pending, now_ms + clock::ms(pause), true),
-            None => next(Status::Parked, now_ms, true),
+        Outcome::Accepted { .. } => spent_attempt(Status::Sent, now_ms),
+        Outcome::Rejected { .. } => spent_attempt(Status::Failed, now_ms),
+        Outcome::Unknown { .. } => match unknown {
+            Unknown::Error => spent_attempt(Status::Error, now_ms),
+            Unknown::Retry => retry_or_park(),
+            Unknown::FreeRetry => keep_its_place,
         },
         Outcome::NotSent { kind, .. } => match kind {
-            NotSentKind::NotAllowed => next(Status::Skipped, now_ms, false),
-            NotSentKind::Expired => next(Status::Expired, now_ms, false),
-            NotSentKind::Postponed => next(Status::Pending, now_ms + POSTPONED_MS, false),
+            NotSentKind::Refused => retry_or_park(),
+            NotSentKind::NotAllowed => free_attempt(Status::Skipped, Some(now_ms)),
+            NotSentKind::Expired => free_attempt(Status::Expired, Some(now_ms)),
+            NotSentKind::Postponed => free_attempt(Status::Pending, Some(now_ms + POSTPONED_MS)),
             // The destination is at fault, so no attempt is used up.
-            NotSentKind::Unreachable
-            | NotSentKind::Throttled(_)
-            | NotSentKind::Denied
-            | NotSentKind::Refused => keeps_its_place,
+            NotSentKind::Unreachable | NotSentKind::Throttled(_) | NotSentKind::Denied => {
+                keep_its_place
+            }
         },
     }
 }
@@ -81,6 +97,7 @@ pub(super) fn within_window(
             ..
         }
     );
+
     match window {
         Ok(left) if !is_refusal => {
             let latest_ms = now_ms + clock::ms(left / 2);

@@ -15,6 +15,7 @@ const READ_VALID_FOR: Duration = Duration::from_secs(2);
 const WAIT_MAX: Duration = Duration::from_secs(3);
 /// A longer gap between turns counts as a freeze. Normally there is a turn every second.
 const FROZEN_AFTER: Duration = Duration::from_secs(3);
+/// The time between turns while the gate is closed.
 pub(super) const RECHECK: Duration = Duration::from_millis(50);
 
 /// For each source, the time at which its relay began its last complete read of the pauses in the
@@ -58,14 +59,21 @@ impl PauseGate {
         }
     }
 
+    /// Opens or closes the gate. Call this once in each turn.
     pub(super) fn update(&mut self, reads: &PauseReads, now: Instant) {
         // A series of slow turns counts as one freeze, so that it cannot keep the gate closed.
         let is_late = now > self.last_turn + FROZEN_AFTER;
-        let was_frozen = !std::mem::replace(&mut self.was_late, is_late) && is_late;
+        let was_frozen = is_late && !self.was_late;
+        self.was_late = is_late;
+
         for (source, deadline) in &mut self.deadlines {
-            let running = deadline.filter(|_| !was_frozen);
-            *deadline = (!reads.is_recent(source, now)).then(|| running.unwrap_or(now + WAIT_MAX));
+            if reads.is_recent(source, now) {
+                *deadline = None;
+            } else if deadline.is_none() || was_frozen {
+                *deadline = Some(now + WAIT_MAX);
+            }
         }
+
         self.is_open = self
             .deadlines
             .iter()

@@ -8,6 +8,7 @@ use crate::policy::{Policy, idempotency};
 use crate::store::inbox::inspection;
 use crate::store::inbox::{Inbox, Turn};
 
+/// What the previous run has left for the dispatcher's memory.
 pub(super) struct Recovered {
     /// The destinations that were CLOSED.
     pub(super) closed: Vec<String>,
@@ -15,6 +16,8 @@ pub(super) struct Recovered {
     pub(super) shared: Vec<String>,
 }
 
+/// Commits the clean-up. Its heart is `Turn::recover`: a message that is still SENDING may have
+/// been sent, so it never returns to the queue.
 pub(super) fn clean_up(
     inbox: &mut Inbox,
     settings: &Settings,
@@ -27,13 +30,16 @@ pub(super) fn clean_up(
         turn.follow_renames(settings)
     })?;
     subscribe(&turn, settings)?;
+
     let lost = turn.recover()?;
     turn.unblock(None)?;
     turn.forget_waits()?;
     drop_obsolete(&turn, settings)?;
+
     if sends {
         turn.note_downtime()?;
     }
+
     let closed = turn.closed()?;
     let shared: Vec<(&str, &str)> = settings
         .sources
@@ -41,6 +47,7 @@ pub(super) fn clean_up(
         .map(|source| (source.name.as_str(), source.url.as_str()))
         .collect();
     let shared = turn.list_shared(&shared)?;
+
     systemd::extending_timeout("indexing phone numbers", || {
         inspection::fill_missing_phones(&turn, settings.agent.region)
     })?;
@@ -50,6 +57,7 @@ pub(super) fn clean_up(
         inspection::mark_stopped(&turn)?;
         inspection::extend_calendar(&turn, &settings.agent.timezone, now_ms)?;
     }
+
     turn.commit()?;
 
     if lost > 0 {
@@ -61,6 +69,7 @@ pub(super) fn clean_up(
     Ok(Recovered { closed, shared })
 }
 
+/// Brings the inbox into line with reloaded settings.
 pub(super) fn follow_reload(
     turn: &Turn<'_>,
     settings: &Settings,
@@ -76,10 +85,9 @@ pub(super) fn follow_reload(
 
 fn subscribe(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
     if settings.events.webhook.is_some() {
-        turn.subscribe_webhook()
-    } else {
-        Ok(())
+        turn.subscribe_webhook()?;
     }
+    Ok(())
 }
 
 /// Ends what the settings no longer support: retries at another account, counts without limits, and
@@ -87,14 +95,19 @@ fn subscribe(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
 fn drop_obsolete(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
     let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
     let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
-    turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;
+    // Without the secrets, a command cannot tell the accounts.
+    let known_scopes = settings.with_secrets.then_some(scopes.as_slice());
+    turn.stop_retries_outside(known_scopes)?;
+
     if settings.limits.longest_window().is_none() {
         turn.forget_admissions()?;
     }
+
     let names: Vec<&str> = settings
         .destinations
         .iter()
         .map(|destination| destination.name.as_str())
         .collect();
-    turn.park_removed(&names).map(drop)
+    turn.park_removed(&names)?;
+    Ok(())
 }

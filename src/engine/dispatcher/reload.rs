@@ -3,6 +3,12 @@
 //! While a reload is pending, no job starts. Once all workers are idle and their outcomes are
 //! committed, the dispatcher replaces its settings in memory. The next turn that commits brings
 //! `inbox.db` into line before it does anything else, so a reload cannot half fail.
+//!
+//! # Invariant
+//!
+//! **Settings change only between turns, with every worker idle.** An operator's request or an
+//! ingest keeps the settings that it began with, and its write fails if the destinations have
+//! changed since.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -39,6 +45,7 @@ pub(crate) struct Reloads(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
+    /// The settings to switch to, and the channel on which to confirm the switch.
     pending: Option<(Reload, Sender<()>)>,
     settings: Option<Arc<Settings>>,
     names_version: NamesVersion,
@@ -95,26 +102,29 @@ impl ToDispatcher {
         self.reloads.lock().pending = Some((reload, switch));
 
         loop {
-            let obstacle = match self.write(|_| Ok(())) {
-                Err(error) => Some(NotSwitched::Unwritable(error)),
-                Ok(()) if self.suspension() == Some(Suspension::Stopping) => {
-                    Some(NotSwitched::Stopping)
-                }
-                Ok(()) => None,
-            };
-            if let Some(why) = obstacle
+            // If the reload is no longer pending, the dispatcher has switched despite the obstacle.
+            if let Some(why) = self.obstacle_to_reload()
                 && self.reloads.lock().pending.take().is_some()
             {
                 return Err(why);
             }
 
-            if !switched
-                .recv_timeout(RECHECK_EVERY)
-                .is_err_and(|error| error.is_timeout())
-            {
-                return Ok(());
+            match switched.recv_timeout(RECHECK_EVERY) {
+                Err(error) if error.is_timeout() => {}
+                _ => return Ok(()),
             }
         }
+    }
+
+    /// Waits for a turn, to see whether the dispatcher can still commit and is not stopping.
+    fn obstacle_to_reload(&self) -> Option<NotSwitched> {
+        if let Err(error) = self.write(|_| Ok(())) {
+            return Some(NotSwitched::Unwritable(error));
+        }
+        if self.suspension() == Some(Suspension::Stopping) {
+            return Some(NotSwitched::Stopping);
+        }
+        None
     }
 
     /// Like [`ToDispatcher::write`], for work that has chosen destinations by the settings. Fails
@@ -126,67 +136,65 @@ impl ToDispatcher {
         mut work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, WriteError> {
         let reloads = self.reloads.clone();
-        self.write(move |turn| {
-            (reloads.names_version() == version)
-                .then(|| work(turn))
-                .transpose()
-        })?
-        .ok_or_else(|| WriteError::NotNow("a reload has just changed the destinations".into()))
+        let done = self.write(move |turn| {
+            if reloads.names_version() != version {
+                return Ok(None);
+            }
+            work(turn).map(Some)
+        })?;
+
+        done.ok_or_else(|| WriteError::NotNow("a reload has just changed the destinations".into()))
     }
 }
 
 impl Dispatcher {
-    /// Call this after a commit. Returns whether the settings were replaced.
+    /// Switches to a pending reload if no job is running, and returns whether it did. Call this
+    /// after a commit.
     pub(super) fn switch_if_idle(&mut self) -> bool {
         if self.stopping || !self.destinations.iter().all(Destination::is_idle) {
             return false;
         }
-        let Some((
-            Reload {
-                settings,
-                policy,
-                workers,
-                on_switch,
-            },
-            switch,
-        )) = self.handle.reloads.lock().pending.take()
-        else {
+        let Some((reload, switch)) = self.handle.reloads.lock().pending.take() else {
             return false;
         };
+        let settings = reload.settings;
+
         let old = self.rules.policy.settings();
-        let names = |settings: &Settings| {
-            Vec::from_iter(
-                settings
-                    .destinations
-                    .iter()
-                    .map(|one| (one.name.clone(), one.account())),
-            )
-        };
-        let have_names_changed = names(old) != names(&settings);
-        let hours = |settings: &Settings| {
-            (
-                settings.agent.timezone.clone(),
-                settings.agent.quiet_hours,
-                settings.advertising.clone(),
-            )
-        };
+        let have_names_changed = names_and_accounts(old) != names_and_accounts(&settings);
         self.reloaded = Some(Reloaded {
-            have_hours_changed: hours(old) != hours(&settings),
+            have_hours_changed: !have_same_hours(old, &settings),
         });
 
         self.destinations = Destination::reloaded(&self.destinations, &settings, clock::mono());
-        self.stored_states = vec![DestinationState::default(); workers.len()];
-        self.workers = workers; // the old workers exit, because their queues close
-        (self.rules.policy, self.rules.retry, self.limits) =
-            (policy, settings.retry.clone(), settings.limits);
+        self.stored_states = vec![DestinationState::default(); reload.workers.len()];
+        self.workers = reload.workers; // the old workers exit, because their queues close
+        self.rules.policy = reload.policy;
+        self.rules.retry = settings.retry.clone();
+        self.limits = settings.limits;
         self.housekeeping.reconfigure(&settings);
         self.failover.reconfigure(&settings);
 
-        on_switch();
+        (reload.on_switch)();
+
         let mut shared = self.handle.reloads.lock();
         shared.settings = Some(settings);
-        shared.names_version.0 += u64::from(have_names_changed);
+        if have_names_changed {
+            shared.names_version.0 += 1;
+        }
         let _ = switch.send(());
         true
     }
+}
+
+fn names_and_accounts(settings: &Settings) -> Vec<(&str, impl PartialEq)> {
+    let destinations = settings.destinations.iter();
+    destinations
+        .map(|one| (one.name.as_str(), one.account()))
+        .collect()
+}
+
+fn have_same_hours(old: &Settings, new: &Settings) -> bool {
+    old.agent.timezone == new.agent.timezone
+        && old.agent.quiet_hours == new.agent.quiet_hours
+        && old.advertising == new.advertising
 }

@@ -1,8 +1,15 @@
-//! Blocks a scheduled message until its relay has read the requests to cancel or reschedule, in a
-//! read that began once the message was due. A request that was committed before the due time
-//! therefore always takes effect. Relays report their reads here, and the dispatcher checks them
-//! before each claim. In a followed source, the relay must also have read the message's own row
-//! again.
+//! Makes sure that an application's request to cancel or reschedule is not overtaken by its
+//! message.
+//!
+//! Such a request is a row in the outbox, which the relay reads in every round. Relays report their
+//! reads here, and the dispatcher checks them before each claim. A message that has to wait is
+//! blocked in the inbox, and its relay unblocks it after the next read.
+//!
+//! # Invariant
+//!
+//! **A request that precedes the due time wins.** A scheduled message is admitted only after a
+//! complete read that began once the message was due. In a followed source, the relay must also
+//! have read the message's own row again.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -22,6 +29,7 @@ const ROW_CHECK_VALID_FOR: Duration = Duration::from_secs(600);
 /// unscheduled messages by about this long.
 const START_TIMEOUT_MS: u32 = 1_000;
 
+/// The gates of all sources, shared between the relays and the dispatcher.
 #[derive(Clone, Default)]
 pub(crate) struct RequestGate(Arc<Mutex<HashMap<String, SourceGate>>>);
 
@@ -59,19 +67,22 @@ pub(crate) enum RequestProgress {
 }
 
 impl RequestGate {
+    /// Starts the gate of a source. `relay` is woken when a message waits for a read.
     pub(crate) fn register(&self, source: &str, relay: Waker) {
         self.with(source, |gate| {
-            (gate.relay, gate.checked_rows) = (Some(relay), None)
+            gate.relay = Some(relay);
+            gate.checked_rows = None;
         });
     }
 
+    /// Says whether the source is followed, so that its rows must be read again when they are due.
     pub(crate) fn require_row_checks(&self, source: &str, is_required: bool) {
-        let new = || CheckedRows {
-            due_ms_by_id: HashMap::new(),
-            since: clock::mono(),
-        };
         self.with(source, |gate| {
-            gate.checked_rows = is_required.then(|| gate.checked_rows.take().unwrap_or_else(new))
+            if is_required {
+                gate.checked_rows.get_or_insert_with(CheckedRows::new);
+            } else {
+                gate.checked_rows = None;
+            }
         });
     }
 
@@ -101,12 +112,18 @@ impl RequestGate {
         source: &str,
         unblock: impl FnOnce() -> Result<(), E>,
     ) -> Result<(), E> {
-        if !self.with(source, |gate| {
+        let has_blocked_messages = self.with(source, |gate| {
             std::mem::take(&mut gate.has_blocked_messages)
-        }) {
+        });
+        if !has_blocked_messages {
             return Ok(());
         }
-        unblock().inspect_err(|_| self.with(source, |gate| gate.has_blocked_messages = true))
+
+        let unblocked = unblock();
+        if unblocked.is_err() {
+            self.with(source, |gate| gate.has_blocked_messages = true);
+        }
+        unblocked
     }
 
     /// Waits briefly, before the first turn, until each source's relay has reported whether
@@ -123,20 +140,18 @@ impl RequestGate {
     /// Whether a due message may be claimed. If not, blocks it and wakes its relay.
     pub(super) fn admits(&self, turn: &Turn<'_>, waiting: &Waiting) -> rusqlite::Result<bool> {
         let is_scheduled = waiting.message.not_before_ms > waiting.message.created_at_ms;
-        let due_ms = is_scheduled.then(|| turn.due_ms(waiting.id)).transpose()?;
-        let is_open = self.with(&waiting.source, |gate| {
-            let is_open = gate.is_open_for(waiting.id, due_ms)
-                && gate
-                    .checked_rows
-                    .as_mut()
-                    .zip(due_ms)
-                    .is_none_or(|(checked, due_ms)| checked.take(waiting.id, due_ms));
-            if !is_open && !std::mem::replace(&mut gate.has_blocked_messages, true) {
-                gate.relay.iter().for_each(Waker::interrupt);
-            }
-            is_open
-        });
-        Ok(is_open || !turn.block_for_requests(waiting.id)?)
+        let due_ms = if is_scheduled {
+            Some(turn.due_ms(waiting.id)?)
+        } else {
+            None
+        };
+
+        if self.with(&waiting.source, |gate| gate.admit(waiting.id, due_ms)) {
+            return Ok(true);
+        }
+
+        let is_blocked = turn.block_for_requests(waiting.id)?;
+        Ok(!is_blocked)
     }
 
     fn with<T>(&self, source: &str, work: impl FnOnce(&mut SourceGate) -> T) -> T {
@@ -149,6 +164,14 @@ impl RequestGate {
 }
 
 impl CheckedRows {
+    fn new() -> Self {
+        Self {
+            due_ms_by_id: HashMap::new(),
+            since: clock::mono(),
+        }
+    }
+
+    /// Whether the row was checked for this due time. Each check admits one claim.
     fn take(&mut self, id: i64, due_ms: i64) -> bool {
         self.expire();
         self.due_ms_by_id.remove(&id) == Some(due_ms)
@@ -156,16 +179,13 @@ impl CheckedRows {
 
     fn expire(&mut self) {
         if clock::mono().saturating_duration_since(self.since) > ROW_CHECK_VALID_FOR {
-            *self = Self {
-                due_ms_by_id: HashMap::new(),
-                since: clock::mono(),
-            };
+            *self = Self::new();
         }
     }
 }
 
 impl RequestProgress {
-    /// For a read that begins now.
+    /// The progress to report for a read that begins now.
     pub(crate) fn now() -> Self {
         Self::Read {
             wall_ms: clock::wall_ms(),
@@ -175,18 +195,46 @@ impl RequestProgress {
 }
 
 impl SourceGate {
-    /// Whether the message in `row` may be claimed. `due_ms` is `None` if it is unscheduled.
-    fn is_open_for(&self, row: i64, due_ms: Option<i64>) -> bool {
-        match (self.progress, due_ms) {
-            (Some(RequestProgress::CatchingUp { last_row }), None) => row > last_row,
-            (_, None) => true,
-            (Some(RequestProgress::Read { wall_ms, mono }), Some(due_ms)) => {
-                let age = clock::mono().saturating_duration_since(mono);
-                // Estimate the read's time in two ways: as recorded, and from its age. They differ
-                // if the clock was set. Use the earlier.
-                age < READ_VALID_FOR && due_ms <= wall_ms.min(clock::wall_ms() - clock::ms(age))
+    /// Whether the message in `row` may be claimed. If not, wakes the relay. `due_ms` is `None` if
+    /// the message is unscheduled.
+    fn admit(&mut self, row: i64, due_ms: Option<i64>) -> bool {
+        let is_open = match due_ms {
+            None => self.has_caught_up_with(row),
+            Some(due_ms) => self.was_read_since(due_ms) && self.take_row_check(row, due_ms),
+        };
+
+        if !is_open && !self.has_blocked_messages {
+            self.has_blocked_messages = true;
+            if let Some(relay) = &self.relay {
+                relay.interrupt();
             }
-            (_, Some(_)) => false,
+        }
+        is_open
+    }
+
+    fn has_caught_up_with(&self, row: i64) -> bool {
+        match self.progress {
+            Some(RequestProgress::CatchingUp { last_row }) => row > last_row,
+            _ => true,
+        }
+    }
+
+    fn was_read_since(&self, due_ms: i64) -> bool {
+        let Some(RequestProgress::Read { wall_ms, mono }) = self.progress else {
+            return false;
+        };
+        let age = clock::mono().saturating_duration_since(mono);
+
+        // Estimate the read's time in two ways: as recorded, and from its age. They differ if the
+        // clock was set. Use the earlier.
+        let read_at_ms = wall_ms.min(clock::wall_ms() - clock::ms(age));
+        age < READ_VALID_FOR && due_ms <= read_at_ms
+    }
+
+    fn take_row_check(&mut self, row: i64, due_ms: i64) -> bool {
+        match &mut self.checked_rows {
+            Some(checked) => checked.take(row, due_ms),
+            None => true,
         }
     }
 }

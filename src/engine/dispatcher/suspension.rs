@@ -3,7 +3,7 @@
 use super::Dispatcher;
 use crate::base::disk;
 
-/// The dispatcher publishes this after every turn.
+/// A cause that stops all sending. The dispatcher publishes it after every turn.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Suspension {
     /// `inbox.db` cannot be written, for this reason.
@@ -28,8 +28,10 @@ impl Dispatcher {
             Some(Suspension::Stopping)
         } else if let Err(error) = self.rules.opt_outs.check_place() {
             Some(Suspension::OutboxMoved(error.to_string()))
+        } else if disk::is_low(&self.state_dir) {
+            Some(Suspension::DiskFull)
         } else {
-            disk::is_low(&self.state_dir).then_some(Suspension::DiskFull)
+            None
         }
     }
 }

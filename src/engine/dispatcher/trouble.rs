@@ -1,5 +1,9 @@
 //! Recovery from a failed commit: the turn is discarded, its outcomes are kept, and nothing is sent
 //! until `inbox.db` is writable.
+//!
+//! A commit that reports an error may be on disk all the same. Each turn has a number, so the next
+//! attempt reopens the file and reads which turn came last. If the failed one is there, its claims
+//! are taken back. That is safe, because jobs are handed out only after a successful commit.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +15,9 @@ use crate::policy::Policy;
 use crate::store::db::DbError;
 use crate::store::inbox::Inbox;
 
-const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
+/// The pause after a failed commit doubles from the first value to the second.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// The state of recovery from a failed commit. It also exists at startup, because the previous run
 /// may have died during a commit.
@@ -21,6 +27,7 @@ pub(super) struct Trouble {
     uncertain: Option<UncertainCommit>,
     /// The previous run's last commit has become visible only after the clean-up at the start.
     needs_clean_up: bool,
+    /// The events that the next turn applies first.
     pub(super) kept: Vec<Event>,
     pause: Duration,
     pub(super) next_try: Instant,
@@ -60,7 +67,7 @@ impl Dispatcher {
             log::error!("{why}. Sending is suspended until writes succeed");
         }
 
-        let pause = (known.pause * 2).clamp(RETRY.0, RETRY.1);
+        let pause = (known.pause * 2).clamp(PAUSE_MIN, PAUSE_MAX);
         let uncertain = uncertain.or(known.uncertain);
         let trouble = Trouble {
             why: Some(why.clone()),
@@ -76,10 +83,12 @@ impl Dispatcher {
         self.keep_outcomes(arrived);
     }
 
+    /// Keeps the events for the next turn, except writes, whose callers get the error.
     pub(super) fn keep_outcomes(&mut self, arrived: Vec<Event>) {
         let Some(trouble) = &mut self.trouble else {
             return;
         };
+
         for event in arrived {
             match event {
                 Event::Write(work) => work.answer(trouble.why.as_deref()),
@@ -88,9 +97,9 @@ impl Dispatcher {
         }
     }
 
-    /// Reopens `inbox.db`, whose turn number shows whether the failed commit took effect. If so,
-    /// undoes that turn's claims, because no worker received them. Writing the turn's outcomes
-    /// again is harmless.
+    /// Prepares the inbox for a turn. After a failed commit, that means reopening `inbox.db`, whose
+    /// turn number shows whether the commit took effect. If so, undoes that turn's claims, because
+    /// no worker received them. Writing the turn's outcomes again is harmless.
     pub(super) fn recover(&mut self) -> Result<(), DbError> {
         self.inbox
             .check_place()
@@ -104,18 +113,24 @@ impl Dispatcher {
 
         // Before this run's first turn, no worker has a message.
         let is_starting = self.housekeeping.has_never_run() && trouble.uncertain.is_none();
-        trouble.needs_clean_up |= is_starting && self.inbox.last_turn() > known_turn;
+        if is_starting && self.inbox.last_turn() > known_turn {
+            trouble.needs_clean_up = true;
+        }
+
         if trouble.needs_clean_up {
             let policy = &self.rules.policy;
-            clean_up(
+            let now_ms = clock::wall_ms();
+            let cleaned = clean_up(
                 &mut self.inbox,
                 policy.settings(),
-                clock::wall_ms(),
+                now_ms,
                 policy,
                 self.sends,
-            )
-            .inspect_err(|_| self.inbox.distrust_wal())
-            .map_err(|error| DbError::new(self.inbox.path(), error))?;
+            );
+            if let Err(error) = cleaned {
+                self.inbox.distrust_wal();
+                return Err(DbError::new(self.inbox.path(), error));
+            }
             trouble.needs_clean_up = false;
         }
 

@@ -1,6 +1,7 @@
 //! What a relay does about schema drift. Without the triggers, an application can change or delete
 //! a row that the agent has already ingested. So the source is suspended, and after the repair each
-//! queued message is compared with its row before sending resumes.
+//! queued message is compared with its row before sending resumes. `inbox.former_options` tells the
+//! agent's own changes from the application's.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +11,6 @@ use crate::ingest::route;
 use crate::model::fingerprint;
 use crate::model::message::Message;
 use crate::store::inbox::actions::relation::Role;
-use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::sources::drift::{Options, former_options};
 use crate::store::inbox::{self, Arrival, InitialStatus, Record};
 use crate::store::outbox::Row;
@@ -49,6 +49,7 @@ impl Link {
             let source = self.source.name.clone();
             self.write(move |turn| turn.suspend_source(&source))?;
             self.drift.is_suspended = true;
+
             // Forget the ingested rows, because a repair can change their ids and keys. Rows that
             // are still PUBLISHING are ingested again.
             self.taken.clear();
@@ -56,7 +57,9 @@ impl Link {
         }
 
         self.drift.notice = drift.reason(&self.source.name);
-        if let Some(reason) = self.drift.notice.take_if(|_| drift.stops_sending()) {
+        if drift.stops_sending()
+            && let Some(reason) = self.drift.notice.take()
+        {
             self.up_to_date = None;
             self.show_trouble(&reason);
             return Err(RelayError::SchemaDrift { reason });
@@ -92,16 +95,15 @@ impl Link {
                 .iter()
                 .flat_map(|record| [&record.message.dedup_key, record.key_above(Role::Conflict)]),
         );
-        let mut rows = self.outbox.rows_with_keys(&keys)?;
-        let names = Names::read(&self.inbox)?;
-        rows.iter_mut()
-            .for_each(|row| names.update(&mut row.message));
+        let rows = self.rows_with_keys(&keys)?;
         let row_of = |key: &str| rows.iter().find(|row| row.message.dedup_key == key);
 
         let mut held = Vec::new();
         let mut corrections = Vec::new();
-        for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
+        for record in records.iter().filter(|record| !record.wiped) {
+            let Record { id, message, .. } = record;
             let former = former_options(&self.inbox, *id)?;
+
             match row_of(&message.dedup_key) {
                 // A copy from `resend` has no outbox row, and its original's row is finished, so
                 // the application may have deleted it.
@@ -121,8 +123,10 @@ impl Link {
 
         let source = self.source.name.clone();
         self.write(move |turn| {
-            held.iter()
-                .try_for_each(|(id, what_happened)| turn.hold_for_drift(*id, what_happened))?;
+            for (id, what_happened) in &held {
+                turn.hold_for_drift(*id, what_happened)?;
+            }
+
             for (arrival, name) in &corrections {
                 let id = turn.ingest(&source, arrival, None)?;
                 if let Some(name) = name {
@@ -137,6 +141,7 @@ impl Link {
     fn correction(&self, row: &Row) -> Arrival {
         let mut message = row.message.clone();
         route::assign(&mut message, &self.context.intake.routes);
+
         let damage = row
             .initial
             .as_ref()
@@ -156,6 +161,7 @@ fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) ->
         not_before_ms: queued.not_before_ms,
         destination: queued.destination.to_string(),
     });
+
     let is_row_immediate = row.not_before_ms <= row.created_at_ms;
     let has_time = |one: &Options| {
         one.not_before_ms == row.not_before_ms
@@ -163,7 +169,9 @@ fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) ->
     };
     let has_destination =
         |one: &Options| ["", &one.destination].contains(&row.destination.as_str());
+
     known.iter().any(has_time)
         && known.iter().any(has_destination)
-        && (row.expires_at_ms, row.class) == (queued.expires_at_ms, queued.class)
+        && row.expires_at_ms == queued.expires_at_ms
+        && row.class == queued.class
 }

@@ -1,5 +1,12 @@
-//! The relay of a followed source. Before each look at the mirror, it copies all new rows of the
-//! application's log, so that a cancellation is known before its message is claimed.
+//! What the relay does for a followed source.
+//!
+//! The application owns a *log*, its table `onceward_log`, which the agent only reads. The relay
+//! copies the log into a *mirror*, an outbox of the agent's own, and then serves the mirror like
+//! any other outbox.
+//!
+//! # Invariant
+//!
+//! **The whole log is copied before a claim,** so no cancellation is overtaken by its message.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -21,11 +28,13 @@ use crate::store::outbox::sqlite::unused::Note;
 /// How often to look for an application whose WAL is hidden behind stale side files.
 const STRAY_CHECK_EVERY: Duration = Duration::from_secs(60);
 
+/// A relay's state for a followed source.
 #[derive(Default)]
 pub(super) struct Follower {
     pub(super) mirror: Option<Mirror>,
     /// `None` once the source is removed. Its mirror is still served.
     log: Option<SqliteLog>,
+    /// Tells other agents on this machine that the file is taken.
     mark: Option<Mark>,
     next_stray_check: Option<Instant>,
 }
@@ -37,18 +46,19 @@ pub(super) enum Mirrored {
 }
 
 impl Link {
-    /// Copies one page.
+    /// Copies one page of the log into the mirror. Does nothing unless the source is followed.
     pub(super) fn copy_log(&mut self) -> Result<Mirrored, RelayError> {
         let Some(mut follower) = self.follower.take() else {
             return Ok(Mirrored::All);
         };
+
         let mirrored = self.copy_with(&mut follower);
         self.follower = Some(follower);
         mirrored
     }
 
     fn copy_with(&mut self, follower: &mut Follower) -> Result<Mirrored, RelayError> {
-        // one read lock instead of one per query
+        // One read lock serves all three queries.
         let snapshot = self.inbox.unchecked_transaction()?;
         let file = FollowedPath::read(&snapshot, &self.source.name)?;
         let agent = inbox::agent_id(&snapshot)?;
@@ -56,11 +66,10 @@ impl Link {
         let rules = CopyRules::read(&snapshot, context.intake.policy.settings())?;
         drop(snapshot);
 
-        self.context
-            .dispatcher
-            .requests
-            .require_row_checks(&self.source.name, file.is_some());
+        let request_gate = &context.dispatcher.requests;
+        request_gate.require_row_checks(&self.source.name, file.is_some());
 
+        // The path may be a link that leads to another file now.
         let resolved = file
             .as_ref()
             .map(|file| SqliteLog::new(Path::new(file.current())));
@@ -88,34 +97,32 @@ impl Link {
         }
 
         mirror.check_owner(&agent)?;
-        if follower
-            .next_stray_check
-            .is_none_or(|next| next <= clock::mono())
-        {
-            if side_files::has_stray_user(log.path()) {
-                return Err(DbError::unusable(log.path(), side_files::NOT_SHARED).into());
-            }
-            follower.next_stray_check = Some(clock::mono() + STRAY_CHECK_EVERY);
-        }
+        check_for_stray_user(&mut follower.next_stray_check, log.path())?;
         follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
 
-        let Copied {
-            is_complete,
-            abandoned_outbox,
-            ..
-        } = mirror.copy_page(log, &rules)?;
+        let copied = mirror.copy_page(log, &rules)?;
         if let Some(file) = file {
             self.remember_link_target(file, log.path())?;
         }
 
-        let mut warnings = mirror.warnings()?;
+        let warnings = mirror.warnings()?;
         self.pass_on_ignored(mirror)?;
+        self.show_warnings(warnings, &copied);
 
-        if let Some(table) = abandoned_outbox {
+        if copied.is_complete {
+            Ok(Mirrored::All)
+        } else {
+            Ok(Mirrored::Part)
+        }
+    }
+
+    fn show_warnings(&mut self, mut warnings: Vec<String>, copied: &Copied) {
+        if let Some(table) = &copied.abandoned_outbox {
             warnings.push(ReasonCode::RowsUnread.with(format_args!(
                 "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
             )));
         }
+
         let notice = warnings
             .into_iter()
             .reduce(|first, next| format!("{first}. Also, {}", reason::detail(&next)));
@@ -123,12 +130,6 @@ impl Link {
             self.notice = notice;
             self.succeeded();
         }
-
-        Ok(if is_complete {
-            Mirrored::All
-        } else {
-            Mirrored::Part
-        })
     }
 
     fn remember_link_target(&self, known: FollowedPath, read: &Path) -> Result<(), RelayError> {
@@ -157,32 +158,29 @@ impl Link {
                 .as_ref()
                 .is_some_and(|kind| route::keeps_first(settings, kind))
         };
-        let inputs = Vec::from_iter(
-            ignored
-                .unused
-                .notes
-                .iter()
-                .filter(|note| !is_recomputed(note))
-                .map(|note| note.input.clone()),
-        );
+        let notes = ignored
+            .unused
+            .notes
+            .iter()
+            .filter(|note| !is_recomputed(note));
+        let inputs = Vec::from_iter(notes.map(|note| note.input.clone()));
 
         let source = self.source.name.clone();
         let keys = ignored.disputed_keys.clone();
         self.write(move |turn| {
             for key in &keys {
-                let ids = Vec::from_iter(
-                    event_group::members(turn, &source, key)?
-                        .iter()
-                        .map(|record| record.id),
-                );
+                let members = event_group::members(turn, &source, key)?;
+                let ids = Vec::from_iter(members.iter().map(|record| record.id));
                 turn.hold(&ids, &Ignored::hold_reason())?;
             }
             turn.note_unused(&source, &inputs)
         })?;
+
         Ok(mirror.forget(ignored)?)
     }
 
-    /// Copies the log again if the mirror is lost. The inbox drops the repeats.
+    /// Opens the mirror. If it is lost, creates a new one, into which the whole log is copied
+    /// again. The inbox ignores the repeats.
     fn open_mirror(&mut self, agent: &str, is_followed: bool) -> Result<Mirror, RelayError> {
         // All connections of a process share one wal-index, which may belong to the former file.
         if let Some(outbox) = self.outbox.as_file() {
@@ -238,6 +236,7 @@ impl Link {
                 let reason = ReasonCode::RowChanged.with(format_args!(
                     "its row in {TABLE} was edited, or a later row has an invalid action for it"
                 ));
+
                 dispatcher.write(move |turn| turn.hold(&ids, &reason))?;
                 mirror.accept(&edits)?;
                 self.waker.interrupt();
@@ -249,17 +248,32 @@ impl Link {
     }
 }
 
+/// Fails if an application uses the file through stale side files, which hide its commits.
+fn check_for_stray_user(next_check: &mut Option<Instant>, path: &Path) -> Result<(), DbError> {
+    if next_check.is_some_and(|next| clock::mono() < next) {
+        return Ok(());
+    }
+    if side_files::has_stray_user(path) {
+        return Err(DbError::unusable(path, side_files::NOT_SHARED));
+    }
+
+    *next_check = Some(clock::mono() + STRAY_CHECK_EVERY);
+    Ok(())
+}
+
 /// Keeps the mark on the file that is at `path` now.
 fn mark(held: Option<Mark>, path: &Path, mirror: &Mirror) -> Result<Mark, DbError> {
     if let Some(mark) = held.filter(|mark| mark.is_on(path)) {
         return Ok(mark);
     }
-    Mark::take(path)?.map_or_else(
-        || {
-            // The other agent sends the rows that are inserted until it stops.
-            mirror.hold_next_read(&ReasonCode::MayBeSent.with("another agent has followed the same file"))?;
-            Err(DbError::unusable(path, "is followed by another agent, or under another name. Run `onceward source remove` for one of them"))
-        },
-        Ok,
-    )
+    if let Some(mark) = Mark::take(path)? {
+        return Ok(mark);
+    }
+
+    // The other agent sends the rows that are inserted until it stops.
+    let reason = ReasonCode::MayBeSent.with("another agent has followed the same file");
+    mirror.hold_next_read(&reason)?;
+
+    let why = "is followed by another agent, or under another name. Run `onceward source remove` for one of them";
+    Err(DbError::unusable(path, why))
 }

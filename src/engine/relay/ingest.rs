@@ -1,143 +1,111 @@
-//! Routes, renders and validates a new message, and chooses its initial status.
+//! Brings claimed outbox rows into the inbox. The relay's thread does the slow part, which is
+//! rendering and validating, so that the dispatcher only has to store the results.
 
-use std::sync::Arc;
+use super::initial_status::Judged;
+use super::{Link, RelayError};
+use crate::base::kill;
+use crate::engine::dispatcher::NamesVersion;
+use crate::model::message::MessageId;
+use crate::policy::consent::OptOut;
+use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::{self, Turn};
+use crate::store::outbox::{Place, Row, Taken};
 
-use crate::adapters::{Unfit, Vendor};
-use crate::base::health::{Health, Thread};
-use crate::base::{clock, kill};
-use crate::ingest::{render, route};
-use crate::model::content::Rendered;
-use crate::model::message::Message;
-use crate::model::reason::ReasonCode;
-use crate::policy::consent::{self, OptOut};
-use crate::policy::{self, Policy, Stage, Verdict};
-use crate::store::inbox::{Arrival, InitialStatus};
-use crate::store::outbox::opt_outs::OptOutList;
-use crate::store::outbox::{Place, Row};
+impl Link {
+    /// Ingests rows in one turn, in which `store` writes them and returns their ids.
+    ///
+    /// The next exchange marks the rows PUBLISHED. If it fails to, they are ingested again.
+    pub(super) fn ingest_rows(
+        &mut self,
+        mut rows: Vec<Row>,
+        store: impl Fn(&Turn<'_>, &str, &[Judged]) -> rusqlite::Result<Vec<MessageId>> + Send + 'static,
+    ) -> Result<(), RelayError> {
+        let _ = kill::point("relay-before-handover");
+        self.context.dispatcher.sync_opt_outs()?;
 
-/// The settings and adapters that validate new messages.
-pub struct Intake {
-    /// Maps kinds to destinations.
-    pub routes: Vec<crate::config::Route>,
-    /// The adapters, by destination.
-    pub vendors: Vec<(String, Arc<dyn Vendor>)>,
-    /// The sending rules.
-    pub policy: Arc<Policy>,
-    /// Never read by the engine. Kept for code that was written against earlier releases.
-    pub opt_outs: Arc<OptOutList>,
-}
+        // After the rows were read, so that a row inserted after a reload gets the new routes and
+        // templates.
+        let names_version = self.catch_up_with_reloads()?;
 
-pub(super) struct Judged {
-    pub arrival: Arrival,
-    pub rendered: Option<Rendered>,
-    /// As its route says. A shared outbox has made its key conflicts already, so this does not
-    /// apply there.
-    pub keeps_first: bool,
-}
+        let snapshot = self.inbox.unchecked_transaction()?;
+        self.update_destination_names(&mut rows)?;
+        let opt_outs = self.opt_outs_of(&rows).map_err(RelayError::OptOutRead)?;
+        drop(snapshot);
 
-impl Intake {
-    pub(super) fn judge(&self, row: Row, opt_outs: &[OptOut], health: &Health) -> Judged {
-        let mut message = row.message;
-        route::assign(&mut message, &self.routes);
-        // A message that crashes its adapter must not block the rest of the outbox.
-        let (initial, rendered) = (row.initial.map(|initial| (initial, None)))
-            .or_else(|| health.guard(Thread::Relay, || self.examine(&message, opt_outs)))
-            .unwrap_or_else(|| {
-                let reason = ReasonCode::Internal
-                    .with("validating this message crashed; please report this bug");
-                (InitialStatus::Park(reason), None)
-            });
-        let initial = match (row.place, initial) {
-            // Hold the key conflict here. The inbox cannot detect it if the application deleted the
-            // original row before ingestion.
-            (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
-                ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
-            ),
-            (_, initial) => initial,
-        };
-        let keeps_first = policy::route::keeps_first(self.policy.settings(), &message.kind);
-        Judged {
-            arrival: Arrival { message, initial },
-            rendered,
-            keeps_first,
+        let requests = self.requests_for(&rows)?;
+        let places = Vec::from_iter(rows.iter().map(|row| row.place));
+        let conflict_ids = Vec::from_iter(places.iter().map(|place| match place {
+            Place::Conflict(_) => Some(place.id()),
+            _ => None,
+        }));
+        let named = Vec::from_iter(rows.iter().map(|row| self.named_destination(&row.message)));
+
+        let dispatcher = &self.context.dispatcher;
+        let mut judged = Vec::with_capacity(rows.len());
+        for (row, opt_outs) in rows.into_iter().zip(opt_outs) {
+            judged.push(
+                self.context
+                    .intake
+                    .judge(row, &opt_outs, &dispatcher.health),
+            );
         }
-    }
 
-    fn examine(&self, input: &Message, opt_outs: &[OptOut]) -> (InitialStatus, Option<Rendered>) {
-        let Some((_, vendor)) = self
-            .vendors
-            .iter()
-            .find(|(name, _)| name == input.destination.as_str())
-        else {
-            return (InitialStatus::Park(no_destination(input)), None);
-        };
-        let settings = self.policy.settings();
-        match render::render(settings, input) {
-            Ok(rendered) => (
-                self.status_of_rendered(&rendered.apply(input.clone()), &**vendor, opt_outs),
-                Some(rendered),
-            ),
-            Err(unfit) => {
-                let invalid = render::invalid(settings, input);
-                (
-                    self.status_of_invalid(&invalid.apply(input.clone()), unfit, opt_outs),
-                    Some(invalid),
-                )
+        // A request that waited for its row is applied in the same turn, before any claim.
+        let source = self.source.name.clone();
+        let ids = dispatcher.write_for(names_version, move |turn| {
+            let store_all = || store(turn, &source, &judged);
+            let ids = turn.with_requests(&source, &requests, &conflict_ids, store_all)?;
+
+            for (id, name) in ids.iter().zip(&named) {
+                if let Some(name) = name {
+                    turn.note_named_destination(id, name)?;
+                }
             }
-        }
-    }
+            Ok(ids)
+        })?;
+        kill::point("relay-after-handover").map_err(|_| RelayError::Injected)?;
 
-    fn status_of_rendered(
-        &self,
-        message: &Message,
-        vendor: &dyn Vendor,
-        opt_outs: &[OptOut],
-    ) -> InitialStatus {
-        if let Some(reason) = self.reason_to_skip(message, opt_outs) {
-            return InitialStatus::Skip(reason);
-        }
-        let _ = kill::point("relay-before-prepare");
-        match vendor.prepare(message) {
-            Ok(_) => InitialStatus::Wait,
-            Err(unfit) => InitialStatus::Park(unfit.reason),
-        }
-    }
-
-    /// Parks or skips a message that cannot be rendered. It is not known which channels the message
-    /// would use, and SKIPPED is final, so only opt-outs that cover all channels count here. If the
-    /// message is released, the claim checks the other opt-outs.
-    fn status_of_invalid(
-        &self,
-        message: &Message,
-        unfit: Unfit,
-        opt_outs: &[OptOut],
-    ) -> InitialStatus {
-        let certain: Vec<OptOut> = opt_outs
-            .iter()
-            .filter(|opt_out| opt_out.covers_all_channels())
-            .cloned()
+        self.taken = places
+            .into_iter()
+            .zip(ids)
+            .map(|(place, message_id)| Taken { place, message_id })
             .collect();
-        self.reason_to_skip(message, &certain)
-            .map_or(InitialStatus::Park(unfit.reason), InitialStatus::Skip)
+        Ok(())
     }
 
-    fn reason_to_skip(&self, message: &Message, opt_outs: &[OptOut]) -> Option<String> {
-        consent::judge_at(self.policy.settings(), opt_outs, message).or_else(|| {
-            match self.policy.judge(message, Stage::TakeOver, clock::now()) {
-                Verdict::Skip(reason) => Some(reason),
-                _ => None,
-            }
-        })
-    }
-}
+    /// Switches to the latest settings, and returns the version of their destinations.
+    fn catch_up_with_reloads(&mut self) -> Result<NamesVersion, RelayError> {
+        let names_version = self.context.dispatcher.reloads.names_version();
+        self.follow_reload();
 
-fn no_destination(message: &Message) -> String {
-    match message.destination.as_str() {
-        "" => ReasonCode::NoRoute.with(format_args!(
-            "no [[route]] matches the kind {}",
-            message.kind
-        )),
-        name => ReasonCode::NoDestination
-            .with(format_args!("the settings have no destination {name:?}")),
+        if self.names_version != names_version {
+            // Wait for the first turn after the reload, which stores a destination's former name.
+            self.write(|_| Ok(()))?;
+            self.names_version = names_version;
+        }
+        Ok(names_version)
+    }
+
+    /// Reads outbox rows again, as an ingest would see them.
+    pub(super) fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, RelayError> {
+        let mut rows = self.outbox.rows_with_keys(keys)?;
+        self.update_destination_names(&mut rows)?;
+        Ok(rows)
+    }
+
+    /// Replaces the former name of a renamed destination.
+    fn update_destination_names(&self, rows: &mut [Row]) -> rusqlite::Result<()> {
+        let names = Names::read(&self.inbox)?;
+        for row in rows {
+            names.update(&mut row.message);
+        }
+        Ok(())
+    }
+
+    fn opt_outs_of(&self, rows: &[Row]) -> rusqlite::Result<Vec<Vec<OptOut>>> {
+        let region = self.context.dispatcher.opt_outs.region;
+        rows.iter()
+            .map(|row| inbox::opt_outs::of_recipient(&self.inbox, &row.message, region))
+            .collect()
     }
 }

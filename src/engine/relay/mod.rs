@@ -1,16 +1,35 @@
 //! Ingests messages from an outbox and writes status changes back, with one thread per outbox.
 //!
-//! A crash loses nothing, because the outbox itself records which rows are ingested and which
-//! changes are written back. A *round* is one pass of the relay's loop: see `local.rs` for an
-//! outbox file, `follow.rs` for what a followed source adds to that, and `shared/` for a shared
-//! outbox.
+//! The outbox and the inbox are two databases, so no transaction covers both. Instead, every step
+//! can be repeated:
+//!
+//! 1. The relay *claims* new outbox rows, which makes them PUBLISHING.
+//! 2. It *ingests* them: the dispatcher stores them in the inbox, which ignores a key that it
+//!    knows.
+//! 3. It marks the rows PUBLISHED. After a crash before that, it ingests them again.
+//! 4. Later it writes each status change back, together with the change's number. That number is
+//!    the outbox's *cursor*, from which the next write-back continues.
+//!
+//! One pass of the relay's loop is a *round*. A round begins with a *look*, which only reads the
+//! outbox. If there is work, an *exchange* does steps 3, 4 and 1 in one transaction of the outbox.
+//!
+//! `local.rs` has the round for an outbox file, and `shared/` the round for a shared outbox. Both
+//! use `exchange.rs` and `ingest.rs`. `follow.rs` has what a followed source adds.
+//!
+//! # Invariants
+//!
+//! - A row is marked PUBLISHED only once its message is durable in the inbox.
+//! - The relay keeps nothing in memory that a crash could lose. The outbox itself records which
+//!   rows are ingested, and which changes are written back.
 
 mod drift;
 mod error;
 mod exchange;
 mod follow;
 mod ingest;
+mod initial_status;
 mod local;
+mod lost_keys;
 mod named_destination;
 mod requests;
 mod shared;
@@ -24,7 +43,7 @@ use rusqlite::Connection;
 
 use self::error::RelayError;
 use self::follow::Follower;
-pub use self::ingest::Intake;
+pub use self::initial_status::Intake;
 use self::shared::Membership;
 use crate::base::clock;
 use crate::base::current::Current;
@@ -41,6 +60,7 @@ const BATCH: u32 = 256;
 /// How long the relay delays writing statuses back, so that the same commit can also claim any new
 /// rows.
 const CHANGES_WAIT: Duration = Duration::from_millis(100);
+/// The pause after a failed round.
 const RETRY: Duration = Duration::from_secs(1);
 
 /// When the relay runs its next round.
@@ -70,31 +90,37 @@ pub struct RelayContext {
 /// One outbox's relay.
 pub struct Relay {
     link: Link,
+    /// Set if the outbox is shared with other agents.
     membership: Option<Membership>,
 }
 
+/// A relay's connections and state. Each file of this module adds the methods for its step.
 struct Link {
     source: Source,
     outbox: Box<dyn Outbox>,
     waker: Waker,
+    /// Read-only. Writes go through the dispatcher.
     inbox: Connection,
     context: Arc<RelayContext>,
     /// Where a reload puts the next `context`.
     latest_context: Current<RelayContext>,
-    /// As of the last ingest.
+    /// The version of the destinations at the last ingest.
     names_version: NamesVersion,
     /// Ingested rows that are not marked PUBLISHED yet. If marking fails, they are ingested again.
     taken: Vec<Taken>,
     /// A warning for `onceward status` that does not stop the source.
     notice: Option<String>,
+    /// When the delay of [`CHANGES_WAIT`] began.
     changes_wait_since: Option<Instant>,
     /// The last change number written back, and when the relay found that no later change was
     /// pending. `None` if more may be pending.
     up_to_date: Option<(i64, Instant)>,
+    /// The source's state and its reason, as last reported.
     reported: Option<(SourceCondition, Option<String>)>,
     /// False if writing `reported` to the inbox failed and must be retried.
     is_report_stored: bool,
     failing_since: Option<Instant>,
+    /// When to delete old outbox rows again.
     next_delete: Instant,
     has_restored_keys: bool,
     drift: drift::DriftState,
@@ -112,10 +138,9 @@ impl Relay {
         inbox: Connection,
         context: Arc<RelayContext>,
     ) -> Self {
-        context
-            .dispatcher
-            .requests
-            .register(&source.name, waker.clone());
+        let request_gate = &context.dispatcher.requests;
+        request_gate.register(&source.name, waker.clone());
+
         let membership = (source.kind() == SourceKind::Shared).then(Membership::default);
         let link = Link {
             follower: files::is_mirror(&source.path).then(Follower::default),
@@ -193,6 +218,7 @@ impl Relay {
 }
 
 impl Link {
+    /// Switches to the context of the latest reload.
     fn follow_reload(&mut self) {
         let latest = self.latest_context.get();
         if !Arc::ptr_eq(&latest, &self.context)
@@ -208,11 +234,12 @@ impl Link {
     fn pause(&mut self) {
         let end = clock::mono() + RETRY;
         while !self.waker.is_stopped() && clock::mono() < end {
-            self.outbox
-                .wait(end.saturating_duration_since(clock::mono()));
+            let time_left = end.saturating_duration_since(clock::mono());
+            self.outbox.wait(time_left);
         }
     }
 
+    /// Runs `work` in a turn of the dispatcher, and waits until it is on disk.
     fn write<T: Send + 'static>(
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,

@@ -8,22 +8,27 @@ use crate::policy::route;
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::destinations::named::{has_read_rows, sendable};
-use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::lists::batches;
 use crate::store::outbox::batches::Definition;
 
 impl Link {
-    /// `row` must not have been routed yet.
+    /// The destination that the row's producer has chosen. `row` must not have been routed yet.
     pub(super) fn named_destination(&self, row: &Message) -> Option<DestinationName> {
         let name = row.destination.as_str();
+        if name.is_empty() {
+            return None;
+        }
+
         // Lists and the page fill in the route's destination themselves.
         let is_ours = row.dedup_key.starts_with(batches::PREFIX) || row.kind == route::MANUAL_KIND;
-        let is_filled_in =
-            is_ours && route::destination(&self.context.intake.routes, &row.kind) == Some(name);
-        (!name.is_empty() && !is_filled_in).then(|| row.destination.clone())
+        if is_ours && route::destination(&self.context.intake.routes, &row.kind) == Some(name) {
+            return None;
+        }
+        Some(row.destination.clone())
     }
 
-    /// Covers the messages that an earlier release or `adopt` has stored.
+    /// Reads the destinations that were named for messages which an earlier release or `adopt` has
+    /// stored.
     pub(super) fn read_named_destinations_once(&mut self) -> Result<(), RelayError> {
         let has_fallback = !self.context.intake.policy.settings().fallbacks.is_empty();
         if !has_fallback || has_read_rows(&self.inbox, &self.source.name)? {
@@ -55,19 +60,16 @@ impl Link {
         let mut messages = Vec::new();
         for record in inbox::records(&self.inbox, ids)? {
             let key = Lineage::of(&self.inbox, &record)?.event_key().to_owned();
-            if key
+            let is_of_routed_list = key
                 .rsplit_once(':')
-                .is_none_or(|(list, _)| !routed_lists.contains(list))
-            {
+                .is_some_and(|(list, _)| routed_lists.contains(list));
+            if !is_of_routed_list {
                 messages.push((record.message.message_id, key));
             }
         }
 
         let keys = Vec::from_iter(messages.iter().map(|(_, key)| key.as_str()));
-        let mut rows = self.outbox.rows_with_keys(&keys)?;
-        let names = Names::read(&self.inbox)?;
-        rows.iter_mut()
-            .for_each(|row| names.update(&mut row.message));
+        let rows = self.rows_with_keys(&keys)?;
 
         let mut named = Vec::new();
         for (id, key) in messages {
@@ -79,10 +81,12 @@ impl Link {
         if named.is_empty() {
             return Ok(());
         }
+
         self.write(move |turn| {
-            named
-                .iter()
-                .try_for_each(|(id, name)| turn.note_named_destination(id, name))
+            for (id, name) in &named {
+                turn.note_named_destination(id, name)?;
+            }
+            Ok(())
         })
     }
 }

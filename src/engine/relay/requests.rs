@@ -1,5 +1,9 @@
 //! Carries requests to cancel or reschedule to the dispatcher, and their answers back. Each round
 //! handles one batch, so that a backlog of requests does not keep new messages waiting.
+//!
+//! Requests are read in each round, and again for the rows that are being ingested. Each complete
+//! read is reported to `src/engine/dispatcher/request_gate.rs`, which holds scheduled messages back
+//! until then.
 
 use super::{Link, RelayError};
 use crate::base::kill;
@@ -22,49 +26,54 @@ enum Requests {
 }
 
 impl Link {
-    /// Polls the outbox and, if `may_answer` returns true, answers its requests to cancel or
-    /// reschedule. If this fails, the source's scheduled messages are blocked until the requests
-    /// can be read.
-    pub(super) fn look_and_answer(
-        &mut self,
-        may_answer: impl FnOnce(&mut Self, &Look) -> bool,
-    ) -> Result<Look, RelayError> {
-        self.look_and_answer_since(RequestProgress::now(), may_answer)
+    /// Looks at the outbox, and answers its requests to cancel or reschedule. Every request that
+    /// was committed before `began` is in the outbox.
+    pub(super) fn look_and_answer(&mut self, began: RequestProgress) -> Result<Look, RelayError> {
+        self.look_and_answer_if(began, |_, _| true)
     }
 
-    /// `began` is a time before which every committed request is in the outbox.
-    pub(super) fn look_and_answer_since(
+    pub(super) fn look_without_answering(&mut self) -> Result<Look, RelayError> {
+        self.look_and_answer_if(RequestProgress::now(), |_, _| false)
+    }
+
+    /// Looks at the outbox and, if `may_answer` allows it, answers its requests. If this fails, the
+    /// source's scheduled messages are blocked until the requests can be read.
+    pub(super) fn look_and_answer_if(
         &mut self,
         began: RequestProgress,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
     ) -> Result<Look, RelayError> {
-        let look = self.look_at_once_or_in_steps().and_then(|(look, seen)| {
-            if may_answer(self, &look) {
-                // A log that is not read may have a cancellation.
-                let has_unread_log = self
-                    .outbox
-                    .as_file()
-                    .is_some_and(|file| file.has_unread_log());
-                self.answer_requests(
-                    if has_unread_log {
-                        RequestProgress::Unreadable
-                    } else {
-                        began
-                    },
-                    seen,
-                )?;
-                self.read_named_destinations_once()?;
-            }
-            Ok(look)
-        });
-
+        let look = self.try_look_and_answer(began, may_answer);
         if look.is_err() {
             self.report_progress(RequestProgress::Unreadable)?;
         }
         look
     }
 
-    fn look_at_once_or_in_steps(&mut self) -> Result<(Look, Requests), RelayError> {
+    fn try_look_and_answer(
+        &mut self,
+        began: RequestProgress,
+        may_answer: impl FnOnce(&mut Self, &Look) -> bool,
+    ) -> Result<Look, RelayError> {
+        let (look, seen) = self.look()?;
+        if !may_answer(self, &look) {
+            return Ok(look);
+        }
+
+        // A log that nobody reads may have a cancellation.
+        let progress = if self.has_unread_log() {
+            RequestProgress::Unreadable
+        } else {
+            began
+        };
+        self.answer_requests(progress, seen)?;
+
+        self.read_named_destinations_once()?;
+        Ok(look)
+    }
+
+    fn look(&mut self) -> Result<(Look, Requests), RelayError> {
+        // Usually one read shows that the outbox has nothing but messages to deal with.
         if let Some(look) = self.outbox.glance()? {
             self.follow_drift(&Drift::default())?;
             return Ok((look, Requests::None));
@@ -86,6 +95,7 @@ impl Link {
             }
             Requests::None => Vec::new(),
         };
+
         if requests.is_empty() {
             self.resume_after_repair()?;
             return self.report_progress(began);
@@ -100,10 +110,8 @@ impl Link {
         // A request whose row is not ingested yet stays unanswered, so that it is read again with
         // that row.
         answers.retain(|answer| !answer.request.awaits_ingestion);
-        let written = self.write_back(
-            &answers,
-            answers.iter().map(|answer| &answer.request.dedup_key),
-        )?;
+        let keys = answers.iter().map(|answer| &answer.request.dedup_key);
+        let written = self.write_back(&answers, keys)?;
 
         if is_complete {
             self.resume_after_repair()?;
@@ -118,15 +126,8 @@ impl Link {
     /// and inserted a replacement since this round read the requests, and the `same_text` limit
     /// would hold the replacement as a repeat. The next round writes the answers.
     pub(super) fn apply_requests_before_replacements(&mut self) -> Result<(), RelayError> {
-        if self
-            .context
-            .intake
-            .policy
-            .settings()
-            .limits
-            .same_text
-            .is_none()
-        {
+        let limits = &self.context.intake.policy.settings().limits;
+        if limits.same_text.is_none() {
             return Ok(());
         }
 
@@ -134,9 +135,10 @@ impl Link {
         if requests.is_empty() {
             return Ok(());
         }
+
         let source = self.source.name.clone();
-        self.write(move |turn| turn.apply_requests(&source, &requests))
-            .map(drop)
+        self.write(move |turn| turn.apply_requests(&source, &requests))?;
+        Ok(())
     }
 
     /// At the start, keeps even unscheduled messages waiting until the requests have been applied.
@@ -150,6 +152,7 @@ impl Link {
         Ok(())
     }
 
+    /// Tells the dispatcher how far the requests are read, and unblocks the messages that waited.
     pub(super) fn report_progress(&mut self, progress: RequestProgress) -> Result<(), RelayError> {
         let gate = self.context.dispatcher.requests.clone();
         let source = self.source.name.clone();
@@ -173,6 +176,7 @@ impl Link {
         })
     }
 
+    /// The unanswered requests that name these rows.
     pub(super) fn requests_for(&mut self, rows: &[Row]) -> Result<Vec<OutboxRequest>, RelayError> {
         let keys: Vec<&str> = rows
             .iter()
@@ -188,22 +192,28 @@ impl Link {
         let is_list_row = |change: &StatusChange| {
             change.dedup_key.starts_with(batches::PREFIX) && change.fingerprint.is_none()
         };
-        let waiting = changes.iter().filter(|change| {
-            !change.status.is_finished() || self.source.name == OWN && is_list_row(change)
-        });
-        let waiting = Vec::from_iter(waiting);
-        self.write_back(&[], waiting.into_iter().map(|change| &change.dedup_key))
-            .map(drop)
+        let may_differ = |change: &&StatusChange| {
+            !change.status.is_finished() || (self.source.name == OWN && is_list_row(change))
+        };
+
+        let candidates = Vec::from_iter(changes.iter().filter(may_differ));
+        let keys = candidates.into_iter().map(|change| &change.dedup_key);
+        self.write_back(&[], keys)?;
+        Ok(())
     }
 
+    /// Writes the answers, and the revisions of the messages with these keys.
     fn write_back<'a>(
         &mut self,
         answers: &[Answer],
         keys: impl Iterator<Item = &'a String>,
     ) -> Result<usize, RelayError> {
-        let revisions =
-            keys.filter_map(|key| revised(&self.inbox, &self.source.name, key).transpose());
-        let revisions: Vec<_> = revisions.collect::<Result<_, _>>()?;
+        let mut revisions = Vec::new();
+        for key in keys {
+            if let Some(revision) = revised(&self.inbox, &self.source.name, key)? {
+                revisions.push(revision);
+            }
+        }
         if answers.is_empty() && revisions.is_empty() {
             return Ok(0);
         }
@@ -211,6 +221,7 @@ impl Link {
         self.request_table(|table| table.write_back(answers, &revisions))
     }
 
+    /// Runs `work` on the outbox's table of requests. Returns the default if it has none.
     pub(super) fn request_table<T: Default>(
         &mut self,
         work: impl FnOnce(&mut dyn RequestTable) -> Result<T, DbError>,

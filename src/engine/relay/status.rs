@@ -10,11 +10,9 @@ use crate::model::reason;
 impl Link {
     pub(super) fn succeeded(&mut self) {
         self.failing_since = None;
-        let notice = self.notice.clone();
-        self.show(
-            SourceCondition::Ok,
-            notice.or_else(|| self.drift.notice.clone()),
-        );
+
+        let notice = self.notice.as_ref().or(self.drift.notice.as_ref());
+        self.show(SourceCondition::Ok, notice.cloned());
     }
 
     pub(super) fn failed(&mut self, error: &RelayError, began: Instant) {
@@ -32,28 +30,27 @@ impl Link {
         self.show(SourceCondition::Trouble, Some(trouble.to_owned()));
     }
 
+    /// Logs and stores the state, if it has changed.
     fn show(&mut self, state: SourceCondition, reason: Option<String>) {
-        let new = Some((state, reason.clone()));
-        let before = std::mem::replace(&mut self.reported, new.clone());
-        if before == new && self.is_report_stored {
+        let before = self.reported.replace((state, reason.clone()));
+        let has_changed = before != self.reported;
+        if !has_changed && self.is_report_stored {
             return;
         }
+
         let name = self.source.name.clone();
-        match (state, &reason) {
-            _ if before == new => {}
-            (SourceCondition::Ok, None) if before.is_some() => {
-                log::info!("source {name}: works again")
-            }
-            (SourceCondition::Ok, None) => {}
-            (_, reason) => {
-                log::warn!(
-                    "source {name}: {}",
-                    reason.as_deref().map_or(state.as_str(), reason::detail)
-                )
-            }
+        let is_well = state == SourceCondition::Ok && reason.is_none();
+        if has_changed && !is_well {
+            log::warn!(
+                "source {name}: {}",
+                reason.as_deref().map_or(state.as_str(), reason::detail)
+            );
+        } else if has_changed && before.is_some() {
+            log::info!("source {name}: works again");
         }
-        self.is_report_stored = self
-            .write(move |turn| turn.show_source(&name, state.as_str(), reason.as_deref()))
-            .is_ok();
+
+        let stored =
+            self.write(move |turn| turn.show_source(&name, state.as_str(), reason.as_deref()));
+        self.is_report_stored = stored.is_ok();
     }
 }

@@ -20,37 +20,49 @@ impl Fetcher {
     ) -> Result<Option<LookedUp>, NoReports> {
         let query = self.write(dispatcher, move |turn, _| turn.lookup_query(id))?;
         let found = self.find(queries, id, &query, dispatcher)?;
+
         let is_settled = match &found {
             Found::Ours(_) => true,
             Found::ByRule(verdict) => verdict.status != Status::Pending,
             Found::Similar(_) | Found::Nothing => false,
         };
         if !is_settled && !self.capabilities.looks_up_by_recipient {
-            for related in &query.related_ids {
-                let message = Message {
-                    message_id: related.clone(),
-                    ..query.message.clone()
-                };
-                let related_query = LookupQuery {
-                    message,
-                    related_ids: Vec::new(),
-                    ..query
-                };
-                if let Found::ByRule(verdict) =
-                    self.find(queries, id, &related_query, dispatcher)?
-                {
-                    let related = related.clone();
-                    self.write(dispatcher, move |turn, _| {
-                        turn.keep_lookup_verdict(id, &related, &verdict)
-                    })?;
-                }
+            self.look_up_related(queries, id, &query, dispatcher)?;
+        }
+
+        match found {
+            Found::ByRule(verdict) => Ok(Some(verdict)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Asks for the message's originals and copies, and stores the verdicts of `lookup` rules.
+    fn look_up_related(
+        &self,
+        queries: &dyn Queries,
+        id: i64,
+        query: &LookupQuery,
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), NoReports> {
+        for related in &query.related_ids {
+            let message = Message {
+                message_id: related.clone(),
+                ..query.message.clone()
+            };
+            let related_query = LookupQuery {
+                message,
+                related_ids: Vec::new(),
+                ..*query
+            };
+
+            if let Found::ByRule(verdict) = self.find(queries, id, &related_query, dispatcher)? {
+                let related = related.clone();
+                self.write(dispatcher, move |turn, _| {
+                    turn.keep_lookup_verdict(id, &related, &verdict)
+                })?;
             }
         }
-        Ok(if let Found::ByRule(verdict) = found {
-            Some(verdict)
-        } else {
-            None
-        })
+        Ok(())
     }
 
     /// Makes one lookup and stores the result, unless it is `Found::ByRule`.
@@ -62,6 +74,7 @@ impl Fetcher {
         dispatcher: &ToDispatcher,
     ) -> Result<Found, NoReports> {
         let found = queries.find(query);
+
         match found.clone() {
             Ok(Found::ByRule(_)) => {}
             Ok(Found::Ours(mut reports)) => {
@@ -84,6 +97,7 @@ impl Fetcher {
                 })?;
             }
         }
+
         found
     }
 }

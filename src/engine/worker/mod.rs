@@ -1,5 +1,8 @@
 //! Runs one job at a time: a message (final check, one request, one outcome), a probe, a report
 //! fetch or a lookup.
+//!
+//! A worker has no state of its own, and never retries. It reports each outcome to the dispatcher,
+//! which decides what follows.
 
 mod lookup;
 mod own_vendor;
@@ -17,7 +20,7 @@ use crate::base::health::Thread;
 use crate::base::{channel, clock, kill};
 use crate::engine::dispatcher::{Event, Job, ToDispatcher};
 use crate::model::message::{
-    Finished, Message, NotSentKind, NotSentProof, Outcome, Reply, Sending,
+    Finished, Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending,
 };
 use crate::model::reason::{Reason, ReasonCode};
 use crate::policy::{Policy, Stage, Verdict, consent};
@@ -53,80 +56,33 @@ impl Worker {
 
     /// Runs one job and reports its result.
     pub fn work(&self, job: Job) {
-        let destination = self.destination;
-        let queries = self.reports.queries.as_deref();
         match job {
-            // After a panic, dropping `sending` reports an unknown outcome.
-            Job::Send(sending, message, begin_before) => {
-                self.guard(|| self.send(sending, &message, begin_before));
+            Job::Send(sending, message, claim_deadline) => {
+                // After a panic, dropping `sending` reports an unknown outcome.
+                self.guard(|| self.send(sending, &message, claim_deadline));
             }
-            Job::Probe => {
-                let crashed = || Outcome::Unknown {
-                    code: None,
-                    reason: ReasonCode::Internal.with(CRASHED),
-                };
-                let outcome = self
-                    .guard(|| self.probe())
-                    .unwrap_or_else(|| Err(crashed()));
-                self.dispatcher.send(Event::Probed {
-                    destination,
-                    outcome,
-                });
-            }
-            Job::FetchReports => {
-                let fetch = || match queries {
-                    Some(queries) => self.reports.fetch(queries, &self.dispatcher),
-                    None => own_vendor::fetch(&*self.vendor, &self.reports, &self.dispatcher),
-                };
-                let outcome = self.guard(fetch).unwrap_or_else(|| {
-                    Err(NoReports {
-                        reason: ReasonCode::Internal.with(CRASHED),
-                        wait: None,
-                    })
-                });
-                self.dispatcher.send(Event::Fetched {
-                    destination,
-                    outcome,
-                });
-            }
-            Job::LookUp(id, message_id) => {
-                let look_up = || match queries {
-                    Some(queries) => self.reports.look_up(queries, id, &self.dispatcher).ok()?,
-                    None => own_vendor::look_up(&*self.vendor, id, &message_id, &self.dispatcher)
-                        .ok()?,
-                };
-                let answer = self.guard(look_up).flatten();
-                self.dispatcher.send(Event::LookedUp {
-                    destination,
-                    id,
-                    message_id,
-                    answer,
-                });
-            }
+            Job::Probe => self.run_probe(),
+            Job::FetchReports => self.run_fetch(),
+            Job::LookUp(id, message_id) => self.run_lookup(id, message_id),
         }
     }
 
-    fn send(&self, mut sending: Sending, message: &Message, begin_before: Option<Instant>) {
+    /// Sends one message, unless the final check forbids it, and reports the outcome.
+    fn send(&self, mut sending: Sending, message: &Message, claim_deadline: Option<Instant>) {
         let _ = kill::point("worker-before-request");
+
         // The check may wait for the opt-out index, so the clock is read after it.
         let checked = self.final_check(&sending, message);
         let started_at_ms = clock::wall_ms();
+
         let reply = match checked {
+            Ok(deadline_ms) => {
+                let time_left = deadline_ms.map(|ms| time_between(started_at_ms, ms));
+                self.request(&mut sending, message, time_left, claim_deadline)
+            }
             Err(outcome) => Reply::without_answer(outcome),
-            Ok(begin_before_ms) => match self.vendor.prepare(message) {
-                Err(unfit) => Reply::without_answer(not_sent(NotSentKind::Refused, unfit.reason)),
-                Ok(mut prepared) => {
-                    let left = |ms: i64| {
-                        Duration::from_millis(u64::try_from(ms - started_at_ms).unwrap_or(0))
-                    };
-                    let by_rules = begin_before_ms.map(|ms| clock::mono() + left(ms));
-                    prepared.begin_before = by_rules.into_iter().chain(begin_before).min();
-                    let by_arrival = begin_before.filter(|_| message.expires_at_ms.is_some());
-                    sending.deliver_before = by_rules.or(by_arrival);
-                    self.vendor.send(&sending, message, &prepared)
-                }
-            },
         };
+
         let _ = kill::point("worker-after-request");
         log::debug!(
             "{} {:?}{}",
@@ -134,31 +90,63 @@ impl Worker {
             reply.http_status,
             message.traced()
         );
+
         sending.finish(Finished {
             started_at_ms,
             reply,
         });
     }
 
+    /// Makes the request. It must start within the `time_left` that the sending rules allow, and
+    /// before the claim's deadline, such as the end of a lease.
+    fn request(
+        &self,
+        sending: &mut Sending,
+        message: &Message,
+        time_left: Option<Duration>,
+        claim_deadline: Option<Instant>,
+    ) -> Reply {
+        let mut prepared = match self.vendor.prepare(message) {
+            Ok(prepared) => prepared,
+            Err(unfit) => {
+                return Reply::without_answer(not_sent(NotSentKind::Refused, unfit.reason));
+            }
+        };
+
+        let policy_deadline = time_left.map(|left| clock::mono() + left);
+        prepared.begin_before = earliest(policy_deadline, claim_deadline);
+
+        sending.deliver_before = policy_deadline;
+        if policy_deadline.is_none() && message.expires_at_ms.is_some() {
+            // The wall clock is not trusted, so only the claim knows the message's deadline.
+            sending.deliver_before = claim_deadline;
+        }
+
+        self.vendor.send(sending, message, &prepared)
+    }
+
     /// Rechecks opt-outs and policy right before the request. Returns the deadline for starting it,
     /// in UTC milliseconds.
     fn final_check(&self, sending: &Sending, message: &Message) -> Result<Option<i64>, Outcome> {
-        let opt_outs = self
+        let opt_outs = match self
             .dispatcher
             .recheck_opt_outs(message, sending.cleared_at)
-            .map_err(|error| {
-                not_sent(
-                    NotSentKind::Postponed,
-                    ReasonCode::OptOuts.with(format_args!("cannot read the opt-out list: {error}")),
-                )
-            })?;
+        {
+            Ok(opt_outs) => opt_outs,
+            Err(error) => {
+                let reason =
+                    ReasonCode::OptOuts.with(format_args!("cannot read the opt-out list: {error}"));
+                return Err(not_sent(NotSentKind::Postponed, reason));
+            }
+        };
         if let Some(reason) = consent::judge_at(self.policy.settings(), &opt_outs, message) {
             return Err(not_sent(NotSentKind::NotAllowed, reason));
         }
+
         let now = clock::now();
         match self.policy.judge(message, Stage::Request, now) {
             Verdict::Go(begin_before_ms) => Ok(begin_before_ms),
-            // the job's `begin_before` enforces the deadline
+            // The claim's deadline applies instead.
             Verdict::Wait { .. } if sending.is_timed_by_arrival => Ok(None),
             Verdict::Wait { reason, .. } => Err(not_sent(NotSentKind::Postponed, reason)),
             Verdict::Skip(reason) => Err(not_sent(NotSentKind::NotAllowed, reason)),
@@ -166,23 +154,78 @@ impl Worker {
         }
     }
 
-    fn probe(&self) -> Result<(), Outcome> {
-        self.vendor.ready().map_err(|reply| reply.outcome)?;
-        self.vendor
-            .probe()
-            .map(drop)
-            .map_err(|reason| match Reason::parse(&reason).code {
-                ReasonCode::AccessDenied => not_sent(NotSentKind::Denied, reason),
-                _ => not_sent(NotSentKind::Unreachable, reason),
-            })
+    fn run_probe(&self) {
+        let crashed = || Outcome::Unknown {
+            code: None,
+            reason: ReasonCode::Internal.with(CRASHED),
+        };
+        let outcome = self.guard(|| self.probe());
+
+        self.dispatcher.send(Event::Probed {
+            destination: self.destination,
+            outcome: outcome.unwrap_or_else(|| Err(crashed())),
+        });
     }
 
-    /// Returns `None` after a panic: a bug in one job must not end the worker.
+    fn probe(&self) -> Result<(), Outcome> {
+        self.vendor.ready().map_err(|reply| reply.outcome)?;
+
+        let Err(reason) = self.vendor.probe() else {
+            return Ok(());
+        };
+        let kind = match Reason::parse(&reason).code {
+            ReasonCode::AccessDenied => NotSentKind::Denied,
+            _ => NotSentKind::Unreachable,
+        };
+        Err(not_sent(kind, reason))
+    }
+
+    fn run_fetch(&self) {
+        let crashed = || NoReports {
+            reason: ReasonCode::Internal.with(CRASHED),
+            wait: None,
+        };
+        let outcome = self.guard(|| match self.reports.queries.as_deref() {
+            Some(queries) => self.reports.fetch(queries, &self.dispatcher),
+            None => own_vendor::fetch(&*self.vendor, &self.reports, &self.dispatcher),
+        });
+
+        self.dispatcher.send(Event::Fetched {
+            destination: self.destination,
+            outcome: outcome.unwrap_or_else(|| Err(crashed())),
+        });
+    }
+
+    fn run_lookup(&self, id: i64, message_id: MessageId) {
+        let answer = self.guard(|| match self.reports.queries.as_deref() {
+            Some(queries) => self.reports.look_up(queries, id, &self.dispatcher).ok()?,
+            None => own_vendor::look_up(&*self.vendor, id, &message_id, &self.dispatcher).ok()?,
+        });
+
+        self.dispatcher.send(Event::LookedUp {
+            destination: self.destination,
+            id,
+            message_id,
+            answer: answer.flatten(),
+        });
+    }
+
+    /// Runs a job, and returns `None` after a panic: a bug in one job must not end the worker.
     fn guard<T>(&self, job: impl FnOnce() -> T) -> Option<T> {
         self.dispatcher.health.guard(Thread::Worker, job)
     }
 }
 
+/// Zero if `end_ms` has passed.
+fn time_between(start_ms: i64, end_ms: i64) -> Duration {
+    Duration::from_millis(u64::try_from(end_ms - start_ms).unwrap_or(0))
+}
+
+fn earliest(first: Option<Instant>, second: Option<Instant>) -> Option<Instant> {
+    [first, second].into_iter().flatten().min()
+}
+
+/// The outcome of a message whose request has not begun.
 fn not_sent(kind: NotSentKind, reason: String) -> Outcome {
     Outcome::NotSent {
         kind,

@@ -23,13 +23,14 @@ pub(super) fn fetch(
     let Some(source) = vendor.report_source() else {
         return Ok(false);
     };
+
     let account = reserve(source, &fetcher.exchange)?;
     let _one_at_a_time = account.lock();
+
     let fetched = source.fetch()?;
-    fetcher.store(
-        &Vec::from_iter(fetched.reports.into_iter().map(Into::into)),
-        dispatcher,
-    )?;
+    let reports = Vec::from_iter(fetched.reports.into_iter().map(Into::into));
+    fetcher.store(&reports, dispatcher)?;
+
     if !fetched.receipts.is_empty() {
         source.confirm(&fetched.receipts)?;
     }
@@ -45,10 +46,11 @@ pub(super) fn look_up(
     dispatcher: &ToDispatcher,
 ) -> Result<Option<LookedUp>, DbError> {
     let answer = vendor.look_up(message_id);
-    if answer
+
+    let is_unsettled = answer
         .as_ref()
-        .is_none_or(|found| found.status == Status::Pending)
-    {
+        .is_none_or(|found| found.status == Status::Pending);
+    if is_unsettled {
         // Only a message in doubt has such ids. No lookup requeues it, so its answer need not wait
         // for these writes.
         for related in dispatcher.read(|reader| inbox::related_ids(reader, id))? {

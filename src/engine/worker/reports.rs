@@ -16,6 +16,7 @@ use crate::model::reports::VendorReport;
 use crate::store::inbox::Turn;
 use crate::store::outbox::shared::ReportExchange;
 
+/// The most reports or opt-outs in one write, so that a large page does not delay sending.
 const ITEMS_IN_A_TURN: usize = 50;
 
 /// Runs the polls and lookups of one destination. All of the destination's workers share it.
@@ -48,18 +49,22 @@ impl Timer {
         poll: impl FnOnce() -> Result<bool, NoReports>,
     ) -> Result<bool, NoReports> {
         let now = clock::mono();
-        let Some(every) = every.filter(|_| self.0.is_none_or(|due| due <= now)) else {
+        let Some(every) = every else {
             return Ok(false);
         };
+        if self.0.is_some_and(|due| now < due) {
+            return Ok(false);
+        }
+
         let more = poll()?;
-        self.0 = (!more).then_some(now + every);
+        self.0 = if more { None } else { Some(now + every) };
         Ok(more)
     }
 }
 
 impl Fetcher {
-    /// For a worker whose [`Vendor`](crate::adapters::Vendor) was not built by the agent. It polls
-    /// whenever the dispatcher asks.
+    /// Creates the fetcher of a worker whose [`Vendor`](crate::adapters::Vendor) was not built by
+    /// the agent. It polls whenever the dispatcher asks.
     pub fn new(destination: &str) -> Self {
         Self {
             destination: DestinationName::new(destination),
@@ -91,44 +96,50 @@ impl Fetcher {
     ) -> Result<bool, NoReports> {
         let can = &self.capabilities;
         let mut timers = self.timers.lock().unwrap_or_else(PoisonError::into_inner);
+
+        // Every poll runs, even if an earlier one has failed.
         let interval = can.poll_reports_early().or(can.poll_reports);
-        let results = [
-            timers
-                .reports
-                .run(interval, || Ok(self.fetch_page(queries, dispatcher)?.more)),
-            can.follow_up
-                .map_or(Ok(false), |rule| self.follow_up(queries, rule, dispatcher)),
-            timers.opt_outs.run(can.poll_opt_outs, || {
-                self.fetch_opt_outs(queries, dispatcher)
-            }),
-            timers.balance.run(can.poll_balance(), || {
-                self.fetch_balance(queries, dispatcher).map(|()| false)
-            }),
-        ];
-        results
-            .into_iter()
-            .try_fold(false, |more, result| Ok(result? || more))
+        let reports = timers
+            .reports
+            .run(interval, || Ok(self.fetch_page(queries, dispatcher)?.more));
+        let awaited = match can.follow_up {
+            Some(rule) => self.follow_up(queries, rule, dispatcher),
+            None => Ok(false),
+        };
+        let opt_outs = timers.opt_outs.run(can.poll_opt_outs, || {
+            self.fetch_opt_outs(queries, dispatcher)
+        });
+        let balance = timers.balance.run(can.poll_balance(), || {
+            self.fetch_balance(queries, dispatcher)?;
+            Ok(false)
+        });
+
+        let has_more = [reports?, awaited?, opt_outs?, balance?];
+        Ok(has_more.contains(&true))
     }
 
+    /// Fetches, stores and confirms one page of reports.
     pub(crate) fn fetch_page(
         &self,
         queries: &dyn Queries,
         dispatcher: &ToDispatcher,
     ) -> Result<Page<VendorReport>, NoReports> {
-        let account = queries
-            .report_source()
-            .map(|source| reserve(source, &self.exchange))
-            .transpose()?;
+        let account = match queries.report_source() {
+            Some(source) => Some(reserve(source, &self.exchange)?),
+            None => None,
+        };
         let _one_at_a_time = account.as_ref().map(|account| account.lock());
-        let cursor = self
-            .write(dispatcher, |turn, name| turn.cursors(name))?
-            .report_cursor;
+
+        let cursors = self.write(dispatcher, |turn, name| turn.cursors(name))?;
+        let cursor = cursors.report_cursor;
         let page = queries.poll_reports(cursor.as_deref(), clock::wall_ms())?;
+
         if self.capabilities.polling_consumes {
             self.store_for_all_agents(&page.items, dispatcher)?;
         } else {
             self.store(&page.items, dispatcher)?;
         }
+
         let _ = kill::point("reports-before-confirm");
         if page.cursor != cursor {
             let cursor = page.cursor.clone();
@@ -142,6 +153,7 @@ impl Fetcher {
         Ok(page)
     }
 
+    /// Asks for the results of accepted messages by their ids. Returns true if more may be due.
     fn follow_up(
         &self,
         queries: &dyn Queries,
@@ -152,6 +164,7 @@ impl Fetcher {
         if awaited.is_empty() {
             return Ok(false);
         }
+
         self.store(&queries.reports_for(&awaited)?, dispatcher)?;
         Ok(awaited.len() == rule.batch as usize)
     }
@@ -163,35 +176,30 @@ impl Fetcher {
         queries: &dyn Queries,
         dispatcher: &ToDispatcher,
     ) -> Result<bool, NoReports> {
-        let cursor = self
-            .write(dispatcher, |turn, name| turn.cursors(name))?
-            .opt_out_cursor;
-        let Page {
-            items,
-            cursor,
-            more,
-            ..
-        } = match queries.poll_opt_outs(cursor.as_deref(), clock::wall_ms()) {
+        let cursors = self.write(dispatcher, |turn, name| turn.cursors(name))?;
+        let cursor = cursors.opt_out_cursor;
+        let page = match queries.poll_opt_outs(cursor.as_deref(), clock::wall_ms()) {
             Ok(page) => page,
             Err(error) => {
-                return self
-                    .write(dispatcher, move |turn, name| {
-                        turn.store_opt_out_error(name, &error.reason)
-                    })
-                    .map(|()| false);
+                self.write(dispatcher, move |turn, name| {
+                    turn.store_opt_out_error(name, &error.reason)
+                })?;
+                return Ok(false);
             }
         };
-        for part in items.chunks(ITEMS_IN_A_TURN) {
+
+        for part in page.items.chunks(ITEMS_IN_A_TURN) {
             let part = part.to_vec();
             let region = dispatcher.opt_outs.region;
             self.write(dispatcher, move |turn, name| {
                 turn.take_vendor_opt_outs(name, &part, region)
             })?;
         }
+
         self.write(dispatcher, move |turn, name| {
-            turn.store_opt_out_cursor(name, cursor.as_deref())
+            turn.store_opt_out_cursor(name, page.cursor.as_deref())
         })?;
-        Ok(more)
+        Ok(page.more)
     }
 
     fn fetch_balance(
@@ -201,16 +209,15 @@ impl Fetcher {
     ) -> Result<(), NoReports> {
         let result = queries.balance();
         self.write(dispatcher, move |turn, name| match &result {
-            Ok(balance) => turn.store_balance(
-                name,
-                balance
-                    .as_ref()
-                    .filter(|balance| balance.amount.is_finite()),
-            ),
+            Ok(balance) => {
+                let finite = balance.as_ref().filter(|one| one.amount.is_finite());
+                turn.store_balance(name, finite)
+            }
             Err(error) => turn.store_balance_error(name, &error.reason),
         })
     }
 
+    /// Stores reports that the vendor returns only once, and passes them on to the other agents.
     fn store_for_all_agents(
         &self,
         reports: &[VendorReport],
@@ -218,10 +225,9 @@ impl Fetcher {
     ) -> Result<(), NoReports> {
         for part in reports.chunks(ITEMS_IN_A_TURN) {
             let stored = self.write(dispatcher, self.exchange.storing(part.to_vec()))?;
-            self.exchange
-                .pass_on(stored)
-                .map_err(|reason| NoReports { reason, wait: None })?
-                .log(&self.destination);
+            let passed_on = self.exchange.pass_on(stored);
+            let taken = passed_on.map_err(|reason| NoReports { reason, wait: None })?;
+            taken.log(&self.destination);
         }
         Ok(())
     }
@@ -233,14 +239,15 @@ impl Fetcher {
     ) -> Result<(), NoReports> {
         for part in reports.chunks(ITEMS_IN_A_TURN) {
             let part = part.to_vec();
-            self.write(dispatcher, move |turn, name| {
+            let taken = self.write(dispatcher, move |turn, name| {
                 turn.take_vendor_reports(name, &part)
-            })?
-            .log(&self.destination);
+            })?;
+            taken.log(&self.destination);
         }
         Ok(())
     }
 
+    /// Runs `work` in a turn, with this destination's name.
     pub(super) fn write<T: Send + 'static>(
         &self,
         dispatcher: &ToDispatcher,

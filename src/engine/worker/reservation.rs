@@ -23,6 +23,7 @@ pub(super) fn reserve(
     exchange: &ReportExchange,
 ) -> Result<Reservation, NoReports> {
     static RESERVED: Mutex<BTreeMap<String, Reservation>> = Mutex::new(BTreeMap::new());
+
     let account = format!(
         "onceward-reports-{}",
         fingerprint::of_parts("", "", &source.account())
@@ -31,19 +32,26 @@ pub(super) fn reserve(
         "{account}-{}",
         fingerprint::of_parts("", "", exchange.group())
     );
+
     let reservation = RESERVED
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
         .entry(account.clone())
         .or_default()
         .clone();
+
     let mut sockets = reservation.lock().unwrap_or_else(PoisonError::into_inner);
-    if sockets.is_empty() {
-        match bind(&group).map(|group| (group, bind(&account))) {
-            Some((group, Some(account))) => *sockets = vec![group, account],
-            None if exchange.is_available().map_err(refused)? => {}
-            _ => return Err(refused(TAKEN.into())),
-        }
+    if !sockets.is_empty() {
+        return Ok(reservation.clone());
+    }
+
+    if let Some(group) = bind(&group) {
+        let Some(account) = bind(&account) else {
+            return Err(refused(TAKEN.into()));
+        };
+        *sockets = vec![group, account];
+    } else if !exchange.is_available().map_err(refused)? {
+        return Err(refused(TAKEN.into()));
     }
     Ok(reservation.clone())
 }

@@ -1,5 +1,9 @@
 //! The agent's database, `inbox.db`. Only the dispatcher writes to it, in one transaction per
 //! [`Turn`].
+//! A message is one row of the table `inbox`, from its ingest until retention deletes it. This file
+//! opens the database and has the transaction. The folders add the statements, as methods of
+//! `Turn`:
+//!
 //!
 //! - `queue`: ingest, scheduling, claims and outcomes.
 //! - `results`: delivery reports, lookups and the state of vendor accounts.
@@ -78,7 +82,8 @@ pub use self::queue::holds::on_hold;
 pub(crate) use self::queue::holds::{has_restore_holds, held_for};
 pub(crate) use self::queue::ingest::known_key;
 pub use self::queue::ingest::{Arrival, InitialStatus, new_message_id};
-pub(crate) use self::queue::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
+pub(crate) use self::queue::keys::{BINARY_KEY_PREFIX, by_key_after};
+pub(crate) use self::queue::lost_keys::has_lost_keys;
 pub(crate) use self::queue::signal::Signal;
 pub(crate) use self::recovery::adopt::last_adoption_ms;
 pub use self::recovery::adopt::unfinished;
@@ -144,20 +149,23 @@ impl Inbox {
     /// Opens an existing inbox for writing, and migrates it to the current format.
     pub fn open(path: &Path) -> Result<Self, DbError> {
         let mut connection = INBOX.open(path, Use::Own)?;
-        let durable =
-            match boot::record(path).inspect_err(|_| db::skip_checkpoint_on_close(&connection))? {
-                LastWrite::BeforeThisBoot => {
-                    let _ = db::try_truncate_wal(&connection); // only frees disk space
-                    Ok(())
-                }
-                // The previous process may have ended after a failed sync.
-                LastWrite::PossiblyThisBoot => wal::try_make_durable(&mut connection),
-            };
+        let last_write =
+            boot::record(path).inspect_err(|_| db::skip_checkpoint_on_close(&connection))?;
+
+        let durable = match last_write {
+            LastWrite::BeforeThisBoot => {
+                let _ = db::try_truncate_wal(&connection); // only frees disk space
+                Ok(())
+            }
+            // The previous process may have ended after a failed sync.
+            LastWrite::PossiblyThisBoot => wal::try_make_durable(&mut connection),
+        };
         let wal_in_doubt = match durable {
             Ok(()) => false,
             Err(damaged @ RewriteError::Damaged) => return Err(DbError::new(path, damaged.into())),
             Err(RewriteError::Sqlite(_)) => true, // the dispatcher retries before its first turn
         };
+
         let mut inbox = Self {
             wal_in_doubt,
             ..Self::new(path, connection)?
@@ -177,6 +185,7 @@ impl Inbox {
                 })
             })
             .map_err(|error| DbError::new(path, error))?;
+
         Ok(Self {
             path: path.to_owned(),
             connection,
@@ -197,16 +206,21 @@ impl Inbox {
     /// Reopens the file. Succeeds only if all of its commits are durable.
     pub(crate) fn reconnect(&mut self) -> Result<(), DbError> {
         let mut connection = INBOX.open(&self.path, Use::Own)?;
-        if self.wal_in_doubt {
-            wal::make_durable(&mut connection)
-                // If the old connection closes last, it must not checkpoint this WAL.
-                .inspect_err(|_| db::skip_checkpoint_on_close(&self.connection))
-                .map_err(|error| DbError::new(&self.path, error.into()))?;
+        if self.wal_in_doubt
+            && let Err(error) = wal::make_durable(&mut connection)
+        {
+            // If the old connection closes last, it must not checkpoint this WAL.
+            db::skip_checkpoint_on_close(&self.connection);
+            return Err(DbError::new(&self.path, error.into()));
         }
+
+        // The file may be one turn ahead, if a commit that reported an error took effect.
         let reopened = Self::new(&self.path, connection)?;
-        if !(self.last.turn..=self.last.turn + 1).contains(&reopened.last.turn) {
+        let expected_turns = self.last.turn..=self.last.turn + 1;
+        if !expected_turns.contains(&reopened.last.turn) {
             return Err(DbError::unusable(&self.path, FILE_REPLACED));
         }
+
         *self = Self {
             witness: self.witness.take(),
             region: self.region,
@@ -238,6 +252,7 @@ impl Inbox {
             turn: self.last.turn + 1,
             ..self.last
         };
+
         Ok(Turn {
             tx,
             now_ms,
@@ -279,12 +294,15 @@ pub struct Turn<'a> {
     /// The time of this turn, UTC milliseconds.
     pub now_ms: i64,
     day: String,
+    /// The sequence numbers that the commit will store.
     next: Cell<Sequences>,
+    /// Those of the last commit.
     last: &'a mut Sequences,
     witness: Option<&'a Witness>,
     /// Added to `tally` at the commit. Negative when a message leaves a finished status.
     tally_deltas: RefCell<Vec<(DestinationName, &'static str, i64)>>,
     signals: RefCell<Vec<(DestinationName, Signal)>>,
+    /// SQLite's count of changed rows when the turn began.
     changes_before: u64,
     region: Region,
 }
@@ -309,8 +327,8 @@ impl Turn<'_> {
 
     /// Forces a real commit, to test that the file is writable.
     pub fn prove(&self) -> rusqlite::Result<()> {
-        self.execute("UPDATE turn SET number = number", [])
-            .map(drop)
+        self.execute("UPDATE turn SET number = number", [])?;
+        Ok(())
     }
 
     /// Runs `work` in a savepoint, so that its failure does not roll back the rest of the turn.
@@ -318,15 +336,18 @@ impl Turn<'_> {
         self.prepare_cached("SAVEPOINT one")?.execute([])?;
         let signals_before = self.signals.borrow().len();
         let tallies_before = self.tally_deltas.borrow().clone();
+
         let done = work(self);
         if let Err(error) = &done {
             if db::is_about_the_file(error) {
                 return done; // the whole turn fails
             }
+
             self.prepare_cached("ROLLBACK TO one")?.execute([])?;
             self.signals.borrow_mut().truncate(signals_before);
             self.tally_deltas.replace(tallies_before);
         }
+
         self.prepare_cached("RELEASE one")?.execute([])?;
         done
     }
@@ -336,41 +357,45 @@ impl Turn<'_> {
         if self.tx.total_changes() == self.changes_before {
             return self.tx.rollback();
         }
-        for (destination, status, count) in self.tally_deltas.take() {
-            let days: &[&str] = if count > 0 {
-                &[&self.day, EVER]
-            } else {
-                &[&self.day]
-            };
-            for day in days {
-                self.tx.prepare_cached(ADD_TO_TALLY)?.execute(params![
-                    day,
-                    destination,
-                    status,
-                    count
-                ])?;
-            }
-        }
-        let next = self.next.get();
+        self.store_tallies()?;
+
         // Updating the witness before `adopt` would make a copy look like the original.
-        let witness = self
-            .witness
-            .filter(|_| matches!(needs_adopt(&self.tx), Ok(None)));
-        let follows = self
+        let witness = match self.witness {
+            Some(witness) if matches!(needs_adopt(&self.tx), Ok(None)) => Some(witness),
+            _ => None,
+        };
+
+        // The file must have the turn that this process committed last.
+        let next = self.next.get();
+        let updated = self
             .tx
             .prepare_cached(
                 "UPDATE turn SET number = ?1, checked = ?1, change = ?2 WHERE number = ?3",
             )?
             .execute([next.turn, next.change, self.last.turn])?;
-        if follows != 1 {
+        if updated != 1 {
             return Err(db::other(FILE_REPLACED));
         }
+
         kill::point("turn-before-commit").map_err(|_| db::simulated_disk_full())?;
         self.tx.commit()?;
         kill::point("turn-commit-lies").map_err(|_| db::simulated_disk_full())?;
+
         *self.last = next;
         if let Some(witness) = witness {
             witness.saw(next.turn);
+        }
+        Ok(())
+    }
+
+    /// Adds this turn's results to the *tally*, the table of daily counts by status.
+    fn store_tallies(&self) -> rusqlite::Result<()> {
+        for (destination, status, count) in self.tally_deltas.take() {
+            let mut add = self.tx.prepare_cached(ADD_TO_TALLY)?;
+            add.execute(params![self.day, destination, status, count])?;
+            if count > 0 {
+                add.execute(params![EVER, destination, status, count])?;
+            }
         }
         Ok(())
     }
@@ -385,33 +410,51 @@ impl Turn<'_> {
         to: Status,
         reason: Option<&str>,
     ) -> rusqlite::Result<bool> {
-        if !matches!(to, Status::Sent | Status::Error)
-            && !from.is_finished()
-            && self.retry_doubt(id)?.is_some()
-        {
-            return self.stop_retries(id, from, reason).map(|()| false);
+        let leaves_the_retries = !from.is_finished() && !matches!(to, Status::Sent | Status::Error);
+        if leaves_the_retries && self.retry_doubt(id)?.is_some() {
+            self.stop_retries(id, from, reason)?;
+            return Ok(false);
         }
-        let moved = self
-            .prepare_cached(&format!("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~{Requests} WHERE id = ?1 AND status = ?2"))?
-            .execute(params![id, from, to, reason, self.next_change(), self.now_ms])?;
-        if moved == 1 && (from.is_finished() || to.is_finished()) {
-            if matches!(to, Status::Sent | Status::Failed) {
-                self.remove_doubt(id)?;
-            } else {
-                self.remove_retry_doubt(id)?;
-            }
-            let destination = self
-                .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
-                .query_row([id], |row| row.lossy(0))?;
-            // A settled message leaves the tally of its former status.
-            if from.is_finished() {
-                self.count(&destination, from.as_str(), -1);
-            }
-            if to.is_finished() {
-                self.count(&destination, to.as_str(), 1);
-            }
+
+        let sql = format!(
+            "UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~{Requests} WHERE id = ?1 AND status = ?2"
+        );
+        let moved = self.prepare_cached(&sql)?.execute(params![
+            id,
+            from,
+            to,
+            reason,
+            self.next_change(),
+            self.now_ms
+        ])?;
+        if moved != 1 {
+            return Ok(false);
         }
-        Ok(moved == 1)
+
+        if from.is_finished() || to.is_finished() {
+            self.account_for_result(id, from, to)?;
+        }
+        Ok(true)
+    }
+
+    /// Updates the doubt and the tally of a message that has gained, lost or changed its result.
+    fn account_for_result(&self, id: i64, from: Status, to: Status) -> rusqlite::Result<()> {
+        if matches!(to, Status::Sent | Status::Failed) {
+            self.remove_doubt(id)?;
+        } else {
+            self.remove_retry_doubt(id)?;
+        }
+
+        let destination = self
+            .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
+            .query_row([id], |row| row.lossy(0))?;
+        if from.is_finished() {
+            self.count(&destination, from.as_str(), -1);
+        }
+        if to.is_finished() {
+            self.count(&destination, to.as_str(), 1);
+        }
+        Ok(())
     }
 
     /// Allocates a change number. The relay writes changes back in this order.
@@ -422,6 +465,8 @@ impl Turn<'_> {
         next.change
     }
 
+    /// Notes a change of the tally. Gains and losses stay apart, because only gains enter the
+    /// all-time totals.
     fn count(&self, destination: &DestinationName, status: &'static str, delta: i64) {
         let mut tally_deltas = self.tally_deltas.borrow_mut();
         let is_same = |(name, known, count): &&mut (DestinationName, &str, i64)| {

@@ -1,5 +1,8 @@
 //! At a clean stop, returns the messages that this agent has not started, so that the other agents
 //! send them.
+//!
+//! The agent gives up the right to send first, in its own inbox. A reconciliation then tells the
+//! shared outbox.
 
 use std::time::Duration;
 
@@ -29,17 +32,17 @@ impl Membership {
     fn hand_back(&mut self, link: &mut Link) -> Result<(), RelayError> {
         let Some(agents) = self.agents else {
             let unsent = inbox::could_be_sent(&link.inbox, &link.source.name)?;
-            return if unsent.is_empty() {
-                Ok(())
-            } else {
-                Err(RelayError::NotReconciled)
-            };
+            if unsent.is_empty() {
+                return Ok(());
+            }
+            return Err(RelayError::NotReconciled);
         };
 
         // With no other agent running, held messages stay here, so that an operator can still find
         // and release them.
         let source = link.source.name.clone();
-        let count = link.write(move |turn| turn.give_up_unstarted(&source, agents > 1))?;
+        let has_other_agents = agents > 1;
+        let count = link.write(move |turn| turn.give_up_unstarted(&source, has_other_agents))?;
         let _ = kill::point("hand-back-after-inbox");
 
         prepare_to_stop(link);

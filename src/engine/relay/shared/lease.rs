@@ -25,6 +25,7 @@ pub(super) enum Lease {
     },
 }
 
+/// What the round does after it has tried to renew the lease.
 pub(super) enum Next {
     Exchange,
     Reconcile {
@@ -74,11 +75,10 @@ impl Lease {
             // cancellation before other agents claim again.
             let changes =
                 inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)?;
-            return Ok(if changes.is_empty() {
-                Next::Wait
-            } else {
-                Next::Reconcile { agents }
-            });
+            if changes.is_empty() {
+                return Ok(Next::Wait);
+            }
+            return Ok(Next::Reconcile { agents });
         }
 
         let now = clock::mono();
@@ -103,12 +103,10 @@ impl Lease {
 }
 
 fn grant(link: &Link, until: Instant, agents: u32) {
-    let source = link.source.name.clone();
-    link.context
-        .dispatcher
-        .send(Event::Permission(SourcePermission {
-            source,
-            until,
-            agents,
-        }));
+    let lease = SourcePermission {
+        source: link.source.name.clone(),
+        until,
+        agents,
+    };
+    link.context.dispatcher.send(Event::Permission(lease));
 }

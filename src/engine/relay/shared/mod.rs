@@ -1,6 +1,17 @@
-//! One round of the relay, for an outbox that several agents share. The relay reconciles first,
-//! claims only what this agent can send soon, and lets the dispatcher send only while the agent
-//! holds a lease.
+//! One round of the relay, for an outbox that several agents share.
+//!
+//! Each claimed row has one owner. But the shared database can fail over and lose its last commits,
+//! so an agent cannot rely on having been the owner once. It sends only while it has a *lease*, and
+//! gets one only after *reconciling*: it writes back whatever the outbox lacks, and gives up the
+//! messages that another agent owns now.
+//!
+//! An agent claims only what it can send soon (`prefetch.rs`), because its claimed messages wait if
+//! it crashes.
+//!
+//! # Invariant
+//!
+//! **A message is sent only after the shared database has committed both its owner and the status
+//! PUBLISHED.** Until that confirmation, the message is blocked in the inbox.
 
 mod hand_back;
 mod lease;
@@ -14,9 +25,10 @@ use std::time::{Duration, Instant};
 
 use self::lease::{Lease, Next};
 use self::prefetch::{Demand, Prefetch};
-use super::ingest::Judged;
+use super::initial_status::Judged;
 use super::{CHANGES_WAIT, Link, NextRound, RelayError};
 use crate::base::clock;
+use crate::engine::dispatcher::RequestProgress;
 use crate::model::message::MessageId;
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Session, SharedStore};
@@ -31,6 +43,7 @@ const FOLLOW_EVERY: Duration = Duration::from_millis(400);
 /// share of the rate limits.
 const NOTICE: Duration = Duration::from_millis(600);
 
+/// This agent's standing in a shared outbox.
 #[derive(Default)]
 pub(super) struct Membership {
     lease: Lease,
@@ -69,20 +82,7 @@ impl Membership {
             return Ok(NextRound::After(REFILL));
         }
 
-        let look = link.look_and_answer(|link, look| {
-            if std::mem::take(&mut link.drift.has_dropped_claims) {
-                self.lease = Lease::Unreconciled;
-            }
-            self.lease.is_valid(look)
-        });
-        // A pause also covers this agent's other sources, so read the pauses even if this source
-        // has drifted.
-        let look = look.inspect_err(|error| {
-            if matches!(error, RelayError::SchemaDrift { .. }) {
-                let _ = pause::follow(link);
-            }
-        })?;
-
+        let look = self.look(link)?;
         self.follow_other_agents(link, &look)?;
 
         let next = match self.lease.renew(link, &look)? {
@@ -97,33 +97,57 @@ impl Membership {
             Next::Wait => NextRound::After(link.context.poll),
         };
 
-        self.agents = look
-            .permission
-            .filter(|_| self.lease != Lease::Unreconciled)
-            .map(|permission| permission.agents);
+        self.agents = match look.permission {
+            Some(permission) if self.lease != Lease::Unreconciled => Some(permission.agents),
+            _ => None,
+        };
         Ok(next)
+    }
+
+    /// Looks at the outbox. Its requests are answered only with a valid lease.
+    fn look(&mut self, link: &mut Link) -> Result<Look, RelayError> {
+        let look = link.look_and_answer_if(RequestProgress::now(), |link, look| {
+            if std::mem::take(&mut link.drift.has_dropped_claims) {
+                self.lease = Lease::Unreconciled;
+            }
+            self.lease.is_valid(look)
+        });
+
+        // A pause also covers this agent's other sources, so read the pauses even if this source
+        // has drifted.
+        if let Err(RelayError::SchemaDrift { .. }) = look {
+            let _ = pause::follow(link);
+        }
+        look
     }
 
     /// Shares pauses, reports and opt-outs with the other agents: in every round without a lease,
     /// and at intervals once one is granted.
     fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), RelayError> {
         let now = clock::mono();
-        if !matches!(self.lease, Lease::Granted { .. })
-            || self.next_follow.is_none_or(|next| next <= now)
-        {
-            pause::follow(link)?;
-            let is_registered = look
-                .permission
-                .as_ref()
-                .is_some_and(|permission| permission.until.is_some());
-            let mut has_more = is_registered && reports::follow(link)? == Progress::More;
-            if opt_outs::publish_page(link)? == Progress::More {
-                link.waker.interrupt();
-                has_more = true;
-            }
-
-            self.next_follow = (!has_more).then_some(now + FOLLOW_EVERY);
+        let has_lease = matches!(self.lease, Lease::Granted { .. });
+        if has_lease && self.next_follow.is_some_and(|next| now < next) {
+            return Ok(());
         }
+
+        pause::follow(link)?;
+
+        let is_registered = look
+            .permission
+            .as_ref()
+            .is_some_and(|permission| permission.until.is_some());
+        let mut has_more = is_registered && reports::follow(link)? == Progress::More;
+
+        if opt_outs::publish_page(link)? == Progress::More {
+            link.waker.interrupt();
+            has_more = true;
+        }
+
+        self.next_follow = if has_more {
+            None
+        } else {
+            Some(now + FOLLOW_EVERY)
+        };
         Ok(())
     }
 
@@ -137,7 +161,8 @@ impl Membership {
 
         // Only one agent can claim at a time, so avoid needless claims. Wait until the rows of the
         // last claim are confirmed, because only then do they count towards the prefetch buffer.
-        let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
+        let will_claim = !stopping && link.taken.is_empty() && link.can_claim(look);
+
         // Mark ingested rows PUBLISHED without delay, because their messages cannot be sent until
         // the outbox has committed that.
         let wait = if link.taken.is_empty() {
@@ -145,21 +170,25 @@ impl Membership {
         } else {
             Duration::ZERO
         };
-        if !claims && !stopping && !wait.is_zero() {
+        if !will_claim && !stopping && !wait.is_zero() {
             return Ok(NextRound::After(wait));
         }
 
         link.waker.reset();
-        let Demand { busy, rows } = if claims {
+        let demand = if will_claim {
             self.prefetch.next_claim(link)?
         } else {
             Demand::default()
         };
+
         let updates = link.take_updates(look.last_change)?;
-        let rows = reports::publish_vendor_ids(link, look.last_change, updates.last_change)
-            .and_then(|()| link.exchange(&updates, rows, &busy));
-        // A failed commit may have taken effect all the same.
-        let rows = rows.inspect_err(|_| self.lease = Lease::Unreconciled)?;
+        let exchanged = reports::publish_vendor_ids(link, look.last_change, updates.last_change)
+            .and_then(|()| link.exchange(&updates, demand.rows, &demand.busy));
+        if exchanged.is_err() {
+            // A failed commit may have taken effect all the same.
+            self.lease = Lease::Unreconciled;
+        }
+        let rows = exchanged?;
         self.last_exchange = Some(clock::mono());
 
         let is_idle = rows.is_empty() && updates.is_empty();
@@ -174,6 +203,7 @@ impl Membership {
         link.finish_round(is_idle)
     }
 
+    /// Unblocks the messages that the outbox has confirmed as this agent's.
     fn confirm(&mut self, link: &Link) -> Result<(), RelayError> {
         if !self.confirmed.is_empty() {
             let confirmed = self.confirmed.clone();
@@ -183,17 +213,22 @@ impl Membership {
         Ok(())
     }
 
+    /// Like [`Self::confirm`], in the same turn that ingests the next rows.
     fn confirm_and_ingest(&mut self, link: &mut Link, rows: Vec<Row>) -> Result<(), RelayError> {
         let confirmed = self.confirmed.clone();
         let reports = reports::about_doubtful(link, &rows)?;
+
         link.ingest_rows(rows, move |turn, source, arrivals| {
             turn.confirm(&confirmed)?;
+
             let ingest =
                 |new: &Judged| turn.ingest_shared(source, &new.arrival, new.rendered.as_ref());
             let ids = arrivals.iter().map(ingest).collect::<Result<_, _>>()?;
+
             turn.take_shared_reports(&reports)?;
             Ok(ids)
         })?;
+
         self.confirmed.clear();
         Ok(())
     }

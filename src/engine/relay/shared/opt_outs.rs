@@ -1,6 +1,11 @@
 //! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a
 //! local application, those from before the agent joined, and those that a database failover has
 //! lost.
+//!
+//! # Invariant
+//!
+//! **Opt-outs are shared before messages are.** Each reconciliation begins by publishing them, so
+//! they precede a hand-back and the end of a failover's wait.
 
 use super::Progress;
 use crate::engine::relay::{Link, RelayError};
@@ -55,9 +60,10 @@ pub(super) fn publish_page(link: &mut Link) -> Result<Progress, RelayError> {
     if found > 0 {
         link.write(move |turn| turn.store_published_cursor(&source, &epoch, last))?;
     }
-    Ok(if is_complete {
-        Progress::Complete
+
+    if is_complete {
+        Ok(Progress::Complete)
     } else {
-        Progress::More
-    })
+        Ok(Progress::More)
+    }
 }

@@ -6,13 +6,13 @@ use crate::base::clock;
 use crate::engine::relay::{Link, RelayError};
 use crate::store::inbox::shared::pauses::applied;
 
+/// Applies new orders, and tells the dispatcher's pause gate that they were read.
 pub(super) fn follow(link: &mut Link) -> Result<(), RelayError> {
     let began = clock::mono();
     apply(link)?;
-    link.context
-        .dispatcher
-        .pause_reads
-        .report(&link.source.name, began);
+
+    let reads = &link.context.dispatcher.pause_reads;
+    reads.report(&link.source.name, began);
     Ok(())
 }
 
@@ -22,11 +22,11 @@ fn apply(link: &mut Link) -> Result<(), RelayError> {
     };
 
     let mut known = applied(&link.inbox, &link.source.name)?;
-    if shared
+    let has_new_orders = shared
         .orders
         .iter()
-        .any(|order| order.is_newer_than(&known))
-    {
+        .any(|order| order.is_newer_than(&known));
+    if has_new_orders {
         let source = link.source.name.clone();
         let orders = shared.orders.clone();
         known = link.write(move |turn| {
@@ -35,11 +35,10 @@ fn apply(link: &mut Link) -> Result<(), RelayError> {
         })?;
     }
 
-    if shared.need_confirmation
-        || known
-            .iter()
-            .any(|order| order.is_newer_than(&shared.orders))
-    {
+    let has_outbox_lost_orders = known
+        .iter()
+        .any(|order| order.is_newer_than(&shared.orders));
+    if shared.need_confirmation || has_outbox_lost_orders {
         ask(link, |store, this| store.confirm_pauses(this, &known))?;
     }
     Ok(())

@@ -19,6 +19,7 @@ use crate::store::inbox::queries::counters;
 /// A claim should keep the workers busy this long at the measured rate. The next claim begins when
 /// half of the messages are left.
 const CLAIM_LASTS: Duration = Duration::from_millis(250);
+/// The largest size to which a buffer grows.
 const GROWN_MAX: u32 = 128;
 /// While buffers are refilled frequently, this is the shortest interval between claims that take
 /// only expired messages.
@@ -58,6 +59,7 @@ impl Throughput {
     }
 }
 
+/// What the next claim asks for.
 #[derive(Default)]
 pub(super) struct Demand {
     /// The destinations for which this agent claims only expired messages.
@@ -74,6 +76,7 @@ pub(super) struct Buffer {
 }
 
 impl Prefetch {
+    /// The buffers that have room for more messages.
     pub(super) fn free(&mut self, link: &Link) -> Result<Vec<Buffer>, RelayError> {
         let now = clock::mono();
         if self.measured_at.is_none_or(|at| at + CLAIM_LASTS <= now) {
@@ -90,6 +93,7 @@ impl Prefetch {
             size: self.size(name, *configured),
             has_surplus: false,
         };
+
         let mut buffers: Vec<Buffer> = link.context.enough.iter().map(buffer).collect();
         let sizes: Vec<_> = buffers
             .iter()
@@ -102,6 +106,7 @@ impl Prefetch {
             if !busy.contains(&one.destination) || failover.contains(&one.destination) {
                 return true;
             }
+
             let known = self.destinations.get(&one.destination);
             one.has_surplus = known.is_some_and(|known| known.is_due_despite_surplus(one.size));
             one.has_surplus
@@ -120,14 +125,16 @@ impl Prefetch {
 
         let rows = self.choose(&mut free);
         for buffer in &free {
-            self.destinations
+            let throughput = self
+                .destinations
                 .entry(buffer.destination.clone())
-                .or_default()
-                .record_claim(rows);
+                .or_default();
+            throughput.record_claim(rows);
         }
 
         let names = link.context.enough.iter().map(|(name, _)| name);
         let busy = names.filter(|name| free.iter().all(|one| one.destination != **name));
+
         // Rows may still have a destination's former name.
         let former = Names::read(&link.inbox)?;
         let busy = busy.flat_map(|name| former.aliases(name).chain([name]));
@@ -147,6 +154,7 @@ impl Prefetch {
         {
             return false;
         }
+
         self.last_expired_claim = Some(now);
         true
     }
@@ -158,31 +166,39 @@ impl Prefetch {
         if let Some(full) = free.iter().find(|one| one.has_surplus) {
             return full.size.div_ceil(2);
         }
+
         let Some(small) = free.iter().map(|one| one.configured).max() else {
             return BATCH;
         };
         let large = free.iter().map(|one| one.size).fold(small, u32::max);
         let is_fast = |one: &Buffer| 2 * one.size >= large;
+
         self.was_last_claim_large =
             large > small && (free.iter().all(is_fast) || !self.was_last_claim_large);
         if !self.was_last_claim_large {
             return small;
         }
+
         free.retain(is_fast);
         large
     }
 
+    /// Updates each destination's rate from its total of accepted messages.
     fn measure(&mut self, totals: impl Iterator<Item = (String, i64)>, now: Instant) {
         let elapsed = self
             .measured_at
             .replace(now)
             .map(|at| now.saturating_duration_since(at));
+
         for (name, sent) in totals {
             let known = self.destinations.entry(name).or_default();
-            let per_claim = elapsed.map_or(0.0, |elapsed| {
-                (sent - known.sent) as f64 * CLAIM_LASTS.div_duration_f64(elapsed)
-            });
-            (known.sent, known.per_claim) = (sent, per_claim as u32);
+            let per_claim = match elapsed {
+                Some(elapsed) => (sent - known.sent) as f64 * CLAIM_LASTS.div_duration_f64(elapsed),
+                None => 0.0,
+            };
+
+            known.sent = sent;
+            known.per_claim = per_claim as u32;
         }
     }
 

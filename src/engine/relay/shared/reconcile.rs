@@ -1,5 +1,8 @@
 //! Brings the inbox and the shared outbox into agreement: at startup, after a failed commit, and
 //! after a database failover.
+//!
+//! The lease is revoked first, and the requests in flight must end. From then on, the inbox knows
+//! everything that this agent has sent, so the two sides can be compared.
 
 use std::time::Duration;
 
@@ -50,6 +53,7 @@ impl Membership {
         link.notice = None;
         self.confirmed.clear();
 
+        // Write back every change that the outbox lacks.
         loop {
             let changed = inbox::changed_after(&link.inbox, &source, cursor, BATCH)?;
             let (ids, changes): (Vec<i64>, Vec<i64>) = changed.into_iter().unzip();
@@ -58,15 +62,13 @@ impl Membership {
             cursor = *last;
 
             let records = inbox::records(&link.inbox, &ids)?;
-            if link
-                .outbox
-                .compare(&self.runs, &records, cursor, false)?
-                .is_none()
-            {
+            let compared = link.outbox.compare(&self.runs, &records, cursor, false)?;
+            if compared.is_none() {
                 return suspend_as_copy(link, ANOTHER);
             }
         }
 
+        // Find out which of the messages that this agent could still send are its own.
         let ids = inbox::could_be_sent(&link.inbox, &source)?;
         let mine = inbox::records(&link.inbox, &ids)?;
         let compared = link.outbox.compare(&self.runs, &mine, cursor, true)?;
@@ -78,6 +80,7 @@ impl Membership {
         else {
             return suspend_as_copy(link, ANOTHER);
         };
+
         if !lost.is_empty() {
             log::warn!(
                 "source {source}: {} messages belong to another agent now",
@@ -89,10 +92,10 @@ impl Membership {
         let ours: Vec<_> = ours.map(|one| one.message.message_id).collect();
         link.write(move |turn| {
             turn.give_away(&lost)?;
-            turn.hold(
-                &doubtful,
-                &ReasonCode::MayBeSent.with("it may have been sent by another agent"),
-            )?;
+
+            let reason = ReasonCode::MayBeSent.with("it may have been sent by another agent");
+            turn.hold(&doubtful, &reason)?;
+
             if may_send {
                 turn.confirm(&ours)?;
                 turn.outbox_answers(&source)?;
@@ -100,13 +103,15 @@ impl Membership {
             Ok(())
         })?;
 
+        if !may_send {
+            return Ok(SOON);
+        }
+
         // The lease may be granted only now, after this agent has given up the messages that other
         // agents own.
-        if may_send {
-            replay_cancels(link)?;
-            self.lease = Lease::Reconciled;
-        }
-        Ok(if may_send { Duration::ZERO } else { SOON })
+        replay_cancels(link)?;
+        self.lease = Lease::Reconciled;
+        Ok(Duration::ZERO)
     }
 }
 
@@ -117,6 +122,7 @@ fn replay_cancels(link: &mut Link) -> Result<(), RelayError> {
     while inbox::actions::requests::needs_replay(&link.inbox, &link.source.name)? {
         let cancels = ask(link, |store, _| store.answered_cancels(after, BATCH))?;
         after = cancels.last().map_or(after, |last| last.row);
+
         let source = link.source.name.clone();
         link.write(move |turn| match &cancels[..] {
             [] => turn.mark_replayed(&source),

@@ -13,15 +13,17 @@ pub(super) fn follow(link: &mut Link) -> Result<Progress, RelayError> {
     let Some(log) = ask(link, |store, _| store.report_log())? else {
         return Ok(Progress::Complete);
     };
+
     let stored = report_exchange::cursor(&link.inbox, &link.source.name)?;
-    let mut cursor = match stored.epoch == log.epoch {
-        true => stored.clone(),
-        false => ReportCursor {
+    let mut cursor = stored.clone();
+    if stored.epoch != log.epoch {
+        // After a failover, the log may have lost entries. Publish and read everything again.
+        cursor = ReportCursor {
             epoch: log.epoch,
             read_to: 0,
             republish_before: Some(i64::MAX),
-        },
-    };
+        };
+    }
 
     if let Some(before) = cursor.republish_before {
         cursor.republish_before = republish(link, before)?;
@@ -38,6 +40,7 @@ pub(super) fn follow(link: &mut Link) -> Result<Progress, RelayError> {
         let source = link.source.name.clone();
         link.write(move |turn| {
             turn.take_shared_reports(&page.reports)?;
+
             // Keep the stored cursor if it has changed meanwhile: after a webhook request fails,
             // its handler changes the cursor so that the reports are published again.
             if report_exchange::cursor(turn, &source)? == stored {
@@ -75,10 +78,11 @@ pub(super) fn publish_vendor_ids(
 ) -> Result<(), RelayError> {
     let destinations = &link.context.intake.policy.settings().destinations;
     let mut entries = Vec::new();
-    for destination in destinations
-        .iter()
-        .filter(|one| one.capabilities().opt_outs_by_vendor_ref)
-    {
+    for destination in destinations {
+        if !destination.capabilities().opt_outs_by_vendor_ref {
+            continue;
+        }
+
         let ids = report_exchange::vendor_ids(
             &link.inbox,
             &link.source.name,

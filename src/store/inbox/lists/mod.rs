@@ -5,3 +5,34 @@ pub(crate) mod left_out;
 pub(crate) mod marks;
 pub(crate) mod sheet_rows;
 pub(crate) mod update;
+
+use super::{OWN, Turn};
+use crate::model::lifecycle::Status;
+
+/// Whether a message with this source and key is a row of a list.
+pub(super) fn is_row(source: &str, dedup_key: &str) -> bool {
+    source == OWN && dedup_key.starts_with(batches::PREFIX)
+}
+
+impl Turn<'_> {
+    /// Holds a row that was just ingested, if its list is on hold, or if a restore may have lost an
+    /// upload that already sent it.
+    pub(super) fn apply_list_holds(
+        &self,
+        id: i64,
+        dedup_key: &str,
+        status: Status,
+    ) -> rusqlite::Result<()> {
+        if self.starts_held(dedup_key)? {
+            self.hold_again(dedup_key)?;
+        }
+
+        if status.is_waiting() && self.hold_if_period_is_missing(id)? {
+            // The lost upload may have had another secret or appointment, or have been made by a
+            // release with random ids.
+            self.lose_trace(id)?;
+            self.apply_reports(id)?;
+        }
+        Ok(())
+    }
+}

@@ -80,21 +80,21 @@ pub fn last_changes_of(
         inbox.prepare_cached(&format!("{SELECT} WHERE message_id = ?1 AND change <= ?2"))?;
     let mut known = Vec::new();
     for id in ids {
-        known.extend(
-            statement
-                .query_map(params![id, change], read)?
-                .next()
-                .transpose()?,
-        );
+        let mut changes = statement.query_map(params![id, change], read)?;
+        if let Some(change) = changes.next() {
+            known.push(change?);
+        }
     }
     Ok(known)
 }
 
 fn read(row: &Row<'_>) -> rusqlite::Result<StatusChange> {
     let row = NamedRow::new(row)?;
-    let (delivery, reason): (Option<String>, Option<String>) =
-        (row.lossy("delivery")?, row.lossy("reason")?);
-    let reason = reason_in_outbox(row.lossy("status")?, delivery.as_deref(), reason.as_deref())
-        .map(str::to_owned);
+    let delivery: Option<String> = row.lossy("delivery")?;
+    let reason: Option<String> = row.lossy("reason")?;
+    let status = row.lossy("status")?;
+    let reason =
+        reason_in_outbox(status, delivery.as_deref(), reason.as_deref()).map(str::to_owned);
+
     from_row!(row => StatusChange { change, dedup_key, message_id, status, reason: reason, at_ms, fingerprint })
 }

@@ -1,4 +1,10 @@
 //! Claims messages, and records the outcomes of their requests.
+//!
+//! The status SENDING means that a request may be under way. A message leaves it in three ways:
+//!
+//! - `finish` records the worker's outcome.
+//! - `take_back` undoes a claim that no worker has received.
+//! - `recover` finds it after a crash. Nobody knows the outcome then, so it becomes ERROR.
 
 use rusqlite::{OptionalExtension, params};
 
@@ -9,7 +15,8 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::Delivery;
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
-use crate::store::inbox::Turn;
+use crate::store::inbox::doubt::retries;
+use crate::store::inbox::{ADD_TO_TALLY, Turn};
 
 /// All values of `inbox.urgency`, for an SQL `IN`. Listing them lets SQLite walk an index in order,
 /// without sorting.
@@ -65,12 +72,14 @@ impl Turn<'_> {
         let schema = self
             .prepare_cached("PRAGMA schema_version")?
             .query_row([], |row| row.get(0))?;
-        if *checked != Some(schema) {
-            [FINISH, INSERT_ATTEMPT, crate::store::inbox::ADD_TO_TALLY]
-                .into_iter()
-                .try_for_each(|sql| self.prepare(sql).map(drop))?;
-            *checked = Some(schema);
+        if *checked == Some(schema) {
+            return Ok(());
         }
+
+        for sql in [FINISH, INSERT_ATTEMPT, ADD_TO_TALLY] {
+            self.prepare(sql)?;
+        }
+        *checked = Some(schema);
         Ok(())
     }
 
@@ -90,18 +99,24 @@ impl Turn<'_> {
         else {
             return Ok(false);
         };
+
+        // A delivery report can arrive before the response, and knows better.
         let (mut status, mut reason) = match self.overruled_by_reports(id, next.status, delivery)? {
             Some((status, reason)) => (status, Some(reason)),
             None => (next.status, columns.reason.map(str::to_owned)),
         };
+
         // If an earlier request had an unknown outcome, the message can end only as SENT or ERROR.
-        if status != Status::Pending && self.remove_retry_doubt(id)? && status != Status::Sent {
-            (status, reason) = (
-                Status::Error,
-                Some(crate::store::inbox::doubt::retries::reason(columns.reason)),
-            );
+        if status != Status::Pending {
+            let was_in_doubt = self.remove_retry_doubt(id)?;
+            if was_in_doubt && status != Status::Sent {
+                status = Status::Error;
+                reason = Some(retries::reason(columns.reason));
+            }
         }
-        let finishes = status.is_finished() || status.needs_a_person();
+
+        // The outbox is not told about a retry.
+        let is_written_back = status.is_finished() || status.needs_a_person();
         self.prepare_cached(FINISH)?.execute(params![
             id,
             status,
@@ -110,9 +125,10 @@ impl Turn<'_> {
             columns.vendor_ref,
             next.due_ms,
             i64::from(!next.counts),
-            finishes.then(|| self.next_change()),
+            is_written_back.then(|| self.next_change()),
             self.now_ms,
         ])?;
+
         self.prepare_cached(INSERT_ATTEMPT)?.execute(params![
             id,
             finished.started_at_ms,
@@ -123,6 +139,7 @@ impl Turn<'_> {
             columns.code,
             columns.reason,
         ])?;
+
         if status.is_finished() {
             self.count(destination, status.as_str(), 1);
         }
@@ -150,10 +167,12 @@ impl Turn<'_> {
     pub fn recover(&self) -> rusqlite::Result<usize> {
         self.keep_claim_times()?;
         self.settle_reported_backlog()?;
+
         let left = self
             .prepare("SELECT id, delivery FROM inbox WHERE status = 'SENDING'")?
             .query_map([], |row| Ok((row.lossy("id")?, row.lossy("delivery")?)))?
             .collect::<rusqlite::Result<Vec<(i64, Option<Delivery>)>>>()?;
+
         let mut lost = 0;
         for (id, delivery) in left {
             let died =
@@ -162,7 +181,10 @@ impl Turn<'_> {
                 .overruled_by_reports(id, Status::Error, delivery)?
                 .unwrap_or((Status::Error, died));
             self.move_on(id, Status::Sending, status, Some(&reason))?;
-            lost += usize::from(status == Status::Error);
+
+            if status == Status::Error {
+                lost += 1;
+            }
         }
         Ok(lost)
     }
@@ -175,13 +197,10 @@ impl Turn<'_> {
             )?
             .query_map(params![self.now_ms, limit], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
+
         for id in &ids {
-            self.move_on(
-                *id,
-                Status::Pending,
-                Status::Expired,
-                Some(&ReasonCode::Deadline.with("expires_at_ms has passed")),
-            )?;
+            let reason = ReasonCode::Deadline.with("expires_at_ms has passed");
+            self.move_on(*id, Status::Pending, Status::Expired, Some(&reason))?;
         }
         Ok(ids.len())
     }
@@ -196,6 +215,7 @@ impl Turn<'_> {
             )?
             .query_map([known], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
+
         for id in &ids {
             let reason =
                 ReasonCode::NoDestination.with("its destination is no longer in the settings");
@@ -205,6 +225,7 @@ impl Turn<'_> {
     }
 }
 
+/// An outcome, as the tables store it.
 struct OutcomeColumns<'a> {
     outcome: &'static str,
     code: Option<&'a str>,

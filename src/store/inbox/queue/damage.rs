@@ -30,6 +30,7 @@ pub(super) fn damaged_column(row: &NamedRow<'_>) -> rusqlite::Result<Option<Stri
             }
             _ => true,
         };
+
         if !is_valid {
             return Ok(Some(column.to_owned()));
         }
@@ -43,18 +44,16 @@ impl Turn<'_> {
             self.query_row("SELECT message_id FROM inbox WHERE id = ?1", [id], |row| {
                 row.lossy(0)
             })?;
+
         let damage = format!("row {id} of inbox.db has an invalid value in the column {column}");
         log::error!(
             "message {} is damaged and will not be sent: {damage}",
             message_id.escape_debug()
         );
-        self.move_on(
-            id,
-            Status::Pending,
-            Status::Parked,
-            Some(&ReasonCode::Damaged.with(damage)),
-        )
-        .map(drop)
+
+        let reason = ReasonCode::Damaged.with(damage);
+        self.move_on(id, Status::Pending, Status::Parked, Some(&reason))?;
+        Ok(())
     }
 
     /// Parks rows with a damaged `behind` column: they wait for an earlier message but have no
@@ -71,8 +70,11 @@ impl Turn<'_> {
             ))?
             .query_map([destination], |row| row.get("id"))?
             .collect::<rusqlite::Result<_>>()?;
-        ids.into_iter()
-            .try_for_each(|id| self.park_damaged(id, "behind"))
+
+        for id in ids {
+            self.park_damaged(id, "behind")?;
+        }
+        Ok(())
     }
 
     /// Parks rows that no claim would ever select, because they lie outside the part of the index
@@ -93,9 +95,11 @@ impl Turn<'_> {
                 ))?
                 .query_map([destination], |row| row.get(0))?
                 .collect::<rusqlite::Result<_>>()?;
-            ids.into_iter()
-                .try_for_each(|id| self.park_damaged(id, column))?;
+            for id in ids {
+                self.park_damaged(id, column)?;
+            }
         }
+
         self.park_wrongly_blocked(destination)
     }
 }

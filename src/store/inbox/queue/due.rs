@@ -1,7 +1,10 @@
-//! Finds due messages, ordered by *urgency* (derived from priority and class, lowest first) and
-//! then by time. Within an urgency, close deadlines go first. These queries run in every turn, so
-//! they seek from one urgency to the next: a list of all urgencies would make SQLite build a
-//! temporary table.
+//! Finds due messages, in sending order.
+//!
+//! The order is by *urgency*, lowest first, and then by time. A message's urgency is twice its
+//! priority, plus 1 for advertising. Within an urgency, close deadlines go first.
+//!
+//! These queries run in every turn, so their cost must not grow with the backlog. They seek from
+//! one urgency to the next: a list of all urgencies would make SQLite build a temporary table.
 
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
@@ -53,6 +56,7 @@ static BY_DEADLINE: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
+/// The first waiting message of one urgency.
 pub(crate) struct QueueHead {
     pub(crate) urgency: i64,
     pub(crate) due_ms: i64,
@@ -73,6 +77,7 @@ pub(crate) fn queue_heads(
             due_ms: row.lossy("due_ms")?,
         })
     };
+
     let mut heads = Vec::new();
     let mut from = *VALID_URGENCIES.start();
     while let Some(head) = next
@@ -90,10 +95,8 @@ pub fn next_due_ms(
     inbox: &Connection,
     destination: &DestinationName,
 ) -> rusqlite::Result<Option<i64>> {
-    Ok(queue_heads(inbox, destination)?
-        .iter()
-        .map(|head| head.due_ms)
-        .min())
+    let heads = queue_heads(inbox, destination)?;
+    Ok(heads.iter().map(|head| head.due_ms).min())
 }
 
 impl Turn<'_> {
@@ -121,12 +124,8 @@ impl Turn<'_> {
         limit: u32,
     ) -> rusqlite::Result<Vec<Waiting>> {
         let mut rows = Vec::new();
-        self.read_due(
-            &BY_DEADLINE,
-            params![destination, urgency, self.now_ms],
-            limit,
-            &mut rows,
-        )?;
+        let values = params![destination, urgency, self.now_ms];
+        self.read_due(&BY_DEADLINE, values, limit, &mut rows)?;
         self.without_damaged(rows)
     }
 
@@ -148,21 +147,19 @@ impl Turn<'_> {
         since_ms: i64,
     ) -> rusqlite::Result<Vec<Waiting>> {
         let list = serde_json::to_string(kinds).unwrap_or_default();
-        let mut found = self.due_where(
-            destination,
-            1,
-            since_ms,
-            "AND kind NOT IN (SELECT value FROM json_each(?5))",
-            &[&list],
-        )?;
+        let other_kinds = "AND kind NOT IN (SELECT value FROM json_each(?5))";
+        let mut found = self.due_where(destination, 1, since_ms, other_kinds, &[&list])?;
+
         for kind in kinds {
-            if found.is_empty() {
-                found = self.due_where(destination, 1, since_ms, "AND kind = ?5", &[kind])?;
+            if !found.is_empty() {
+                break;
             }
+            found = self.due_where(destination, 1, since_ms, "AND kind = ?5", &[kind])?;
         }
         Ok(found)
     }
 
+    /// The due messages that also meet an SQL `condition`, whose `values` begin at `?5`.
     fn due_where(
         &self,
         destination: &DestinationName,
@@ -172,23 +169,23 @@ impl Turn<'_> {
         values: &[&dyn ToSql],
     ) -> rusqlite::Result<Vec<Waiting>> {
         let mut rows = Vec::new();
-        for head in queue_heads(self, destination)?
-            .iter()
-            .filter(|head| head.due_ms <= self.now_ms)
-        {
+        for head in queue_heads(self, destination)? {
+            if head.due_ms > self.now_ms {
+                continue;
+            }
+
             let since_ms = if PRIORITY_0.contains(&head.urgency) {
                 i64::MIN
             } else {
                 since_ms
             };
-            let values = [
-                params![destination, head.urgency, self.now_ms, since_ms],
-                values,
-            ]
-            .concat();
+            let common = params![destination, head.urgency, self.now_ms, since_ms];
+            let values = [common, values].concat();
+
             if condition.is_empty() {
                 self.read_due(&BY_DEADLINE, &values, limit, &mut rows)?;
             }
+
             let by_time = format!(
                 "SELECT {} FROM inbox INDEXED BY inbox_due
                   WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2 AND due_ms BETWEEN ?4 AND ?3 {condition}
@@ -197,6 +194,7 @@ impl Turn<'_> {
             );
             self.read_due(&by_time, &values, limit, &mut rows)?;
         }
+
         self.without_damaged(rows)
     }
 
@@ -211,9 +209,11 @@ impl Turn<'_> {
         if rows.len() >= limit as usize {
             return Ok(());
         }
+
         let mut select = self.prepare_cached(sql)?;
         let values = &values[..select.parameter_count()];
         let mut found = select.query(params_from_iter(values))?;
+
         while rows.len() < limit as usize
             && let Some(row) = found.next()?
         {
@@ -226,6 +226,7 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// Parks the damaged rows, and returns the others.
     fn without_damaged(&self, rows: Vec<DueRow>) -> rusqlite::Result<Vec<Waiting>> {
         let mut intact = Vec::with_capacity(rows.len());
         for (waiting, damage) in rows {
@@ -238,6 +239,7 @@ impl Turn<'_> {
     }
 }
 
+/// The columns that [`read_waiting`] reads.
 pub(in crate::store::inbox) fn waiting_columns() -> String {
     format!("{MESSAGE}, {RENDERED}, id, attempts, source")
 }

@@ -3,6 +3,7 @@
 use crate::store::db::Lossy;
 use crate::store::inbox::{Inbox, Meta, Turn, meta, set_meta};
 
+/// The highest row id in the inbox, or 0.
 pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
     inbox.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| {
         row.get(0)
@@ -26,6 +27,7 @@ impl Turn<'_> {
         last_row(self)
     }
 
+    /// When the message was ingested.
     pub(crate) fn taken_at_ms(&self, id: i64) -> rusqlite::Result<i64> {
         self.prepare_cached("SELECT taken_at_ms FROM inbox WHERE id = ?1")?
             .query_row([id], |row| row.lossy(0))

@@ -9,33 +9,36 @@ use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Record, Turn, records};
 
 impl Record {
+    /// Why a HELD or PARKED message waits. Empty for any other.
     pub(crate) fn holds(&self) -> Holds<'_> {
-        Holds::parse(
-            self.reason
-                .as_deref()
-                .filter(|_| matches!(self.status, Status::Held | Status::Parked)),
-        )
+        match self.status {
+            Status::Held | Status::Parked => Holds::parse(self.reason.as_deref()),
+            _ => Holds::parse(None),
+        }
     }
 
     /// For a message in ERROR that was reassigned from another agent: the holds that it had there.
     /// They apply again if the message is settled as not sent.
     pub(crate) fn dormant_holds(&self) -> Holds<'_> {
-        let reasons = Holds::parse(
-            self.reason
-                .as_deref()
-                .filter(|_| self.status == Status::Error),
-        );
+        if self.status != Status::Error {
+            return Holds::parse(None);
+        }
+
+        let reasons = Holds::parse(self.reason.as_deref());
         let is_reassigned = reasons.has(ReasonCode::Reassigned);
         reasons.only(|code| is_reassigned && code.is_hold())
     }
 }
 
 impl Holds<'_> {
+    /// The status of a waiting message with these reasons.
     pub(crate) fn status(&self) -> Status {
-        match self.iter().any(|reason| reason.code.is_hold()) {
-            true => Status::Held,
-            false if self.is_empty() => Status::Pending,
-            false => Status::Parked,
+        if self.iter().any(|reason| reason.code.is_hold()) {
+            Status::Held
+        } else if self.is_empty() {
+            Status::Pending
+        } else {
+            Status::Parked
         }
     }
 }
@@ -49,6 +52,7 @@ pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     )
 }
 
+/// Whether any message is still held because of a restore.
 pub(crate) fn has_restore_holds(inbox: &Connection) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT 1 FROM inbox WHERE status = 'HELD' AND reason GLOB ?1 || ':*'")?
@@ -63,16 +67,19 @@ pub(crate) fn held_for(
     after: &mut i64,
 ) -> rusqlite::Result<Option<Vec<Record>>> {
     const PAGE: u32 = 256;
+
     let ids: Vec<i64> = inbox
         .prepare_cached(
             "SELECT id FROM inbox WHERE status = 'HELD' AND id > ?1 ORDER BY id LIMIT ?2",
         )?
         .query_map(params![*after, PAGE], |row| row.get(0))?
         .collect::<rusqlite::Result<_>>()?;
+
     let Some(last) = ids.last() else {
         return Ok(None);
     };
     *after = *last;
+
     let mut found = records(inbox, &ids)?;
     found.retain(|record| record.holds().has(code));
     Ok(Some(found))
@@ -85,9 +92,10 @@ impl Turn<'_> {
         for id in ids {
             let before = records(self, &[*id])?.pop();
             self.add_holds(*id, &holds)?;
-            before
-                .iter()
-                .try_for_each(|record| self.revise_if_holds_changed(record))?;
+            if let Some(before) = &before {
+                self.revise_if_holds_changed(before)?;
+            }
+
             if holds.iter().any(|reason| reason.code.implies_doubt()) {
                 self.add_doubt(*id, Cause::Unrecorded)?;
             }
@@ -101,31 +109,34 @@ impl Turn<'_> {
         &self,
         before: &Record,
     ) -> rusqlite::Result<()> {
-        let real = |record: &Record| {
-            record
-                .holds()
-                .only(|code| !code.implies_doubt())
-                .to_string()
+        let real_holds = |record: &Record| {
+            let holds = record.holds();
+            holds.only(|code| !code.implies_doubt()).to_string()
         };
-        match records(self, &[before.id])?.pop() {
-            Some(now) if now.status.is_waiting() && real(&now) != real(before) => {
-                if before.holds().has(ReasonCode::Hold) && !now.holds().has(ReasonCode::Hold) {
-                    self.end_stops(&now.message.dedup_key)?;
-                }
-                self.revise(now.id, Edit::Holds)
-            }
-            _ => Ok(()),
+
+        let Some(now) = records(self, &[before.id])?.pop() else {
+            return Ok(());
+        };
+        if !now.status.is_waiting() || real_holds(&now) == real_holds(before) {
+            return Ok(());
         }
+
+        let has_manual_hold = |record: &Record| record.holds().has(ReasonCode::Hold);
+        if has_manual_hold(before) && !has_manual_hold(&now) {
+            self.end_stops(&now.message.dedup_key)?;
+        }
+        self.revise(now.id, Edit::Holds)
     }
 
     /// Like [`Turn::hold`] for one message, but neither records doubt nor raises the revision.
     pub(crate) fn add_holds(&self, id: i64, more: &Holds<'_>) -> rusqlite::Result<()> {
-        let Some(record) = records(self, &[id])?
-            .pop()
-            .filter(|record| record.status.is_waiting())
-        else {
+        let Some(record) = records(self, &[id])?.pop() else {
             return Ok(());
         };
+        if !record.status.is_waiting() {
+            return Ok(());
+        }
+
         let holds = record.holds().with(more);
         if holds != record.holds() {
             self.move_on(id, record.status, Status::Held, Some(&holds.to_string()))?;

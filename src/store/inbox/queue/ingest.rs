@@ -1,4 +1,18 @@
-//! Ingests messages from an outbox. A duplicate is ignored, and a key conflict is HELD.
+//! Stores a new message in the inbox, once.
+//!
+//! The table has UNIQUE (source, dedup_key), so an ingest simply tries to insert. If the key is
+//! taken, the content decides:
+//!
+//! - The same content is a *duplicate*. Nothing is stored, and the caller gets the known message's
+//!   id.
+//! - Other content is a *key conflict*. It may be a correction or another event, which only a
+//!   person can tell. So it is stored HELD, under a key that is derived from both the key and the
+//!   content.
+//!
+//! # Invariant
+//!
+//! **Ingesting the same row again changes nothing,** for as long as its key is retained. The relay
+//! relies on that after every crash.
 
 use rusqlite::{Connection, OptionalExtension, params};
 
@@ -12,8 +26,8 @@ use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::{Relation, Role, conflict_id, conflict_key};
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::inspection;
-use crate::store::inbox::lists::batches;
-use crate::store::inbox::{OWN, Turn, predates_adoption};
+use crate::store::inbox::lists::{self, batches};
+use crate::store::inbox::{Turn, predates_adoption};
 
 /// A message to ingest.
 #[derive(Clone, Debug)]
@@ -51,8 +65,26 @@ impl InitialStatus {
         }
     }
 
+    /// Whether the reason says that the message may have been sent already.
     pub(crate) fn implies_doubt(&self) -> bool {
         reason::code(self.reason()).is_some_and(ReasonCode::implies_doubt)
+    }
+
+    /// The status with which a key conflict is stored: HELD, unless it has a result already.
+    fn of_conflict_with(&self, known: &MessageId) -> Self {
+        let reason = ReasonCode::OtherContent.with(format_args!(
+            "its dedup_key was already used with different content by {}",
+            known
+        ));
+
+        match self {
+            Self::Ended(..) => self.clone(),
+            Self::Hold(holds) => {
+                let all = Holds::parse(Some(holds)).with(&Holds::parse(Some(&reason)));
+                Self::Hold(all.to_string())
+            }
+            _ => Self::Hold(damage::carry_over(&reason, self.reason())),
+        }
     }
 
     pub(crate) fn reason(&self) -> Option<&str> {
@@ -64,6 +96,7 @@ impl InitialStatus {
     }
 }
 
+/// The message that has a key.
 pub(crate) struct Known {
     pub id: i64,
     pub message_id: MessageId,
@@ -80,14 +113,11 @@ impl Turn<'_> {
         arrival: &Arrival,
         rendered: Option<&Rendered>,
     ) -> rusqlite::Result<MessageId> {
-        self.ingest_as(
-            source,
-            arrival,
-            rendered,
-            Relation::of_arrival(&arrival.message).as_ref(),
-        )
+        let relation = Relation::of_arrival(&arrival.message);
+        self.ingest_as(source, arrival, rendered, relation.as_ref())
     }
 
+    /// Like [`Turn::ingest`], with the message's `relation` to an earlier one, if it has any.
     pub(in crate::store::inbox) fn ingest_as(
         &self,
         source: &str,
@@ -97,9 +127,11 @@ impl Turn<'_> {
     ) -> rusqlite::Result<MessageId> {
         let Arrival { message, initial } = arrival;
         self.restore_key(source, &message.message_id, &message.dedup_key)?;
+
         if self.insert(source, message, initial, rendered, relation)? {
             return Ok(message.message_id.clone());
         }
+
         let Some(known) = known_key(self, source, &message.dedup_key)? else {
             // The key is new, but the message id is taken.
             let message = Message {
@@ -109,6 +141,7 @@ impl Turn<'_> {
             self.insert(source, &message, initial, rendered, relation)?;
             return Ok(message.message_id);
         };
+
         let content = fingerprint::of(message);
         // After an update of its list, the two copies of a message differ until the relay has
         // written the change back.
@@ -117,43 +150,47 @@ impl Turn<'_> {
         if is_same_list_row || !fingerprint::tells_apart(&content, &known.fingerprint) {
             return self.absorb(known, initial);
         }
-        let dedup_key = conflict_key(&message.dedup_key, &content);
-        let conflict = Relation {
+
+        self.ingest_conflict(source, arrival, rendered, &known, &content)
+    }
+
+    /// Stores a message beside the `known` one that has its key. `content` is its fingerprint.
+    fn ingest_conflict(
+        &self,
+        source: &str,
+        arrival: &Arrival,
+        rendered: Option<&Rendered>,
+        known: &Known,
+        content: &str,
+    ) -> rusqlite::Result<MessageId> {
+        let Arrival { message, initial } = arrival;
+
+        let dedup_key = conflict_key(&message.dedup_key, content);
+        if let Some(same_conflict) = known_key(self, source, &dedup_key)? {
+            return self.absorb(same_conflict, initial);
+        }
+
+        let initial = initial.of_conflict_with(&known.message_id);
+        let relation = Relation {
             role: Role::Conflict,
             parent: message.dedup_key.clone(),
         };
-        if let Some(aside) = known_key(self, source, &dedup_key)? {
-            return self.absorb(aside, initial);
-        }
-        let reason = ReasonCode::OtherContent.with(format_args!(
-            "its dedup_key was already used with different content by {}",
-            known.message_id
-        ));
-        let reason = match initial {
-            InitialStatus::Hold(holds) => Holds::parse(Some(holds))
-                .with(&Holds::parse(Some(&reason)))
-                .to_string(),
-            _ => damage::carry_over(&reason, initial.reason()),
-        };
-        let mut other = Message {
-            message_id: conflict_id(&known.message_id, &content),
+        let mut conflict = Message {
+            message_id: conflict_id(&known.message_id, content),
             dedup_key,
             ..message.clone()
         };
-        let initial = if let InitialStatus::Ended(..) = initial {
-            initial
-        } else {
-            &InitialStatus::Hold(reason)
-        };
-        if !self.insert(source, &other, initial, rendered, Some(&conflict))? {
-            other.message_id = new_message_id();
-            self.insert(source, &other, initial, rendered, Some(&conflict))?;
+
+        if !self.insert(source, &conflict, &initial, rendered, Some(&relation))? {
+            conflict.message_id = new_message_id();
+            self.insert(source, &conflict, &initial, rendered, Some(&relation))?;
         }
+
         // A restore may have lost an earlier ingest and release of this conflict.
         if predates_adoption(self, known.id)? {
             self.add_doubt(self.last_row()?, Cause::Unrecorded)?;
         }
-        Ok(other.message_id)
+        Ok(conflict.message_id)
     }
 
     /// Handles a duplicate. The relay writes the known message's status back to the new row.
@@ -178,9 +215,11 @@ impl Turn<'_> {
         relation: Option<&Relation>,
     ) -> rusqlite::Result<bool> {
         let status = initial.status();
+        // The outbox learns of any status but PENDING.
         let change = (*initial != InitialStatus::Wait).then(|| self.next_change());
         let class = rendered.map_or(message.class, |rendered| rendered.class);
         let urgency = 2 * i64::from(message.priority) + i64::from(class == Class::Advertising);
+
         let inserted = self
             .prepare_cached(
                 "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, ordering_key,
@@ -224,10 +263,12 @@ impl Turn<'_> {
             return Ok(false);
         }
         let id = self.last_insert_rowid();
+
         self.count_enqueued()?;
         if status.is_finished() && !matches!(initial, InitialStatus::Ended(..)) {
             self.count(&message.destination, status.as_str(), 1);
         }
+
         if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
             // An outbox row can record doubt only in its reason.
             if initial.implies_doubt() {
@@ -235,44 +276,47 @@ impl Turn<'_> {
             }
             self.apply_reports(id)?;
         }
-        let is_list_row =
-            source == OWN && relation.is_none() && message.dedup_key.starts_with(batches::PREFIX);
-        if is_list_row && self.starts_held(&message.dedup_key)? {
-            self.hold_again(&message.dedup_key)?;
-        }
-        if is_list_row && status.is_waiting() && self.hold_if_period_is_missing(id)? {
-            // The lost upload may have had another secret or appointment, or have been made by a
-            // release with random ids.
-            self.lose_trace(id)?;
-            self.apply_reports(id)?;
+
+        if relation.is_none() && lists::is_row(source, &message.dedup_key) {
+            self.apply_list_holds(id, &message.dedup_key, status)?;
         }
         Ok(true)
     }
 }
 
+/// The message that has this key. A wiped message has a stored fingerprint, and any other one is
+/// fingerprinted now.
 pub(crate) fn known_key(
     inbox: &Connection,
     source: &str,
     dedup_key: &str,
 ) -> rusqlite::Result<Option<Known>> {
-    inbox.prepare_cached(
-            "SELECT id, message_id, kind, recipient, payload, fingerprint FROM inbox WHERE source = ?1 AND dedup_key = ?2",
-        )?
-        .query_row([source, dedup_key], |row| {
-            let fingerprint = match row.lossy("fingerprint")? {
-                Some(fingerprint) => fingerprint,
-                None => fingerprint::of_parts(
-                    &row.lossy::<String>("kind")?,
-                    &row.lossy::<String>("recipient")?,
-                    &row.lossy::<String>("payload")?,
-                ),
-            };
-            Ok(Known { id: row.lossy("id")?, message_id: row.lossy("message_id")?, fingerprint })
+    let sql = "SELECT id, message_id, kind, recipient, payload, fingerprint FROM inbox WHERE source = ?1 AND dedup_key = ?2";
+    let read = |row: &rusqlite::Row<'_>| {
+        let fingerprint = match row.lossy("fingerprint")? {
+            Some(fingerprint) => fingerprint,
+            None => fingerprint::of_parts(
+                &row.lossy::<String>("kind")?,
+                &row.lossy::<String>("recipient")?,
+                &row.lossy::<String>("payload")?,
+            ),
+        };
+
+        Ok(Known {
+            id: row.lossy("id")?,
+            message_id: row.lossy("message_id")?,
+            fingerprint,
         })
+    };
+
+    inbox
+        .prepare_cached(sql)?
+        .query_row([source, dedup_key], read)
         .optional()
 }
 
-/// An unscheduled message is due at once, even if the application's clock is ahead.
+/// When a new message is due. An unscheduled one is due at once, even if the application's clock is
+/// ahead.
 fn first_due_ms(message: &Message, now_ms: i64) -> i64 {
     if message.not_before_ms > message.created_at_ms {
         message.not_before_ms

@@ -1,4 +1,6 @@
-//! Ingest for a route with `on_conflict = "keep_first"`.
+//! Ingest for a route with `on_conflict = "keep_first"`, whose producer computes the same event
+//! again with slightly different content. `src/model/first.rs` says which differences make a mere
+//! repeat.
 
 use rusqlite::{Connection, Result};
 
@@ -35,26 +37,33 @@ pub(crate) fn is_repeat(
             Status::Pending | Status::Sending | Status::Sent | Status::Error
         )
     };
-    let mut candidates = std::iter::once(first).chain(later.iter().filter(is_released));
-    Ok(Some(candidates.any(|record| {
-        First {
+    let is_repeated = |record: &Record| {
+        let earlier = First {
             status: record.status,
             is_wiped: record.wiped,
             ..First::waiting(&record.message)
-        }
-        .is_repeated_by(message)
-    })))
+        };
+        earlier.is_repeated_by(message)
+    };
+
+    let is_repeat = is_repeated(first) || later.iter().filter(is_released).any(is_repeated);
+    Ok(Some(is_repeat))
 }
 
-/// The first may have failed in a history that a restore has lost.
+/// Whether `later` may correct a first message that failed in a history which a restore has lost.
 fn may_be_a_lost_correction(inbox: &Connection, first: &Record, later: &Message) -> Result<bool> {
     if first.status.is_finished() {
         return Ok(false);
     }
+    if first.has_incomplete_history() {
+        return Ok(true);
+    }
+
     // A release ends the doubt, and can come before the relay has ingested that history's rows.
-    Ok(first.has_incomplete_history()
-        || predates_adoption(inbox, first.id)?
-            && last_adoption_ms(inbox)? >= Some(later.created_at_ms))
+    Ok(
+        predates_adoption(inbox, first.id)?
+            && last_adoption_ms(inbox)? >= Some(later.created_at_ms),
+    )
 }
 
 impl Turn<'_> {
@@ -68,10 +77,12 @@ impl Turn<'_> {
 
         // A correction that is stored already keeps its own id and result.
         let own_key = conflict_key(&message.dedup_key, &fingerprint::of(message));
+        if known_key(self, source, &own_key)?.is_some() {
+            return Ok(None);
+        }
+
         let has_result = matches!(initial, InitialStatus::Ended(..));
-        if known_key(self, source, &own_key)?.is_some()
-            || is_repeat(self, source, message, has_result)? != Some(true)
-        {
+        if is_repeat(self, source, message, has_result)? != Some(true) {
             return Ok(None);
         }
         self.absorb(first, initial).map(Some)

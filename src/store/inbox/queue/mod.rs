@@ -1,4 +1,15 @@
-//! A message from ingest to outcome: deduplication, scheduling, claims and status changes.
+//! A message from ingest to outcome.
+//!
+//! | Step | File | Status |
+//! |---|---|---|
+//! | The message enters the inbox. | `ingest.rs` | PENDING |
+//! | Its time has come, and it is next. | `due.rs` | |
+//! | It is claimed. | `claim.rs` | SENDING |
+//! | Its outcome is recorded. | `claim.rs` | SENT, FAILED, ERROR, or PENDING again |
+//! | The relay reads the change. | `changes.rs` | |
+//!
+//! A statement that changes a status also names the status that it expects. So applying it twice,
+//! or after something else has changed the message, does nothing.
 
 pub(super) mod behind;
 pub(super) mod changes;
@@ -11,6 +22,7 @@ pub(super) mod ingest;
 pub(crate) mod keep_first;
 pub(super) mod keys;
 pub(crate) mod limits;
+pub(super) mod lost_keys;
 pub(super) mod rendered;
 pub(super) mod schedule;
 pub(super) mod signal;

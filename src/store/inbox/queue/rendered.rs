@@ -14,31 +14,34 @@ use crate::model::recipient::{Region, for_sending, region_that_reads};
 use crate::store::db::NamedRow;
 use crate::store::inbox::{MESSAGE, Record, Turn, message, records};
 
+/// The columns that [`read`] reads.
 pub(super) const RENDERED: &str =
     "rendered_payload, coalesce(rendered_class, class) AS rendered_class, message_type";
 
 /// Like [`RENDERED`], for commands that may read a file which has not been migrated.
 pub(in crate::store::inbox) fn columns(inbox: &Connection) -> rusqlite::Result<&'static str> {
     let sql = "SELECT 1 FROM pragma_table_info('inbox') WHERE name = 'message_type'";
-    Ok(if inbox.prepare_cached(sql)?.exists([])? {
-        RENDERED
+    if inbox.prepare_cached(sql)?.exists([])? {
+        Ok(RENDERED)
     } else {
-        "NULL AS message_type"
-    })
+        Ok("NULL AS message_type")
+    }
 }
 
-/// `None` if the row has not been rendered, or if its rendering is unreadable and must be repeated.
+/// Reads a row's rendering. `None` if it has none, or if it is unreadable and must be repeated.
 pub(in crate::store::inbox) fn read(row: &NamedRow<'_>) -> rusqlite::Result<Option<Rendered>> {
     let text = |column| {
         row.get_ref(column)
             .map(|value| value.as_str().unwrap_or_default())
     };
+
     let Some(message_type) = MessageType::parse(text("message_type")?) else {
         return Ok(None);
     };
     let Some(class) = Class::parse(text("rendered_class")?) else {
         return Ok(None);
     };
+
     Ok(Some(Rendered {
         payload: row.lossy("rendered_payload")?,
         class,
@@ -60,21 +63,31 @@ impl Record {
         let read_in = |region| for_sending(&self.message.recipient, region);
         let is_rendered = self.message_type() != Some(MessageType::Invalid)
             && render::was_neutral(&self.message, self.message_type());
+
         if is_rendered {
             let region = content::region(&self.outgoing().payload).unwrap_or(Region::KOREA);
-            return Some(region).filter(|_| {
-                read_in(region).is_some_and(|number| Some(number) != read_in(current))
-            });
+            let number = read_in(region)?;
+            if read_in(current) == Some(number) {
+                return None;
+            }
+            return Some(region);
         }
-        self.region_of_phone(current)
-            .filter(|_| content::is_neutral(&self.message.payload))
+
+        let region = self.region_of_phone(current)?;
+        if !content::is_neutral(&self.message.payload) {
+            return None;
+        }
+        Some(region)
     }
 
     fn region_of_phone(&self, current: Region) -> Option<Region> {
         // `phone` is only the most likely reading, so it may prevent a send to another number, but
         // not make an invalid one valid.
         let phone = self.phone.as_ref()?;
-        for_sending(&self.message.recipient, current).filter(|number| number != phone)?;
+        let current_number = for_sending(&self.message.recipient, current)?;
+        if current_number == *phone {
+            return None;
+        }
         region_that_reads(&self.message.recipient, phone)
     }
 
@@ -96,20 +109,19 @@ impl Turn<'_> {
         id: i64,
         settings: &'a Settings,
     ) -> rusqlite::Result<Cow<'a, Settings>> {
-        Ok(records(self, &[id])?
-            .pop()
-            .map_or(Cow::Borrowed(settings), |record| {
-                record.settings_to_render(settings)
-            }))
+        match records(self, &[id])?.pop() {
+            Some(record) => Ok(record.settings_to_render(settings)),
+            None => Ok(Cow::Borrowed(settings)),
+        }
     }
 
     /// The recipient's number as it was read at ingest, if the current region would read another
     /// one.
     pub(crate) fn former_number(&self, id: i64) -> rusqlite::Result<Option<String>> {
-        let record = records(self, &[id])?.pop();
-        Ok(record
-            .filter(|record| record.region_of_phone(self.region).is_some())
-            .and_then(|record| record.phone))
+        match records(self, &[id])?.pop() {
+            Some(record) if record.region_of_phone(self.region).is_some() => Ok(record.phone),
+            _ => Ok(None),
+        }
     }
 
     /// The unrendered message, with its current destination.
@@ -118,6 +130,7 @@ impl Turn<'_> {
             .query_row([id], |row| message(&NamedRow::new(row)?))
     }
 
+    /// The message as the vendor gets it.
     pub(crate) fn outgoing(&self, id: i64) -> rusqlite::Result<Message> {
         self.prepare_cached(&format!(
             "SELECT {MESSAGE}, {RENDERED} FROM inbox WHERE id = ?1"

@@ -1,5 +1,9 @@
-//! Send times. `not_before_ms` is authoritative, so every reschedule changes that column. `due_ms`
-//! adds the agent's own delays, such as a backoff, and can always be derived again.
+//! Send times.
+//!
+//! # Invariant
+//!
+//! **`not_before_ms` says when a message may go,** so every reschedule changes that column.
+//! `due_ms` only adds the agent's own delays, such as a backoff, and can always be derived again.
 
 use rusqlite::{Result, params};
 
@@ -22,13 +26,11 @@ impl Turn<'_> {
     /// Clears the agent's delays after a clock change or a restart. A delay that is still needed is
     /// set again when the message is due.
     pub fn forget_waits(&self) -> Result<usize> {
-        self.execute(
-            &format!(
-                "UPDATE inbox SET {} WHERE status = 'PENDING' AND behind = 0 AND due_ms > ?1 AND NOT ({IS_SCHEDULED} AND due_ms = not_before_ms)",
-                reset_due("?1")
-            ),
-            [self.now_ms],
-        )
+        let sql = format!(
+            "UPDATE inbox SET {} WHERE status = 'PENDING' AND behind = 0 AND due_ms > ?1 AND NOT ({IS_SCHEDULED} AND due_ms = not_before_ms)",
+            reset_due("?1")
+        );
+        self.execute(&sql, [self.now_ms])
     }
 
     /// Clears the delays that the sending hours have caused, after those have changed.
@@ -37,15 +39,11 @@ impl Turn<'_> {
             "UPDATE inbox SET {}, reason = NULL WHERE status = 'PENDING' AND (reason GLOB ?2 || ':*' OR reason GLOB ?3 || ':*')",
             reset_due("?1")
         );
-        self.execute(
-            &sql,
-            params![
-                self.now_ms,
-                ReasonCode::Window.as_str(),
-                ReasonCode::QuietHours.as_str()
-            ],
-        )
-        .map(drop)
+        let window = ReasonCode::Window.as_str();
+        let quiet_hours = ReasonCode::QuietHours.as_str();
+
+        self.execute(&sql, params![self.now_ms, window, quiet_hours])?;
+        Ok(())
     }
 
     /// Clears the delays with this reason code in one source.
@@ -54,8 +52,8 @@ impl Turn<'_> {
             "UPDATE inbox SET {}, reason = NULL WHERE status = 'PENDING' AND +source = ?1 AND reason GLOB ?2 || ':*'",
             reset_due("?3")
         );
-        self.execute(&sql, params![source, code.as_str(), self.now_ms])
-            .map(drop)
+        self.execute(&sql, params![source, code.as_str(), self.now_ms])?;
+        Ok(())
     }
 
     /// Restores a released message's queue position. With `at_once`, a future send time becomes
@@ -70,26 +68,23 @@ impl Turn<'_> {
         {
             self.reschedule_to_now(release, by)?;
         }
-        self.prepare_cached(&format!(
-            "UPDATE inbox SET {} WHERE id = ?1",
-            reset_due("?2")
-        ))?
-        .execute([release.id, self.now_ms])
-        .map(drop)
+
+        let reset = format!("UPDATE inbox SET {} WHERE id = ?1", reset_due("?2"));
+        self.prepare_cached(&reset)?
+            .execute([release.id, self.now_ms])?;
+        Ok(())
     }
 
     /// Makes now the send time, from which the message's age counts.
     pub(crate) fn reschedule_to_now(&self, release: &Move, by: &By) -> Result<()> {
         self.set_send_time(release.id, self.now_ms)?;
+
         // The change number makes the relay write the new time back.
         self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?
             .execute([release.id, self.next_change(), self.now_ms])?;
-        self.audit(
-            &By::new(&by.who, Did::Reschedule, None),
-            release.message_id.as_str(),
-            None,
-            None,
-        )
+
+        let by = By::new(&by.who, Did::Reschedule, None);
+        self.audit(&by, release.message_id.as_str(), None, None)
     }
 
     /// Sets the send time that a reschedule requests. A past time means "send at once", but
@@ -105,7 +100,9 @@ impl Turn<'_> {
                 "SELECT iif(ifnull(rendered_class, class) = 'ADVERTISING', max(?2, iif(?4, ?3, min(?3, taken_at_ms))), ?2) FROM inbox WHERE id = ?1",
             )?
             .query_row(params![id, requested_ms, self.now_ms, clock::now().trusted], |row| row.get(0))?;
-        self.set_revision(id, &self.revision(id)?.after_request_for(not_before_ms))?;
+
+        let revision = self.revision(id)?.after_request_for(not_before_ms);
+        self.set_revision(id, &revision)?;
         self.store_send_time(id, not_before_ms)
     }
 
@@ -114,8 +111,8 @@ impl Turn<'_> {
         self.store_send_time(id, not_before_ms)
     }
 
-    /// Also moves a future `created_at_ms` back to now, because the message could otherwise look
-    /// unscheduled.
+    /// Stores a send time. It also moves a future `created_at_ms` back to now, because the message
+    /// could otherwise look unscheduled.
     fn store_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {
         self.prepare_cached(
             "UPDATE inbox SET not_before_ms = ?2, due_ms = max(?2, ?3), created_at_ms = min(created_at_ms, ?3) WHERE id = ?1",

@@ -8,9 +8,11 @@ use crate::store::inbox::Turn;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Signal {
+    /// A message that was requested at this time has arrived, so the account worked then.
     Delivered {
         requested_ms: i64,
     },
+    /// A report blames the account for a message that was requested at this time.
     AccountTrouble {
         requested_ms: i64,
         reason: String,
@@ -20,6 +22,7 @@ pub(crate) enum Signal {
         id: i64,
         kind: String,
     },
+    /// The vendor says that the recipient of this message has opted out.
     OptedOut {
         id: i64,
         scope: OptOut,

@@ -20,6 +20,7 @@ impl Default for SweepPosition {
 pub(crate) struct Swept {
     pub(crate) id: i64,
     pub(crate) kind: String,
+    /// The later of its insertion and its send time.
     pub(crate) meant_ms: i64,
 }
 
@@ -41,11 +42,13 @@ impl Turn<'_> {
             "(destination, behind, urgency, due_ms) = (?1, ?2, ?3, ?4) AND id > ?5 ORDER BY id",
             "(destination, behind, urgency, due_ms) > (?1, ?2, ?3, ?4) AND ?5 NOT NULL ORDER BY destination, behind, urgency, due_ms, id",
         ];
+
         let mut found = Vec::new();
         for part in parts {
             let mut select = self.prepare_cached(&format!("{SELECT} AND {part}"))?;
             let [destination, behind, urgency, due_ms, id] = &position.0;
             let mut rows = select.query(params![destination, behind, urgency, due_ms, id])?;
+
             while let Some(row) = rows.next()? {
                 position.0 = [
                     row.lossy::<String>(0)?.into(),
@@ -54,16 +57,19 @@ impl Turn<'_> {
                     row.get(3)?,
                     row.get(4)?,
                 ];
+
                 found.push(Swept {
                     id: row.get("id")?,
                     kind: row.lossy("kind")?,
                     meant_ms: row.lossy("meant_ms")?,
                 });
+
                 if found.len() == limit {
                     return Ok(found);
                 }
             }
         }
+
         *position = SweepPosition::default();
         Ok(found)
     }

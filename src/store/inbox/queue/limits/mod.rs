@@ -48,6 +48,7 @@ const SCHEDULED_WINDOW_MAX: Duration = Duration::from_secs(12 * 3_600);
 const EXPIRY_STEP_MS: i64 = 600_000;
 const EXPIRY_BATCH: u32 = 1_000;
 
+/// A counted message. Its times are those of the [`SteadyClock`].
 struct Admission {
     at_ms: i64,
     recipient: i64,
@@ -57,6 +58,14 @@ struct Admission {
     is_scheduled: bool,
 }
 
+/// Why a limit holds a message.
+struct Excess {
+    reason: String,
+    /// The message's next `limit_state`.
+    state: &'static str,
+}
+
+/// Keyed hashes of a message's recipient and text, so that the counts reveal neither.
 struct Hashes {
     recipient: i64,
     content: i64,
@@ -68,23 +77,20 @@ impl Hashes {
             let tag = hmac::sign(key, text.as_bytes());
             i64::from_be_bytes(*tag.as_ref().first_chunk().expect("SHA-256 has 32 bytes"))
         };
-        let recipient = hash(
-            consent::keys(message, settings.agent.region)
-                .first()
-                .unwrap_or(&message.recipient),
-        );
-        Self {
-            recipient,
-            content: hash(&format!(
-                "{recipient} {}",
-                fingerprint::canonical(&without_origin(&render::without_additions(
-                    settings, message
-                )))
-            )),
-        }
+
+        let keys = consent::keys(message, settings.agent.region);
+        let recipient = hash(keys.first().unwrap_or(&message.recipient));
+
+        let payload = render::without_additions(settings, message);
+        let payload = without_origin(&payload);
+        let text = fingerprint::canonical(&payload);
+        let content = hash(&format!("{recipient} {}", text));
+
+        Self { recipient, content }
     }
 }
 
+/// Applies `[limits]` in one turn.
 pub(crate) struct Limiter<'a> {
     turn: &'a Turn<'a>,
     limits: &'a LimitSettings,
@@ -93,6 +99,7 @@ pub(crate) struct Limiter<'a> {
 }
 
 impl<'a> Limiter<'a> {
+    /// `None` if no limit is set.
     pub(crate) fn new(
         turn: &'a Turn<'a>,
         limits: &'a LimitSettings,
@@ -122,31 +129,55 @@ impl<'a> Limiter<'a> {
         if state.as_deref() == Some(COUNTED) {
             return Ok(true);
         }
+
         let admission = self.admission(message, settings)?;
-        let (exceeded, held_state) =
-            match (state.as_deref(), self.repeated_text(&admission, message)?) {
-                (Some(HELD), _) | (Some(HELD_BY_QUOTA), None) => (None, HELD),
-                (_, Some(reason)) => (Some(reason), HELD),
-                (_, None) => (self.exceeded_quota(&admission)?, HELD_BY_QUOTA),
-            };
-        match &exceeded {
-            Some(reason) => {
+        let excess = self.excess(state.as_deref(), &admission, message)?;
+
+        let new_state = match &excess {
+            Some(Excess { reason, state }) => {
                 self.turn
                     .move_on(id, Status::Pending, Status::Held, Some(reason))?;
+                state
             }
-            None => self.insert(&admission, message)?,
-        }
+            None => {
+                self.insert(&admission, message)?;
+                COUNTED
+            }
+        };
         self.turn
             .prepare_cached("UPDATE inbox SET limit_state = ?2 WHERE id = ?1")?
-            .execute(params![
-                id,
-                if exceeded.is_some() {
-                    held_state
-                } else {
-                    COUNTED
-                }
-            ])?;
-        Ok(exceeded.is_none())
+            .execute(params![id, new_state])?;
+
+        Ok(excess.is_none())
+    }
+
+    /// The limit that holds the message, if any. `state` tells which one has held it before, in
+    /// which case an operator has released it.
+    fn excess(
+        &self,
+        state: Option<&str>,
+        admission: &Admission,
+        message: &Message,
+    ) -> rusqlite::Result<Option<Excess>> {
+        let repeated_text = self.repeated_text(admission, message)?;
+        if state == Some(HELD) {
+            return Ok(None);
+        }
+        if let Some(reason) = repeated_text {
+            return Ok(Some(Excess {
+                reason,
+                state: HELD,
+            }));
+        }
+
+        if state == Some(HELD_BY_QUOTA) {
+            return Ok(None);
+        }
+        let exceeded_quota = self.exceeded_quota(admission)?;
+        Ok(exceeded_quota.map(|reason| Excess {
+            reason,
+            state: HELD_BY_QUOTA,
+        }))
     }
 
     /// Deletes old admissions, except while the backlog of an outage may still have to be compared
@@ -155,6 +186,7 @@ impl<'a> Limiter<'a> {
         if outages::has_backlog(self.turn)? {
             return Ok(());
         }
+
         let before_ms =
             self.steady_ms()? / EXPIRY_STEP_MS * EXPIRY_STEP_MS - ms(self.longest_window);
         self.turn
@@ -189,15 +221,25 @@ impl<'a> Limiter<'a> {
                 "it exceeds [limits] per_recipient = {quota}"
             ))));
         }
+
         if let Some(quota) = self.limits.total
-            && self
-                .turn
-                .prepare_cached("SELECT 1 FROM admission WHERE seq = (SELECT max(seq) FROM admission) + 1 - ?1 AND at_ms > ?2")?
-                .exists(params![quota.messages, admission.at_ms - ms(quota.window)])?
+            && self.is_used_up(admission, quota)?
         {
-            return Ok(Some(ReasonCode::LimitTotal.with(format_args!("it exceeds [limits] total = {quota}"))));
+            let reason =
+                ReasonCode::LimitTotal.with(format_args!("it exceeds [limits] total = {quota}"));
+            return Ok(Some(reason));
         }
         Ok(None)
+    }
+
+    /// Whether a quota of N is used up: the Nth latest admission is still within its window.
+    fn is_used_up(&self, admission: &Admission, quota: Quota) -> rusqlite::Result<bool> {
+        let sql = "SELECT 1 FROM admission WHERE seq = (SELECT max(seq) FROM admission) + 1 - ?1 AND at_ms > ?2";
+        let window_start_ms = admission.at_ms - ms(quota.window);
+
+        self.turn
+            .prepare_cached(sql)?
+            .exists(params![quota.messages, window_start_ms])
     }
 
     /// Whether some window around the message already has the recipient's whole quota. That can be
@@ -215,6 +257,7 @@ impl<'a> Limiter<'a> {
             )?
             .query_map(params![admission.recipient, due_ms, window_ms, quota.messages], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
+
         let mut times = [nearest, vec![due_ms]].concat();
         times.sort_unstable();
         Ok(times
@@ -234,6 +277,7 @@ impl<'a> Limiter<'a> {
         let at_ms = self.steady_ms()?;
         let Hashes { recipient, content } = Hashes::of(&key, message, settings);
         let due_ms = at_ms - lateness::age_ms(message.meant_ms(), self.reading.wall.ms);
+
         Ok(Admission {
             at_ms,
             recipient,
@@ -260,12 +304,10 @@ impl<'a> Limiter<'a> {
         let stored = stored_clock(self.turn)?;
         let mut clock = stored.clone();
         let now_ms = clock.advance(self.reading, latest_admission_ms(self.turn)?);
+
         if clock != stored {
-            set_meta(
-                self.turn,
-                CLOCK_KEY,
-                &serde_json::to_string(&clock).unwrap_or_default(),
-            )?;
+            let json = serde_json::to_string(&clock).unwrap_or_default();
+            set_meta(self.turn, CLOCK_KEY, &json)?;
         }
         Ok(now_ms)
     }
@@ -288,10 +330,12 @@ pub(crate) fn same_text_window(configured: Duration, is_scheduled: bool) -> Dura
     }
 }
 
+/// How many messages were counted since this time of the wall clock.
 pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
     if meta(inbox, CLOCK_KEY)?.is_none() {
         return Ok(0); // an inbox that is not migrated yet lacks the table
     }
+
     let offset_ms = wall_offset_ms(inbox)?;
     inbox.query_row(
         "SELECT count(*) FROM admission WHERE at_ms > ?1",

@@ -33,6 +33,7 @@ impl<'a> RecentTexts<'a> {
         let Some(secret) = meta(inbox, HASH_KEY)? else {
             return Ok(None);
         };
+
         Ok(Some(Self {
             inbox,
             key: hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()),
@@ -47,12 +48,9 @@ impl<'a> RecentTexts<'a> {
         let now_ms = clock::wall_ms();
         let due_ms = rendered.not_before_ms.max(now_ms);
         let window = same_text_window(self.window, rendered.not_before_ms > now_ms);
-        Ok(repeats::find(
-            self.inbox,
-            content,
-            due_ms.saturating_add(self.offset_ms),
-            window,
-        )?
-        .is_repeat)
+
+        let steady_due_ms = due_ms.saturating_add(self.offset_ms);
+        let found = repeats::find(self.inbox, content, steady_due_ms, window)?;
+        Ok(found.is_repeat)
     }
 }

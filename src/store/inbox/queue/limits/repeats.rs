@@ -33,6 +33,7 @@ pub(super) fn find(
         "SELECT * FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
     )?;
     let mut rows = select.query([content, due_ms, ms(window)])?;
+
     let mut found = Found::default();
     while !found.is_repeat
         && let Some(row) = rows.next()?
@@ -50,11 +51,11 @@ pub(super) fn find(
 /// Hides these admissions from later searches. The rows are not deleted, because the quotas rely on
 /// consecutive numbers.
 pub(super) fn forget(turn: &Turn<'_>, admissions: &[i64]) -> Result<()> {
-    admissions.iter().try_for_each(|seq| {
+    for seq in admissions {
         turn.prepare_cached("UPDATE admission SET content = 0 WHERE seq = ?1")?
-            .execute([seq])
-            .map(drop)
-    })
+            .execute([seq])?;
+    }
+    Ok(())
 }
 
 fn ended_unsent(inbox: &Connection, message_id: &str) -> Result<bool> {
@@ -62,5 +63,9 @@ fn ended_unsent(inbox: &Connection, message_id: &str) -> Result<bool> {
         .prepare_cached(ENDED_UNSENT)?
         .query_row([message_id], |row| row.get(0))
         .optional()?;
-    id.map_or(Ok(false), |id| doubt::was_never_requested(inbox, id))
+
+    match id {
+        Some(id) => doubt::was_never_requested(inbox, id),
+        None => Ok(false),
+    }
 }

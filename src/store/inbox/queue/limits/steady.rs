@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock::{self, JUMP_MS, Now};
 
+/// One reading of the system's clocks.
 #[derive(Clone, Copy)]
 pub(crate) struct Reading<'a> {
     pub(crate) boot_id: &'a str,
@@ -47,25 +48,27 @@ impl SteadyClock {
             uptime_ms,
             wall,
         } = reading;
+
         if self.boot_id != boot_id {
             self.boot_id = boot_id.to_owned();
             self.uptime_offset_ms = latest_ms - uptime_ms;
             self.owes_downtime = true;
         }
+
         let mut now_ms = uptime_ms + self.uptime_offset_ms;
         if !wall.trusted {
             return now_ms;
         }
+
         if std::mem::take(&mut self.owes_downtime)
             && let Some(offset_ms) = self.wall_offset_ms
         {
             now_ms = now_ms.max(wall.ms + offset_ms);
             self.uptime_offset_ms = now_ms - uptime_ms;
         }
-        if self
-            .wall_offset_ms
-            .is_none_or(|offset_ms| (now_ms - wall.ms - offset_ms).abs() > JUMP_MS)
-        {
+
+        let has_jumped = |offset_ms: i64| (now_ms - wall.ms - offset_ms).abs() > JUMP_MS;
+        if self.wall_offset_ms.is_none_or(has_jumped) {
             self.wall_offset_ms = Some(now_ms - wall.ms);
         }
         now_ms

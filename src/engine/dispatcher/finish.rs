@@ -1,0 +1,83 @@
+//! Records a finished request: what it means for its destination, and for its message.
+
+use std::time::Duration;
+
+use super::FinishedRequest;
+use super::outcome::{Unknown, next_status, within_window};
+use super::plan::{Plan, Planner};
+use crate::base::clock;
+use crate::engine::destination::Destination;
+use crate::model::lifecycle::Status;
+use crate::model::message::Outcome;
+use crate::policy::idempotency::{Moment, NoRetry};
+
+impl Planner<'_> {
+    /// Records one request. An error fails the whole turn: the outcome is kept, and nothing is
+    /// claimed until it is recorded.
+    pub(super) fn finish(&self, done: &FinishedRequest, plan: &mut Plan) -> rusqlite::Result<()> {
+        let destination = &mut plan.destinations[done.destination];
+        let finished = self.review_html(destination, &done.finished)?;
+        let reply = &finished.reply;
+
+        // Two rules can replace a refusal by another outcome: the message is to blame for what
+        // looks like account trouble, or it must live on for a failover. The attempt keeps the
+        // reply.
+        let own_fault = destination
+            .account
+            .attribute(done.id, done.began, &finished);
+        let spared = self.spare_for_failover(destination, done)?;
+        let replacement = own_fault.or(spared);
+        let outcome = replacement.as_ref().unwrap_or(&reply.outcome);
+
+        destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
+        destination.forget_look_ups(done.id);
+
+        let unknown = if !self.workers[done.destination].vendor.deduplicates() {
+            Unknown::Error
+        } else if destination.is_unclear() {
+            Unknown::FreeRetry
+        } else {
+            Unknown::Retry
+        };
+        if unknown != Unknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
+            let elapsed = self.mono.saturating_duration_since(done.began);
+            let doubt = destination.receiver.doubt(elapsed, self.moment());
+            self.turn.add_retry_doubt(done.id, doubt)?;
+        }
+
+        let retry = &self.rules.retry;
+        let mut next = next_status(outcome, unknown, done.attempt, retry, self.now.ms);
+        if next.status == Status::Pending
+            && let Some(window) = self.retry_window(done.id, destination)?
+        {
+            next = within_window(next, &reply.outcome, window, self.now.ms);
+        }
+
+        self.turn
+            .finish(&destination.name, done.id, &finished, &next)?;
+        if next.status == Status::Pending {
+            self.turn.apply_late_cancel(done.id)?;
+        }
+        self.follow_outcome(destination, done.id, outcome)
+    }
+
+    /// How long the vendor still deduplicates a retry of this message, or why it no longer does.
+    /// `None` if no request of the message has had an unknown outcome.
+    pub(super) fn retry_window(
+        &self,
+        id: i64,
+        destination: &Destination,
+    ) -> rusqlite::Result<Option<Result<Duration, NoRetry>>> {
+        let Some(doubt) = self.turn.retry_doubt(id)? else {
+            return Ok(None);
+        };
+        Ok(Some(destination.receiver.time_left(doubt, self.moment())))
+    }
+
+    fn moment(&self) -> Moment {
+        Moment {
+            uptime_ms: clock::uptime_ms(self.mono),
+            wall_ms: self.now.ms,
+        }
+    }
+}
