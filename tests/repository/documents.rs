@@ -105,7 +105,7 @@ fn script(page: &str, root: &str) -> String {
                 continue;
             }
             "bash" => continue, // needs other servers: see tests/integrations/jobs and packaging/test-job
-            "text" | "ini" | "nginx" => continue,
+            "text" | "ini" | "nginx" | "yaml" => continue,
             other => panic!("what is a block of {other:?}?"),
         };
         script += &format!("{program} <<'END'\n{text}END\n");

@@ -276,6 +276,11 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
                 scene
             }
         }
+        JobOutputDamaged => {
+            let line = r#"{"dedup_key": "a", "kind": "ORDER", "recipient": "01020000001", "payload": {"text": "Shipped.\\nTracking: 1"}}"#;
+            let job = "enqueue --job shipped --overdue 15m -- printf %s";
+            start("").after(&Vec::from_iter(job.split(' ').chain([line])))
+        }
         JobCancelledMost => {
             let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --update --cancel-most --yes -- printf";
             let run = |list| Vec::from_iter(job.split(' ').chain([list]));
