@@ -9,56 +9,56 @@ use jiff::fmt::rfc2822;
 use super::client::Answer;
 use crate::base::clock::wall_ms;
 
-/// Shortest wait.
+/// The shortest wait that a header can ask for.
 pub const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// Longest wait, so that a wrong header cannot stop a destination for days.
+/// The longest wait that a header can ask for, so that a wrong one cannot stop a destination for
+/// days.
 pub const PAUSE_MAX: Duration = Duration::from_secs(3600);
 
-/// Longest wait if the number may be in seconds or in milliseconds. Waiting too little costs one
-/// refused request.
+/// The longest wait if the number may be in seconds or in milliseconds. A wait that is too short
+/// costs only one refused request.
 pub(crate) const UNCERTAIN_MAX: Duration = Duration::from_secs(5);
 
 /// The wait after a refusal: `Retry-After`, or else the latest reset of an exhausted quota, or else
 /// of any quota.
 pub fn wait_after_refusal(answer: &Answer) -> Option<Duration> {
-    retry_after(answer).or_else(|| {
-        let quotas = quotas(answer);
-        let longest = |of: &dyn Fn(&Quota) -> bool| {
-            quotas
-                .iter()
-                .filter(|quota| of(quota))
-                .filter_map(|quota| quota.reset)
-                .max()
-        };
-        longest(&|quota| quota.used_up).or_else(|| longest(&|_| true))
-    })
+    if let Some(wait) = retry_after(answer) {
+        return Some(wait);
+    }
+
+    let quotas = quotas(answer);
+    let exhausted = quotas.iter().filter(|quota| quota.used_up);
+    let latest_reset = exhausted.filter_map(|quota| quota.reset).max();
+    latest_reset.or_else(|| quotas.iter().filter_map(|quota| quota.reset).max())
 }
 
+/// The wait in `Retry-After`, as seconds or as a date, or else in `X-Retry-After`.
 fn retry_after(answer: &Answer) -> Option<Duration> {
-    answer
-        .header("retry-after")
-        .and_then(|text| seconds(text).or_else(|| until_date(text, their_now_ms(answer))))
-        .or_else(|| {
-            answer
-                .header("x-retry-after")
-                .and_then(seconds)
-                .map(|wait| wait.min(UNCERTAIN_MAX))
-        })
+    if let Some(text) = answer.header("retry-after")
+        && let Some(wait) = seconds(text).or_else(|| until_date(text, their_now_ms(answer)))
+    {
+        return Some(wait);
+    }
+
+    let wait = seconds(answer.header("x-retry-after")?)?;
+    Some(wait.min(UNCERTAIN_MAX))
 }
 
 /// The pause that any response asks for, by `Retry-After` or an exhausted quota. A reset time alone
 /// is routine and asks for none.
 pub fn pause(answer: &Answer) -> Option<Duration> {
-    let used_up = || {
-        quotas(answer)
-            .into_iter()
-            .filter(|quota| quota.used_up)
-            .map(|quota| quota.reset.unwrap_or(PAUSE_MIN))
-            .max()
-    };
-    retry_after(answer).or_else(used_up)
+    if let Some(wait) = retry_after(answer) {
+        return Some(wait);
+    }
+
+    quotas(answer)
+        .into_iter()
+        .filter(|quota| quota.used_up)
+        .map(|quota| quota.reset.unwrap_or(PAUSE_MIN))
+        .max()
 }
 
+/// The state of one of the vendor's rate limits.
 #[derive(Default)]
 struct Quota {
     used_up: bool,
@@ -67,17 +67,17 @@ struct Quota {
 }
 
 impl Quota {
-    /// Applies one `name=value` of a `RateLimit` header. `keys` names the remaining count and the
-    /// reset time.
-    fn take(&mut self, keys: [&str; 2], pair: &str) {
+    /// Applies one `name=value` of a `RateLimit` header, whose form decides the two keys.
+    fn apply(&mut self, remaining_key: &str, reset_key: &str, pair: &str) {
         let Some((name, value)) = pair.split_once('=') else {
             return;
         };
         let name = name.trim();
         let value = value.trim();
-        if name.eq_ignore_ascii_case(keys[0]) {
+
+        if name.eq_ignore_ascii_case(remaining_key) {
             self.used_up = is_used_up(value);
-        } else if name.eq_ignore_ascii_case(keys[1]) {
+        } else if name.eq_ignore_ascii_case(reset_key) {
             self.reset = seconds(value);
         }
     }
@@ -89,36 +89,39 @@ fn is_used_up(remaining: &str) -> bool {
         .is_ok_and(|remaining| remaining <= 0.0)
 }
 
+/// The quotas in all of the response's headers. An absent header gives an empty quota.
 fn quotas(answer: &Answer) -> Vec<Quota> {
-    let plain = |remaining, reset| Quota {
+    let from_headers = |remaining, reset| Quota {
         used_up: answer.header(remaining).is_some_and(is_used_up),
         reset: answer
             .header(reset)
             .and_then(|text| parse_reset(text, answer)),
     };
     let mut all = vec![
-        plain("ratelimit-remaining", "ratelimit-reset"),
-        plain("x-ratelimit-remaining", "x-ratelimit-reset"),
+        from_headers("ratelimit-remaining", "ratelimit-reset"),
+        from_headers("x-ratelimit-remaining", "x-ratelimit-reset"),
     ];
-    for (_, value) in answer
-        .headers
-        .iter()
-        .filter(|(name, _)| name.eq_ignore_ascii_case("ratelimit"))
-    {
-        let value = unquoted(value);
+
+    for (name, value) in &answer.headers {
+        if !name.eq_ignore_ascii_case("ratelimit") {
+            continue;
+        }
+
         // The older form spreads one quota over several members. The newer form has one quota per
         // member.
-        let mut whole = Quota::default();
+        let value = unquoted(value);
+        let mut older_form = Quota::default();
         for member in value.split(',') {
-            let mut own = Quota::default();
+            let mut newer_form = Quota::default();
             for pair in member.split(';') {
-                whole.take(["remaining", "reset"], pair);
-                own.take(["r", "t"], pair);
+                older_form.apply("remaining", "reset", pair);
+                newer_form.apply("r", "t", pair);
             }
-            all.push(own);
+            all.push(newer_form);
         }
-        all.push(whole);
+        all.push(older_form);
     }
+
     all
 }
 
@@ -126,37 +129,42 @@ fn quotas(answer: &Answer) -> Vec<Quota> {
 fn unquoted(text: &str) -> String {
     let mut quoted = false;
     let mut escaped = false;
-    text.chars()
-        .filter(|letter| {
-            let inside = quoted;
-            match letter {
-                _ if escaped => escaped = false,
-                '\\' if quoted => escaped = true,
-                '"' => quoted = !quoted,
-                _ => {}
-            }
-            !inside && *letter != '"'
-        })
-        .collect()
+    let mut kept = String::new();
+
+    for letter in text.chars() {
+        if !quoted && letter != '"' {
+            kept.push(letter);
+        }
+        match letter {
+            _ if escaped => escaped = false,
+            '\\' if quoted => escaped = true,
+            '"' => quoted = !quoted,
+            _ => {}
+        }
+    }
+
+    kept
 }
 
-/// Larger numbers are Unix times (from 2001-09-09) rather than durations.
+/// The smallest number that is read as a Unix time (2001-09-09) rather than as a duration.
 const UNIX_S_MIN: f64 = 1e9;
-/// Larger Unix times are in milliseconds.
+/// The smallest Unix time that is read as milliseconds rather than as seconds.
 const UNIX_MS_MIN: f64 = 1e12;
 
-/// Seconds from now, or a Unix time in seconds or milliseconds on the vendor's clock.
+/// Parses a reset time: seconds from now, or a Unix time in seconds or milliseconds on the vendor's
+/// clock.
 fn parse_reset(text: &str, answer: &Answer) -> Option<Duration> {
     let number: f64 = text.parse().ok()?;
     if !(UNIX_S_MIN..1e15).contains(&number) {
         return seconds(text);
     }
+
     let at_ms = if number < UNIX_MS_MIN {
         number * 1e3
     } else {
         number
     };
-    Some(ahead(at_ms as i64, their_now_ms(answer)))
+    Some(wait_until(at_ms as i64, their_now_ms(answer)))
 }
 
 fn seconds(text: &str) -> Option<Duration> {
@@ -164,16 +172,16 @@ fn seconds(text: &str) -> Option<Duration> {
     if !seconds.is_finite() {
         return None;
     }
-    Some(Duration::from_secs_f64(
-        seconds.clamp(PAUSE_MIN.as_secs_f64(), PAUSE_MAX.as_secs_f64()),
-    ))
+
+    let seconds = seconds.clamp(PAUSE_MIN.as_secs_f64(), PAUSE_MAX.as_secs_f64());
+    Some(Duration::from_secs_f64(seconds))
 }
 
 fn until_date(text: &str, now_ms: i64) -> Option<Duration> {
-    Some(ahead(http_date_ms(text)?, now_ms))
+    Some(wait_until(http_date_ms(text)?, now_ms))
 }
 
-fn ahead(at_ms: i64, now_ms: i64) -> Duration {
+fn wait_until(at_ms: i64, now_ms: i64) -> Duration {
     let ahead_ms = at_ms.saturating_sub(now_ms).max(0);
     Duration::from_millis(ahead_ms.unsigned_abs()).clamp(PAUSE_MIN, PAUSE_MAX)
 }

@@ -23,21 +23,26 @@ pub(crate) fn is_on(url: &str) -> bool {
     let Ok(uri) = url.parse::<Uri>() else {
         return false;
     };
+
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     let hosts: Vec<IpAddr> = match host.parse() {
         Ok(address) if is_own_address(address) => vec![address],
         _ if host == "localhost" => vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()],
         _ => return false,
     };
+    if uri.scheme_str() != Some("http") {
+        return false;
+    }
+
+    // The mock vendor may also listen on all addresses.
+    let wildcards = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
     let port = uri.port_u16().unwrap_or(80);
-    let is_marked =
+    let connect_to_mark =
         |host| UnixDatagram::unbound()?.connect_addr(&name(SocketAddr::new(host, port))?);
-    let any = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
-    uri.scheme_str() == Some("http")
-        && hosts
-            .into_iter()
-            .chain(any)
-            .any(|host| is_marked(host).is_ok())
+    hosts
+        .into_iter()
+        .chain(wildcards)
+        .any(|host| connect_to_mark(host).is_ok())
 }
 
 fn name(address: SocketAddr) -> io::Result<unix::SocketAddr> {

@@ -7,7 +7,7 @@ use rustls::pki_types::pem::PemObject;
 
 const BEGIN: &str = "BEGIN CERTIFICATE-";
 
-/// What a file has instead of a certificate, by a part of its text. The first match applies.
+/// Common mistakes: a text that the file contains, and the advice for it. The first match applies.
 const MISTAKES: [(&str, &str); 7] = [
     (
         BEGIN,
@@ -39,14 +39,14 @@ const MISTAKES: [(&str, &str); 7] = [
     ),
 ];
 
-/// Returns at least one certificate.
+/// Reads the usable certificates of a PEM file. Fails if there is none.
 pub(super) fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let name = path.display();
     let bytes = std::fs::read(path)
         .map_err(|error| format!("CA file {name} cannot be read: {error}; check `ca_file`"))?;
 
-    // PEM is ASCII, so this undoes UTF-16, and removes the byte order marks of files that were
-    // joined.
+    // PEM is ASCII, so dropping all other bytes decodes UTF-16, and removes the byte order marks of
+    // concatenated files.
     let text: String = bytes
         .iter()
         .filter(|byte| matches!(byte, 1..=127))
@@ -70,6 +70,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> 
             usable.len()
         );
     }
+
     Ok(usable)
 }
 
@@ -77,10 +78,12 @@ fn is_usable(certificate: &CertificateDer<'_>) -> bool {
     webpki::anchor_from_trusted_cert(certificate).is_ok()
 }
 
+/// Why a file has no usable certificate, and what to do about it.
 fn cause(bytes: &[u8], text: &str) -> &'static str {
     if let Some((_, mistake)) = MISTAKES.iter().find(|(sign, _)| text.contains(sign)) {
         return mistake;
     }
+
     match bytes.trim_ascii() {
         [] => "it is empty; set `ca_file` to a PEM bundle",
         _ if is_usable(&bytes.into()) => {

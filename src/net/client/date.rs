@@ -10,15 +10,18 @@ use super::{Answer, Client};
 use crate::base::clock;
 use crate::net::pace::http_date_ms;
 
-/// The header has whole seconds, and the response takes time to arrive.
+/// The largest difference at which the clocks agree. The header has whole seconds, and the response
+/// takes time to arrive.
 const TOLERANCE_MS: u64 = 30_000;
 
 impl Client {
+    /// Confirms our clock if a successful response from another machine agrees with it.
     pub(super) fn compare_clocks(&self, url: &str, answer: &Answer) {
         // An error page may come from a proxy on this machine.
         if !(200..300).contains(&answer.status) || clock::is_confirmed() {
             return;
         }
+
         let now = clock::now();
         let agrees = answer
             .header("date")
@@ -29,27 +32,20 @@ impl Client {
         }
     }
 
-    /// A receiver on this machine reads our own clock, and always agrees.
+    /// Whether the URL's host is another machine, if that is known. A receiver on this machine
+    /// reads our own clock, and always agrees.
     fn is_another_machine(&self, url: &str) -> Option<bool> {
         let uri: Uri = url.parse().ok()?;
         let host = uri.host()?;
+
         if self.proxy.is_some() {
             // Only the proxy resolves the name.
-            return Some(
-                host != "localhost"
-                    && !host
-                        .trim_matches(['[', ']'])
-                        .parse()
-                        .is_ok_and(is_own_address),
-            );
+            let address = host.trim_matches(['[', ']']).parse();
+            return Some(host != "localhost" && !address.is_ok_and(is_own_address));
         }
-        let port = uri
-            .port_u16()
-            .unwrap_or(if uri.scheme_str() == Some("https") {
-                443
-            } else {
-                80
-            });
+
+        let is_https = uri.scheme_str() == Some("https");
+        let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
         let addresses = self
             .resolver
             .addresses(&format!("{host}:{port}"), Instant::now())?
@@ -58,7 +54,7 @@ impl Client {
     }
 }
 
-/// Only an address of this machine can be bound. Nothing is sent.
+/// Whether the address belongs to this machine: only such an address can be bound. Nothing is sent.
 pub(crate) fn is_own_address(address: IpAddr) -> bool {
     address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
 }

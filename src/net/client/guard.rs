@@ -1,9 +1,35 @@
 //! Counts request bytes before they are written to a connection. Only a count of zero proves that
 //! nothing was sent.
 //!
-//! ureq runs a call entirely on the calling thread, so the record is thread-local. [`Guard`] wraps
-//! ureq's proxy, TCP and TLS connectors, so it sees only the request. It also refuses a second
-//! request or connection within one call, whatever ureq does.
+//! ureq does not say how far a failed request got, so this module sits between ureq and the
+//! network:
+//!
+//! ```text
+//! ureq --request--> Guarded (counts or refuses) --> TLS --> TCP, or a proxy's tunnel --> vendor
+//! ```
+//!
+//! [`Guard`] wraps ureq's proxy and TCP connectors and our TLS connector, and wraps each connection
+//! that they open in a [`Guarded`]. The TLS handshake and a proxy's CONNECT happen below that
+//! layer, so only the request itself is counted.
+//!
+//! A pooled connection outlives a call and serves many workers, so the count cannot live in the
+//! connection. ureq runs a call entirely on the calling thread, so the record, a [`Wire`], is
+//! thread-local. A [`Call`] resets it, the guard updates it, and the client reads it afterwards.
+//!
+//! # Invariants
+//!
+//! - **Bytes are counted before they are written.** A write that fails or panics halfway has
+//!   already been counted in full. The count can therefore turn an unsent request into an unknown
+//!   outcome, but never the reverse.
+//! - **No request byte is written outside a call.** A thread without an active [`Call`] can neither
+//!   connect nor write. If ureq ever wrote from another thread, the request would fail instead of
+//!   escaping the count.
+//! - **A call has one request, on one connection.** After the first counted byte, the guard refuses
+//!   new connections and writes to any other connection. Once the response has begun, it refuses
+//!   all writes. That stops a redirect or a retry, however ureq is configured.
+//! - **`begin_before` applies only to the first byte.** Stopping a request halfway would make its
+//!   outcome unknown.
+//! - **A probe writes no request.** Its first write is refused, which shows that it has connected.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,19 +45,22 @@ use super::tls::Tls;
 use crate::base::clock;
 use crate::model::message::Timing;
 
-/// Far above any setting. Prevents an overflow of `Instant + Duration`.
+/// A cap on the connect timeout, far above any setting. It prevents an overflow of
+/// `Instant + Duration`.
 const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// What this thread's current [`Call`] has done with its transport.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Wire {
+    /// Whether a [`Call`] is running on this thread.
     active: bool,
-    /// A probe ends when its first write is refused.
+    /// Whether the call only tests the connection. A probe ends when its first write is refused.
     probe: bool,
     /// Deadline for DNS, connect and TLS.
     connect_by: Option<Instant>,
     /// Deadline for the first request byte.
     begin_before: Option<Instant>,
+    /// Whether the first write was refused because `begin_before` had passed.
     pub(super) too_late: bool,
     /// Nesting of [`Guard::connect`]: a CONNECT proxy runs the whole chain again.
     depth: u32,
@@ -39,11 +68,13 @@ pub(super) struct Wire {
     connects: u32,
     /// Request bytes, counted before the transport is called.
     pub(super) attempted: usize,
+    /// When the first request byte was counted.
     first_byte: Option<Instant>,
+    /// Whether any of the response has arrived. A later write would be a second request.
     response_seen: bool,
     /// The id of the connection that carries the request, or 0.
     owner: u64,
-    /// Refused writes and connects.
+    /// The number of refused writes and connects.
     pub(super) refused: u32,
 }
 
@@ -51,6 +82,7 @@ thread_local! {
     static WIRE: Cell<Wire> = Cell::new(Wire::default());
 }
 
+/// Reads or changes this thread's record.
 fn wire<T>(change: impl FnOnce(&mut Wire) -> T) -> T {
     WIRE.with(|cell| {
         let mut wire = cell.get();
@@ -67,29 +99,41 @@ pub(super) struct Call {
 }
 
 impl Call {
-    pub(super) fn begin(connect_timeout: Duration, probe: bool) -> Self {
+    /// Begins a call, with a count of zero.
+    pub(super) fn begin(connect_timeout: Duration) -> Self {
         let begun = Instant::now();
         let connect_by = Some(begun + connect_timeout.min(CONNECT_TIMEOUT_MAX));
         WIRE.set(Wire {
             active: true,
-            probe,
             connect_by,
             ..Wire::default()
         });
         Self { begun }
     }
 
+    /// Begins a call that may connect, but may not write a request.
+    pub(super) fn begin_probe(connect_timeout: Duration) -> Self {
+        let call = Self::begin(connect_timeout);
+        wire(|w| w.probe = true);
+        call
+    }
+
+    /// Sets the deadline for the first request byte.
     pub(super) fn begin_before(&self, moment: Option<Instant>) {
         wire(|w| w.begin_before = moment);
     }
 
+    /// A copy of what the call has done so far.
     pub(super) fn record(&self) -> Wire {
         WIRE.get()
     }
 
+    /// Splits the time so far at the first request byte. A reused connection took no time to
+    /// connect.
     pub(super) fn timing(&self) -> Timing {
         let record = self.record();
         let now = Instant::now();
+
         match record.first_byte {
             None => Timing {
                 connecting: now - self.begun,
@@ -113,6 +157,7 @@ impl Drop for Call {
     }
 }
 
+/// The error that ureq gets for every write or connect that the guard refuses.
 #[derive(Debug, thiserror::Error)]
 #[error("a second request within one call was refused")]
 pub(super) struct Refused;
@@ -121,10 +166,12 @@ fn refused() -> Error {
     Error::Other(Box::new(Refused))
 }
 
+/// The current call's deadline for DNS, connect and TLS.
 pub(super) fn connect_by() -> Option<Instant> {
     wire(|w| w.connect_by)
 }
 
+/// The connectors below TLS: the proxy's, then TCP.
 type Plain = ChainedConnector<(), ChainedConnector<(), (), ConnectProxyConnector>, TcpConnector>;
 
 /// The outermost connector, which records what passes through the proxy, TCP and TLS connectors.
@@ -141,6 +188,7 @@ impl Guard {
     }
 }
 
+/// The id of the next connection. It starts at 1, because 0 marks a connection that is not counted.
 static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
 
 impl Connector<()> for Guard {
@@ -151,26 +199,30 @@ impl Connector<()> for Guard {
         details: &ConnectionDetails,
         chained: Option<()>,
     ) -> Result<Option<Guarded>, Error> {
+        /// Leaves one level of nesting on every exit, including an error or a panic.
         struct Depth;
         impl Drop for Depth {
             fn drop(&mut self) {
                 wire(|w| w.depth = w.depth.saturating_sub(1));
             }
         }
+
         let before = wire(|w| {
             let before = *w;
             w.depth += 1;
             before
         });
         let _depth = Depth;
-        // This thread has no active call, or its request was already written.
-        let Some(connect_by) = before
-            .connect_by
-            .filter(|_| before.active && before.attempted == 0)
-        else {
-            wire(|w| w.refused += 1);
-            return Err(refused());
+
+        // Refuse if this thread has no active call, or if its request has already begun.
+        let connect_by = match before.connect_by {
+            Some(deadline) if before.active && before.attempted == 0 => deadline,
+            _ => {
+                wire(|w| w.refused += 1);
+                return Err(refused());
+            }
         };
+
         // ureq times DNS and connect separately, but they must share one deadline.
         let left = connect_by.saturating_duration_since(Instant::now());
         if left.is_zero() {
@@ -193,17 +245,18 @@ impl Connector<()> for Guard {
             run_connector: details.run_connector.clone(),
             register_shutdown: details.register_shutdown.clone(),
         };
+
         let transport = self.0.connect(&details, chained)?;
         // ureq lets each step overrun its timeout slightly. Our deadline is strict, and nothing is
         // sent yet.
         if Instant::now() >= connect_by {
             return Err(Error::Timeout(ureq::Timeout::Connect));
         }
-        let outer = before.depth == 0;
-        if outer {
+
+        // A nested connection leads to the proxy. The outermost one carries the request.
+        let is_outermost = before.depth == 0;
+        let id = if is_outermost {
             wire(|w| w.connects += 1);
-        }
-        let id = if outer {
             NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed)
         } else {
             0
@@ -215,10 +268,12 @@ impl Connector<()> for Guard {
     }
 }
 
+/// A connection whose writes are counted, or refused, before they happen.
 #[derive(Debug)]
 pub(super) struct Guarded {
     inner: Box<dyn Transport>,
-    /// 0 for the underlying connection to a proxy, whose writes are not recorded.
+    /// Unique among connections, or 0 for the underlying connection to a proxy. Its writes are not
+    /// counted: the request in its tunnel has already been counted by the outer connection.
     id: u64,
 }
 
@@ -231,13 +286,16 @@ impl Transport for Guarded {
         if self.id == 0 || amount == 0 {
             return self.inner.transmit_output(amount, timeout);
         }
+
         let allowed = wire(|w| {
-            let mine = w.owner == 0 || w.owner == self.id;
+            let is_own_connection = w.owner == 0 || w.owner == self.id;
             if w.attempted == 0 && w.begin_before.is_some_and(|moment| clock::mono() >= moment) {
                 w.too_late = true;
             }
+
             // An inactive record means that ureq is writing from a thread that we do not watch.
-            let allowed = w.active && !w.probe && mine && !w.response_seen && !w.too_late;
+            let allowed =
+                w.active && !w.probe && is_own_connection && !w.response_seen && !w.too_late;
             if allowed {
                 w.owner = self.id;
                 w.attempted += amount;
@@ -250,6 +308,8 @@ impl Transport for Guarded {
         if !allowed {
             return Err(refused());
         }
+
+        // The bytes are counted, so any failure from here on is an unknown outcome.
         self.inner.transmit_output(amount, timeout)
     }
 
@@ -331,7 +391,7 @@ mod tests {
     }
 
     fn begin() -> Call {
-        Call::begin(Duration::from_secs(10), false)
+        Call::begin(Duration::from_secs(10))
     }
 
     #[test]

@@ -1,45 +1,68 @@
 //! The HTTP client. It makes one request per call, and reports whether any of it was sent.
 //!
-//! It never follows redirects, retries, or uses proxy environment variables. "Not sent" means that
-//! no request byte was handed to a connection, as counted in `guard.rs`. An error alone is no
-//! proof: the same reset or timeout can occur before or after the request.
+//! After a failed call, a retry is safe only if the vendor cannot have the request. An error cannot
+//! prove that: the same reset or timeout can occur before or after the request, for example on an
+//! idle connection that the server has just closed. So the client decides by the number of request
+//! bytes that were handed to a connection, which `guard.rs` counts before each write. The error
+//! only chooses the text of the reason.
+//!
+//! | The call ended with | Bytes counted | [`Exchange`] |
+//! |---|---|---|
+//! | a complete response, with any status | | `Answered`, which the adapter classifies |
+//! | an error or a panic | none | `NotSent`, with a `NotSentProof` |
+//! | an error or a panic | one or more | `Unknown` |
+//!
+//! DNS, the TCP connection, a proxy's CONNECT and the TLS handshake all precede the first counted
+//! byte, so a failure in any of them is `NotSent`.
+//!
+//! # Invariants
+//!
+//! - **Only a count of zero proves that nothing was sent.** The client creates a `NotSentProof`
+//!   only before it calls ureq, or after it has read that count. The count may be too high, but
+//!   never too low.
+//! - **A call makes at most one request.** The client never retries or follows a redirect, and the
+//!   guard refuses a second request even if ureq attempts one.
+//! - **A request begins before its deadline or not at all.** The guard checks `begin_before` at the
+//!   first write, because connecting may take seconds.
+//! - **Only the settings choose a proxy.** Proxy environment variables are ignored.
 
+mod answer;
 mod ca_file;
 pub(crate) mod date;
 mod guard;
 mod reasons;
 mod resolver;
 pub mod tls;
+mod verifier;
 
-use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
-use ureq::http::{Method, Request, Response, Uri, Version};
-use ureq::{Agent, AsSendBody, Body, Error, Proxy, ProxyProtocol};
+use ureq::http::{Method, Request, Uri};
+use ureq::{Agent, AsSendBody, Error, Proxy, ProxyProtocol};
 
+pub use self::answer::Answer;
 use self::guard::{Call, Guard};
 pub(crate) use self::reasons::tls_reason;
 use self::resolver::CachedResolver;
 use self::tls::Tls;
-use crate::base::json;
-use crate::base::text::charset;
 use crate::model::message::{NotSentProof, Timing};
 use crate::model::reason::ReasonCode;
 
 /// Maximum size of a response body. A vendor's typical response has a few hundred bytes.
 pub const ANSWER_BYTES_MAX: u64 = 256 * 1024;
-/// Must fit in `BUFFER_BYTES`, or ureq reports a disconnect instead.
+/// Maximum size of a response's headers. Must fit in `BUFFER_BYTES`, or ureq reports a disconnect
+/// instead.
 const ANSWER_HEAD_BYTES_MAX: usize = 16 * 1024;
 const BUFFER_BYTES: usize = 32 * 1024;
 
 const USER_AGENT: &str = concat!("onceward/", env!("CARGO_PKG_VERSION"));
+/// The end of the text that [`Client::connect_only`] returns.
 pub(crate) const NO_REQUEST: &str = "; no request was made";
-/// Callers may not set these. A wrong length hangs the call after the headers are sent, and a
-/// two-step request can fail at either step.
+/// Headers that callers may not set. A wrong length hangs the call after the headers are sent, and
+/// a two-step request (`Expect`) can fail at either step.
 const OWN_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "expect"];
 
 /// The settings of a destination's client.
@@ -77,7 +100,7 @@ pub enum Exchange {
         reason: String,
         /// The evidence.
         proof: NotSentProof,
-        /// The `begin_before` deadline had passed.
+        /// Whether the cause is that the `begin_before` deadline had passed.
         too_late: bool,
     },
     /// A complete response.
@@ -91,73 +114,19 @@ pub enum Exchange {
     },
 }
 
-/// A complete HTTP response.
-#[derive(Debug)]
-pub struct Answer {
-    /// Status code.
-    pub status: u16,
-    /// At most [`ANSWER_BYTES_MAX`], unless the client has its own limit.
-    pub body: Vec<u8>,
-    /// Content-Length or chunked encoding proves that the body is complete.
-    pub framed: bool,
-    /// Names in lower case.
-    pub headers: Vec<(String, String)>,
-}
-
-impl Answer {
-    /// The body as JSON. Without framing, only an object or array counts, because a number could be
-    /// truncated.
-    pub fn json(&self) -> Option<Value> {
-        json::strict(&self.utf8()).filter(|json| self.framed || json.is_object() || json.is_array())
-    }
-
-    pub(crate) fn utf8(&self) -> Cow<'_, [u8]> {
-        charset::to_utf8(&self.body, self.header("content-type"))
-    }
-
-    /// Whether the body is an HTML document, such as a captive portal's page. The content type
-    /// alone proves nothing, because PHP calls every response `text/html`.
-    pub(crate) fn is_html(&self) -> bool {
-        let start =
-            String::from_utf8_lossy(&self.body[..self.body.len().min(4_096)]).to_ascii_lowercase();
-        let has_any = |tags: &[&str]| tags.iter().any(|tag| start.contains(tag));
-        let is_declared = self
-            .header("content-type")
-            .is_some_and(|kind| kind.to_ascii_lowercase().starts_with("text/html"));
-        start
-            .trim_start_matches('\u{feff}')
-            .trim_start()
-            .starts_with('<')
-            && (has_any(&["<!doctype html", "<html"])
-                || is_declared && has_any(&["<head>", "<meta", "<script", "<title"]))
-    }
-
-    /// Whether a captive portal may have answered instead of the server. RFC 6585 reserves status
-    /// 511 for portals.
-    pub(crate) fn may_be_a_portal(&self) -> bool {
-        matches!(self.status, 301..=303 | 511) || self.status < 300 && self.is_html()
-    }
-
-    /// The first header of that name.
-    pub fn header(&self, name: &str) -> Option<&str> {
-        self.headers
-            .iter()
-            .find(|(key, _)| key.eq_ignore_ascii_case(name))
-            .map(|(_, value)| value.trim())
-    }
-}
-
 /// One destination's HTTP client, shared by its workers.
 pub struct Client {
     settings: ClientSettings,
     proxy: Option<Proxy>,
     tls: Tls,
     resolver: CachedResolver,
-    /// Rebuilt after a panic inside ureq, which may poison the lock of its pool.
+    /// ureq's client, built on first use. It is rebuilt after a panic inside ureq, which may poison
+    /// the lock of its pool.
     agent: Mutex<Option<Agent>>,
     answer_bytes_max: u64,
 }
 
+/// The server of a URL, as texts for the operator describe it.
 struct Peer {
     secure: bool,
     /// `host:port` without credentials, path or query, and the proxy if there is one.
@@ -217,26 +186,30 @@ impl Client {
     /// request. Returns a text for the operator.
     pub fn connect_only(&self, url: &str) -> Result<String, String> {
         let peer = self.peer(url)?;
+
         // A new agent, because reusing an idle connection would prove nothing.
         let agent = self.build_agent();
-        let call = Call::begin(self.connect_timeout(), true);
+        let call = Call::begin_probe(self.connect_timeout());
         let result = catch_unwind(AssertUnwindSafe(|| agent.get(url).call()));
         let wire = call.record();
         let took = call.begun.elapsed();
         drop(call);
+
+        // The guard refuses a probe's first write, which ureq attempts only once it is connected.
+        if wire.refused > 0 {
+            let how = if peer.secure {
+                "connected with TLS"
+            } else {
+                "connected (no TLS)"
+            };
+            return Ok(format!(
+                "{how}: {} in {}{NO_REQUEST}",
+                peer.name,
+                reasons::format_duration(took)
+            ));
+        }
+
         match result {
-            _ if wire.refused > 0 => {
-                let how = if peer.secure {
-                    "connected with TLS"
-                } else {
-                    "connected (no TLS)"
-                };
-                Ok(format!(
-                    "{how}: {} in {}{NO_REQUEST}",
-                    peer.name,
-                    reasons::format_duration(took)
-                ))
-            }
             Ok(Err(error)) => Err(self.unsent_reason(&error, &peer)),
             Ok(Ok(_)) => Err(ReasonCode::Internal
                 .with("the HTTP client ended the probe without a connection; please report this")),
@@ -245,6 +218,7 @@ impl Client {
         }
     }
 
+    /// Makes one request, and classifies it by the table at the top of this module.
     fn exchange(
         &self,
         begin_before: Option<Instant>,
@@ -253,35 +227,32 @@ impl Client {
         headers: &[(&str, &str)],
         body: impl AsSendBody,
     ) -> (Exchange, Timing) {
-        let ready = self.peer(url).and_then(|peer| {
-            match headers
-                .iter()
-                .find(|(name, _)| OWN_HEADERS.contains(&name.to_ascii_lowercase().as_str()))
-            {
-                Some((name, _)) => Err(ReasonCode::Misconfigured.with(format_args!(
-                    "the header {name} is set automatically; remove it from the settings"
-                ))),
-                None => Ok((self.agent(), peer)),
-            }
-        });
-        let (agent, peer) = match ready {
-            Ok(ready) => ready,
+        // ureq has not been called yet, so these failures have sent nothing.
+        let peer = match self.peer(url) {
+            Ok(peer) => peer,
             Err(reason) => return (not_sent(reason), Timing::default()),
         };
+        if let Err(reason) = check_headers(headers) {
+            return (not_sent(reason), Timing::default());
+        }
 
-        let call = Call::begin(self.connect_timeout(), false);
+        let agent = self.agent();
+        let call = Call::begin(self.connect_timeout());
         call.begin_before(begin_before);
         let mut status = None;
-        // Also covers reading the body, where a panic is an unknown outcome.
+        // This also covers reading the body, where a panic is an unknown outcome.
         let result = catch_unwind(AssertUnwindSafe(|| {
-            let request = Request::builder().method(method).uri(url);
-            let request = headers.iter().fold(request, |request, (name, value)| {
-                request.header(*name, *value)
-            });
+            let mut request = Request::builder().method(method).uri(url);
+            for (name, value) in headers {
+                request = request.header(*name, *value);
+            }
+
             let mut response = agent.run(request.body(body)?)?;
             status = Some(response.status().as_u16());
-            read_answer(&mut response, self.answer_bytes_max)
+            answer::read(&mut response, self.answer_bytes_max)
         }));
+
+        // Dropping the call clears its record, so the record is read first.
         let wire = call.record();
         let timing = call.timing();
         drop(call);
@@ -302,6 +273,7 @@ impl Client {
                 reason: reasons::unknown(&error, status, self.settings.timeout),
             },
             Err(_) => {
+                // ureq panicked. The next call builds a new agent.
                 *self.agent.lock().unwrap_or_else(PoisonError::into_inner) = None;
                 let reason = ReasonCode::Internal
                     .with("the HTTP client failed; this is a bug, please report it");
@@ -312,6 +284,7 @@ impl Client {
                 }
             }
         };
+
         (exchange, timing)
     }
 
@@ -328,6 +301,7 @@ impl Client {
         self.settings.connect_timeout.min(self.settings.timeout)
     }
 
+    /// Validates the URL, and names its server.
     fn peer(&self, url: &str) -> Result<Peer, String> {
         let uri = url.parse::<Uri>().map_err(|_| {
             ReasonCode::Misconfigured.with("invalid URL; check `url` in the settings")
@@ -341,14 +315,14 @@ impl Client {
                 ));
             }
         };
+
         let host = uri.host().filter(|host| !host.is_empty());
         let host = host.ok_or_else(|| {
             ReasonCode::Misconfigured.with("the URL has no host; check `url` in the settings")
         })?;
-        let mut name = format!(
-            "{host}:{}",
-            uri.port_u16().unwrap_or(if secure { 443 } else { 80 })
-        );
+
+        let port = uri.port_u16().unwrap_or(if secure { 443 } else { 80 });
+        let mut name = format!("{host}:{}", port);
         if let Some(proxy) = &self.proxy {
             name.push_str(&format!(
                 " through the proxy {}:{}",
@@ -356,6 +330,7 @@ impl Client {
                 proxy.port()
             ));
         }
+
         Ok(Peer { secure, name })
     }
 
@@ -372,6 +347,7 @@ impl Client {
         } else {
             settings.idle_max
         };
+
         let config = Agent::config_builder()
             // Explicit even when `None`: the default would be the environment's.
             .proxy(self.proxy.clone())
@@ -389,12 +365,26 @@ impl Client {
             .timeout_resolve(Some(self.connect_timeout()))
             .timeout_connect(Some(self.connect_timeout()))
             .build();
+
         Agent::with_parts(config, Guard::new(self.tls.clone()), self.resolver.clone())
     }
 }
 
-/// Creates the proof. Callers must have checked that `attempted` is zero, or not have called ureq
-/// yet.
+/// Refuses the headers in `OWN_HEADERS`.
+fn check_headers(headers: &[(&str, &str)]) -> Result<(), String> {
+    for (name, _) in headers {
+        if OWN_HEADERS.contains(&name.to_ascii_lowercase().as_str()) {
+            return Err(ReasonCode::Misconfigured.with(format_args!(
+                "the header {name} is set automatically; remove it from the settings"
+            )));
+        }
+    }
+
+    Ok(())
+}
+
+/// Creates the proof that nothing was sent. Callers must have checked that `attempted` is zero, or
+/// must not have called ureq yet.
 fn not_sent(reason: String) -> Exchange {
     Exchange::NotSent {
         reason,
@@ -403,51 +393,16 @@ fn not_sent(reason: String) -> Exchange {
     }
 }
 
-fn read_answer(response: &mut Response<Body>, bytes_max: u64) -> Result<Answer, Error> {
-    let status = response.status().as_u16();
-    let headers: Vec<(String, String)> = response
-        .headers()
-        .iter()
-        .map(|(name, value)| {
-            (
-                name.as_str().to_owned(),
-                String::from_utf8_lossy(value.as_bytes()).into_owned(),
-            )
-        })
-        .collect();
-    // For a body without a length, ureq takes any disconnect, even a reset, as its end.
-    let chunked = response.version() == Version::HTTP_11
-        && headers.iter().any(|(name, value)| {
-            name == "transfer-encoding"
-                && value
-                    .split(',')
-                    .any(|word| word.trim().eq_ignore_ascii_case("chunked"))
-        });
-    let framed = chunked
-        || matches!(status, 204 | 304)
-        || headers.iter().any(|(name, _)| name == "content-length");
-    let body = response
-        .body_mut()
-        .with_config()
-        .limit(bytes_max)
-        .read_to_vec()?;
-    Ok(Answer {
-        status,
-        body,
-        framed,
-        headers,
-    })
-}
-
 fn read_proxy(text: &str) -> Result<Proxy, String> {
-    // Does not quote the text, which may contain a password.
-    let bad = || {
+    // The error does not quote the text, which may contain a password.
+    let invalid = || {
         "the proxy must be given as http://HOST:PORT or https://HOST:PORT; check `proxy`".to_owned()
     };
-    let proxy = Proxy::new(text).map_err(|_| bad())?;
+    let proxy = Proxy::new(text).map_err(|_| invalid())?;
+
     // ureq would silently bypass a SOCKS proxy, because that feature is not compiled in.
     match proxy.protocol() {
         ProxyProtocol::Http | ProxyProtocol::Https if !proxy.host().is_empty() => Ok(proxy),
-        _ => Err(bad()),
+        _ => Err(invalid()),
     }
 }

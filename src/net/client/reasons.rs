@@ -12,6 +12,7 @@ use super::resolver::LookupFailed;
 use super::tls::NoCertificates;
 use crate::model::reason::ReasonCode;
 
+/// Why a request failed before any of it was written. `name` describes the server.
 pub(super) fn unsent(
     error: &Error,
     name: &str,
@@ -19,6 +20,7 @@ pub(super) fn unsent(
     connect_timeout: Duration,
 ) -> String {
     let connect_timeout = format_duration(connect_timeout);
+
     match error {
         Error::Timeout(ureq::Timeout::Resolve) => ReasonCode::Unreachable.with(format_args!(
             "DNS lookup of {name} timed out after {connect_timeout}"
@@ -68,6 +70,7 @@ pub(super) fn unsent(
 /// Why the outcome is unknown, after at least part of the request was written.
 pub(super) fn unknown(error: &Error, status: Option<u16>, timeout: Duration) -> String {
     let timeout = format_duration(timeout);
+
     match (error, status) {
         (Error::Timeout(_), None) => {
             ReasonCode::Timeout.with(format_args!("no response within {timeout}"))
@@ -118,6 +121,7 @@ fn is_closed(kind: ErrorKind) -> bool {
     )
 }
 
+/// The text of an I/O error that TLS caused, or `None` for any other error.
 pub fn tls_reason(error: &std::io::Error) -> Option<String> {
     let error = error.get_ref()?.downcast_ref::<rustls::Error>()?;
     Some(match error {
@@ -126,10 +130,8 @@ pub fn tls_reason(error: &std::io::Error) -> Option<String> {
             "the server requires a client certificate".into()
         }
         rustls::Error::AlertReceived(alert) => {
-            format!(
-                "the server refused with the alert {}",
-                split_camel_case(&format!("{alert:?}"))
-            )
+            let alert = split_camel_case(&format!("{alert:?}"));
+            format!("the server refused with the alert {}", alert)
         }
         rustls::Error::InvalidMessage(_) => "the server does not speak TLS on this port".into(),
         other => other.to_string(),
@@ -185,20 +187,21 @@ fn certificate_reason(error: &CertificateError) -> String {
     reason.to_owned()
 }
 
+/// Turns `HandshakeFailure` into `handshake failure`.
 fn split_camel_case(name: &str) -> String {
     let mut words = String::new();
-    let mut small = false;
+    let mut follows_lowercase = false;
     for letter in name.chars() {
-        if small && letter.is_ascii_uppercase() {
+        if follows_lowercase && letter.is_ascii_uppercase() {
             words.push(' ');
         }
-        small = letter.is_ascii_lowercase();
+        follows_lowercase = letter.is_ascii_lowercase();
         words.push(letter.to_ascii_lowercase());
     }
     words
 }
 
-/// `15 s`, `1.5 s` or `300 ms`.
+/// Formats a duration as `15 s`, `1.5 s` or `300 ms`.
 pub(super) fn format_duration(duration: Duration) -> String {
     match duration.as_millis() {
         ms if ms >= 1000 && ms.is_multiple_of(1000) => format!("{} s", ms / 1000),

@@ -1,5 +1,9 @@
 //! A caching DNS resolver with a timeout and at most one thread per name. ureq's own resolver
 //! starts a thread per call, and leaks it for as long as the system's resolver blocks.
+//!
+//! A call uses fresh cached addresses at once. Otherwise it starts a lookup thread, unless one is
+//! running for that name, and waits for it until the call's deadline. With stale addresses it waits
+//! only briefly, and falls back to them. A lookup that outlasts its callers still fills the cache.
 
 use std::collections::HashMap;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -12,14 +16,15 @@ use ureq::http::Uri;
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::NextTimeout;
 
-/// Cached addresses are used without a new lookup for this long.
+/// How long cached addresses are used without a new lookup.
 const FRESH: Duration = Duration::from_secs(60);
-/// Stale addresses are used for this long if a new lookup fails or is slow. A wrong address only
+/// How long stale addresses are used if a new lookup fails or is slow. A wrong address only
 /// costs a failed connect, which is certainly not sent, while a dead name server would stop every
 /// message.
 const USABLE: Duration = Duration::from_secs(3600);
 /// How long a call with stale addresses waits for a new lookup.
 const STALE_WAIT: Duration = Duration::from_millis(250);
+/// The longest wait for a lookup, whatever the call's timeout is.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 /// The capacity of ureq's `ResolvedSocketAddrs`.
 const ADDRESSES_MAX: usize = 16;
@@ -32,9 +37,11 @@ pub(super) struct LookupFailed(String);
 /// Resolves `host:port`. Tests replace it.
 type Lookup = fn(&str) -> std::io::Result<Vec<SocketAddr>>;
 
-/// Clones share one cache, which has one entry per destination and so needs no eviction.
+/// The resolver. Clones share one cache, which has one entry per destination and so needs no
+/// eviction.
 #[derive(Clone, Debug)]
 pub(super) struct CachedResolver {
+    /// The cache by `host:port`, and the signal that a lookup has finished.
     shared: Arc<(Mutex<HashMap<String, CacheEntry>>, Condvar)>,
     lookup: Lookup,
 }
@@ -50,16 +57,19 @@ struct CacheEntry {
     addresses: Vec<SocketAddr>,
     resolved_at: Option<Instant>,
     resolving: bool,
-    /// Lets a waiter detect that a lookup has finished since it began to wait.
+    /// The number of finished lookups, by which a waiter detects that one has finished since it
+    /// began to wait.
     lookups_done: u64,
     last_error: Option<String>,
 }
 
 impl CacheEntry {
     fn younger_than(&self, age: Duration) -> Option<&[SocketAddr]> {
-        self.resolved_at
-            .filter(|at| at.elapsed() < age)
-            .map(|_| self.addresses.as_slice())
+        if self.resolved_at?.elapsed() < age {
+            Some(&self.addresses)
+        } else {
+            None
+        }
     }
 }
 
@@ -76,65 +86,67 @@ impl CachedResolver {
         self.shared.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Resolves `host:port`. `None` if the deadline `end` passes first.
+    /// Resolves `host:port`. Returns `None` if the deadline passes first.
     pub(super) fn addresses(
         &self,
         name: &str,
-        end: Instant,
+        mut deadline: Instant,
     ) -> Option<Result<Vec<SocketAddr>, String>> {
         if let Ok(address) = name.parse() {
             return Some(Ok(vec![address]));
         }
+
         let mut names = self.names();
         let entry = names.entry(name.to_owned()).or_default();
         if let Some(addresses) = entry.younger_than(FRESH) {
             return Some(Ok(addresses.to_vec()));
         }
+
         let done_before = entry.lookups_done;
-        let mut end = end;
         if entry.younger_than(USABLE).is_some() {
-            end = end.min(Instant::now() + STALE_WAIT);
+            deadline = deadline.min(Instant::now() + STALE_WAIT);
         }
         if !entry.resolving {
-            match self.start_lookup(name) {
-                Ok(()) => entry.resolving = true,
-                Err(error) => {
-                    return Some(Err(format!("cannot start a resolver thread ({error})")));
-                }
+            if let Err(error) = self.start_lookup(name) {
+                return Some(Err(format!("cannot start a resolver thread ({error})")));
             }
+            entry.resolving = true;
         }
+
+        let (_, lookup_finished) = &*self.shared;
         loop {
             let entry = names.entry(name.to_owned()).or_default();
-            let left = end.saturating_duration_since(Instant::now());
-            if entry.lookups_done != done_before || left.is_zero() {
+            let left = deadline.saturating_duration_since(Instant::now());
+            let has_finished = entry.lookups_done != done_before;
+
+            if has_finished || left.is_zero() {
                 if let Some(addresses) = entry.younger_than(USABLE) {
                     return Some(Ok(addresses.to_vec()));
                 }
-                if entry.lookups_done != done_before {
-                    return Some(Err(entry
-                        .last_error
-                        .clone()
-                        .unwrap_or_else(|| "no address".to_owned())));
+                if has_finished {
+                    let error = entry.last_error.clone();
+                    return Some(Err(error.unwrap_or_else(|| "no address".to_owned())));
                 }
                 return None;
             }
-            names = self
-                .shared
-                .1
+
+            (names, _) = lookup_finished
                 .wait_timeout(names, left)
-                .unwrap_or_else(PoisonError::into_inner)
-                .0;
+                .unwrap_or_else(PoisonError::into_inner);
         }
     }
 
+    /// Starts a thread that looks the name up, stores the result and wakes the waiters.
     fn start_lookup(&self, name: &str) -> std::io::Result<()> {
         let resolver = self.clone();
         let name = name.to_owned();
+
         std::thread::Builder::new()
             .name("lookup".to_owned())
             .stack_size(STACK_BYTES)
             .spawn(move || {
                 let found = (resolver.lookup)(&name);
+
                 let mut names = resolver.names();
                 let entry = names.entry(name).or_default();
                 entry.resolving = false;
@@ -148,13 +160,14 @@ impl CachedResolver {
                     Ok(_) => entry.last_error = Some("no address".to_owned()),
                     Err(error) => entry.last_error = Some(without_prefix(&error.to_string())),
                 }
+
                 resolver.shared.1.notify_all();
             })
             .map(drop)
     }
 }
 
-/// Our own error text already says that the lookup failed.
+/// Removes the standard library's prefix, because our own text already says that the lookup failed.
 fn without_prefix(text: &str) -> String {
     text.strip_prefix("failed to lookup address information: ")
         .unwrap_or(text)
@@ -178,19 +191,20 @@ impl Resolver for CachedResolver {
         } else {
             (*timeout.after).min(WAIT_MAX)
         };
+
         let found = match self.addresses(&name, Instant::now() + wait) {
             Some(Ok(found)) => found,
             Some(Err(why)) => return Err(Error::Other(Box::new(LookupFailed(why)))),
             None => return Err(Error::Timeout(ureq::Timeout::Resolve)),
         };
+
+        let family = config.ip_family();
+        let wanted = family.keep_wanted(found.into_iter());
         let mut answer = self.empty();
-        for address in config
-            .ip_family()
-            .keep_wanted(found.into_iter())
-            .take(ADDRESSES_MAX)
-        {
+        for address in wanted.take(ADDRESSES_MAX) {
             answer.push(address);
         }
+
         if answer.is_empty() {
             Err(Error::HostNotFound)
         } else {
