@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-/// The default is a destination that only sends, to phone numbers.
+/// The features of a destination. The default is a destination that only sends, to phone numbers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Capabilities {
     /// The channels for vendor-neutral payloads. None: the payload is passed on without being
@@ -20,15 +20,19 @@ pub(crate) struct Capabilities {
     pub accepts_without_credit: bool,
     /// Polling removes reports at the vendor, so an account can have only one poller.
     pub polling_consumes: bool,
+    /// When to ask for the reports of single messages. None: the agent does not ask.
     pub follow_up: Option<FollowUp>,
+    /// The vendor posts reports to the agent.
     pub webhook: bool,
     /// A posted report of an opt-out may name only the vendor's id of the message.
     pub opt_outs_by_vendor_ref: bool,
+    /// The vendor can be asked about a message whose outcome is unknown.
     pub lookup: bool,
     /// A lookup searches the messages to one recipient, so a single one covers all ids of an event.
     pub looks_up_by_recipient: bool,
     /// How long to wait before a lookup's "never received" permits a retry. None: never retry.
     pub never_received_after: Option<Duration>,
+    /// The account's balance can be read.
     pub balance: bool,
     /// Interval at which the vendor's opt-out list is polled.
     pub poll_opt_outs: Option<Duration>,
@@ -41,6 +45,7 @@ pub(crate) struct Capabilities {
     pub idempotency: Option<Idempotency>,
 }
 
+/// The channels on which a destination can send a vendor-neutral payload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct NeutralChannels {
     /// SMS and LMS.
@@ -74,7 +79,11 @@ impl Capabilities {
     /// The shortest interval between polls for reports, used while many messages are being
     /// accepted.
     pub fn poll_reports_early(&self) -> Option<Duration> {
-        let every = self.poll_reports.filter(|_| self.accepts_without_credit)?;
+        if !self.accepts_without_credit {
+            return None;
+        }
+
+        let every = self.poll_reports?;
         Some((every / 6).max(Duration::from_secs(1)).min(every))
     }
 

@@ -1,6 +1,7 @@
 //! A vendor's codes as data: what each means, how Onceward classifies it, and where that comes
 //! from. `docs/reference/vendor-codes.md` is generated from these tables.
 
+/// The codes of one kind of response or report.
 #[cfg_attr(
     not(test),
     expect(dead_code, reason = "only the manual shows some fields")
@@ -10,21 +11,24 @@ pub(crate) struct CodeTable {
     pub title: &'static str,
     /// The name and revision of the vendor's document.
     pub source: &'static str,
+    /// Whether the codes occur in delivery reports rather than in responses.
     pub is_of_reports: bool,
     pub rows: Vec<CodeRow>,
 }
 
+/// Codes that share a class and a meaning.
 #[cfg_attr(
     not(test),
     expect(dead_code, reason = "only the manual shows some fields")
 )]
 pub(crate) struct CodeRow {
-    /// Separated by spaces.
+    /// The codes, separated by spaces.
     pub codes: String,
     pub class: &'static str,
     pub meaning: &'static str,
 }
 
+// The classes, as the manual names them.
 pub(crate) const ACCEPTED: &str = "accepted";
 pub(crate) const REJECTED: &str = "rejected";
 pub(crate) const RETRIED: &str = "retried";
@@ -36,6 +40,7 @@ pub(crate) const DELIVERED: &str = "delivered";
 pub(crate) const FAILED: &str = "failed";
 pub(crate) const OPTED_OUT: &str = "opted out";
 
+/// Whether the tables list a code, among those of reports or those of responses.
 pub(crate) fn lists(tables: &[CodeTable], code: &str, is_of_report: bool) -> bool {
     let rows = tables
         .iter()

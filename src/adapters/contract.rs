@@ -1,6 +1,47 @@
 //! What an adapter provides: an [`AdapterType`] for the registry, [`Adapter`] on its settings, and
 //! [`Vendor`] with [`Queries`] on its client. Scheduling, storage and every decision about a
 //! message are shared, and are no part of an adapter.
+//!
+//! # Sending at most once
+//!
+//! Two types from `src/model/message.rs` guard the two ends of [`Vendor::send`]:
+//!
+//! - `Sending` is the permission to make the request. Only the dispatcher creates one, after it has
+//!   committed the message's SENDING row. After a crash, that row shows that the vendor may have
+//!   the message. A `Sending` that is dropped without a result, as in a panic, reports an unknown
+//!   outcome.
+//! - `NotSentProof` is the permission to try again. `Outcome::NotSent` cannot be built without one,
+//!   so every place that claims "not sent" is easy to find. The HTTP client creates one if it wrote
+//!   no byte (`src/net/client/`), an adapter through `not_sent` in `mod.rs`, and the engine if it
+//!   stops a message before its request.
+//!
+//! | What happened | Outcome |
+//! |---|---|
+//! | No request with the message was made, or none of its bytes was written. | `NotSent` |
+//! | A complete response is a documented acceptance. | `Accepted` |
+//! | A complete response is a documented, permanent refusal of this message. | `Rejected` |
+//! | A complete response is a documented refusal that may pass, such as a rate limit. | `NotSent` |
+//! | Anything else: a timeout, a reset, a gateway's error, an unlisted code, a contradiction. | `Unknown` |
+//!
+//! For `type = "http"`, the rules in the settings take the place of the vendor's documentation.
+//!
+//! The two possible mistakes are not alike. A needless `Unknown` leaves a message for a report, a
+//! lookup or an operator to settle. A wrong `NotSent` sends it twice. So in doubt, the outcome is
+//! `Unknown`, even if the vendor's manual advises a retry.
+//!
+//! # Invariants
+//!
+//! - **Every request has a SENDING row on disk.** A message leaves only through [`Vendor::send`],
+//!   which needs a `Sending`, and checks with `must_be_claimed` that it is for this message.
+//!   Logins, probes and [`Queries`] carry no message, so they need none and may be repeated.
+//! - **`send` makes at most one request.** It does not retry, even after a refused token, and it
+//!   follows no redirect. Only the dispatcher starts another attempt.
+//! - **An unknown outcome is not retried.** An adapter returns `NotSent` only with proof. The
+//!   exception is a vendor that deduplicates requests ([`Vendor::deduplicates`]): the outcome is
+//!   still `Unknown`, the message is recorded as in doubt, and `src/policy/idempotency.rs` decides
+//!   whether a retry is safe.
+//! - **An adapter stores nothing and derives no result.** What a vendor says about a message later
+//!   is returned as a report. The inbox stores all reports, and derives the result from them.
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -21,9 +62,10 @@ use crate::settings::secret::Secrets;
 /// A value of `type` in `[[destination]]`.
 pub(crate) struct AdapterType {
     pub name: &'static str,
-    /// A TOML value, such as `"'https://api.example'"`. None makes `url` required.
+    /// The default of `url` as a TOML value, such as `"'https://api.example'"`. None makes `url`
+    /// required.
     pub default_url: Option<&'static str>,
-    /// A TOML value: `"'20/s'"`, or `"''"` for no limit.
+    /// The default of `rate` as a TOML value: `"'20/s'"`, or `"''"` for no limit.
     pub default_rate: &'static str,
     /// The upper limit of `keep_alive`. A request on a connection that the vendor is closing has an
     /// unknown outcome.
@@ -75,7 +117,7 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
         None
     }
 
-    /// Empty if the settings decide what a response means.
+    /// The vendor's documented codes. Empty if the settings decide what a response means.
     fn code_tables(&self) -> Vec<CodeTable> {
         Vec::new()
     }
@@ -132,11 +174,11 @@ pub(crate) trait Queries: Vendor {
 
     /// Searches for a message whose outcome is unknown.
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
-        Ok(self
-            .look_up(&query.message.message_id)
-            .map_or(Found::Nothing, Found::ByRule))
+        let verdict = self.look_up(&query.message.message_id);
+        Ok(verdict.map_or(Found::Nothing, Found::ByRule))
     }
 
+    /// The account's credit, if it has a balance.
     fn balance(&self) -> Result<Option<Balance>, NoReports> {
         Ok(None)
     }
@@ -151,12 +193,14 @@ pub(crate) trait Queries: Vendor {
     }
 }
 
+/// One page of a list that is polled from the vendor.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Page<T> {
     pub items: Vec<T>,
-    /// Stored after the items, and passed to the next call, even after a restart.
+    /// The position in the list. It is stored after the items, and passed to the next call, even
+    /// after a restart.
     pub cursor: Option<String>,
-    /// For vendors that repeat reports until they are acknowledged.
+    /// The ids to acknowledge, for vendors that repeat reports until they are acknowledged.
     pub receipts: Vec<String>,
     /// Requests the next page without waiting for the poll interval.
     pub more: bool,
@@ -173,13 +217,14 @@ impl<T> Default for Page<T> {
     }
 }
 
+/// The result of a lookup.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Found {
     /// Records that carry our message id. They are stored as reports.
     Ours(Vec<VendorReport>),
     /// Records that only resemble the message. They are shown to an operator, and settle nothing.
     Similar(Vec<Resemblance>),
-    /// Proves nothing: the lookup is repeated later.
+    /// No record was found. That proves nothing, so the lookup is repeated later.
     Nothing,
     /// The verdict of the `lookup` rules in the settings.
     ByRule(LookedUp),
@@ -191,11 +236,11 @@ pub(crate) struct WebhookRequest<'a> {
     pub method: &'a str,
     /// The decoded path segments after `/v1/reports/DESTINATION`.
     pub path: &'a [&'a str],
-    /// As received, without the `?`.
+    /// The query string as received, without the `?`.
     pub query: &'a str,
     pub headers: &'a [(String, String)],
     pub body: &'a [u8],
-    /// For signatures that expire.
+    /// The current time, for signatures that expire.
     pub now_ms: i64,
 }
 
@@ -208,12 +253,14 @@ impl WebhookRequest<'_> {
     }
 }
 
+/// The content of a verified webhook request.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Posted {
     pub reports: Vec<VendorReport>,
     pub opt_outs: Vec<VendorOptOut>,
 }
 
+/// Why a webhook request is refused.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum WebhookError {
     /// No webhook is configured, or the secret or signature is wrong. The caller is not told which.

@@ -73,15 +73,15 @@ pub enum VendorSettings {
 }
 
 impl VendorSettings {
+    /// Copies an adapter's settings, if their type has a variant here.
     fn of(adapter: &dyn Any) -> Option<Self> {
-        let http = || adapter.downcast_ref().cloned().map(Self::Http);
-        adapter
-            .downcast_ref()
-            .cloned()
-            .map(Self::BizPpurio)
-            .or_else(http)
+        if let Some(settings) = adapter.downcast_ref::<BizPpurioSettings>() {
+            return Some(Self::BizPpurio(settings.clone()));
+        }
+        adapter.downcast_ref().cloned().map(Self::Http)
     }
 
+    /// The placeholder for a type without a variant: the defaults of `http`.
     fn unused() -> Self {
         let notes = Notes::default();
         let empty = DeTable::new();
@@ -91,8 +91,8 @@ impl VendorSettings {
 }
 
 impl DestinationSettings {
-    /// Returns the name, and the settings unless the type is unrecognizable. `above` and `names`
-    /// describe the earlier destinations.
+    /// Reads one `[[destination]]`. Returns the name, and the settings unless the type is
+    /// unrecognizable. `above` and `names` describe the earlier destinations.
     pub(crate) fn read(
         section: Section<'_>,
         threads: u32,
@@ -108,6 +108,7 @@ impl DestinationSettings {
         let vendor = adapter
             .as_deref()
             .and_then(|adapter| VendorSettings::of(adapter));
+
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let address = |value: &DeValue<'_>| {
             safe_url(insecure_http)(value).map(|_| value.as_str().unwrap_or_default().to_owned())
@@ -120,6 +121,10 @@ impl DestinationSettings {
         );
         let threads_here = section.optional("threads", "as in [worker]", whole(1, 256));
         let (proxy, proxy_password) = proxy::read(&section, secrets);
+        let takes_neutral = adapter
+            .as_ref()
+            .is_none_or(|adapter| adapter.capabilities().neutral.is_some());
+
         let destination = Self {
             name: section.required(
                 "name",
@@ -154,16 +159,12 @@ impl DestinationSettings {
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
             proxy,
             proxy_password,
-            content: ContentSettings::read(
-                &section,
-                adapter
-                    .as_ref()
-                    .is_none_or(|adapter| adapter.capabilities().neutral.is_some()),
-            ),
-            other_vendor: adapter.filter(|_| vendor.is_none()),
+            content: ContentSettings::read(&section, takes_neutral),
+            other_vendor: if vendor.is_none() { adapter } else { None },
             vendor: vendor.unwrap_or_else(VendorSettings::unused),
             type_name: kind.map_or("", |kind| kind.name),
         };
+
         if section.are_sound(&["timeout", "connect_timeout"])
             && destination.connect_timeout > timeout
         {
@@ -172,6 +173,7 @@ impl DestinationSettings {
                 "must not be longer than timeout, which covers the whole request",
             );
         }
+
         if kind.is_some()
             && destination.low_balance.is_some()
             && !destination.capabilities().balance
@@ -181,15 +183,15 @@ impl DestinationSettings {
                 "has no effect, because this vendor does not tell its balance. Remove it",
             );
         }
-        if !destination.name.is_empty() && names.contains(&destination.name) {
+
+        let name = &destination.name;
+        if !name.is_empty() && names.contains(name) {
             section.problem(
                 "name",
-                format!(
-                    "is {:?}, which another destination already uses",
-                    destination.name
-                ),
+                format!("is {:?}, which another destination already uses", name),
             );
         }
+
         if destination.capabilities().polling_consumes
             && destination.polls_for(&destination)
             && above.iter().any(|other| other.polls_for(&destination))
@@ -198,6 +200,7 @@ impl DestinationSettings {
                         only once, so set reports = \"off\" here";
             section.problem("reports", what);
         }
+
         (destination.name.clone(), kind.map(|_| destination))
     }
 
@@ -239,6 +242,7 @@ impl DestinationSettings {
             if http.neutral.is_none() && http.body.as_ref().is_some_and(|body| body.reads_numbers))
     }
 
+    /// The settings of the destination's type, whichever field holds them.
     pub(crate) fn adapter(&self) -> &dyn Adapter {
         match (&self.other_vendor, &self.vendor) {
             (Some(settings), _) => settings.as_ref(),
@@ -252,52 +256,9 @@ impl DestinationSettings {
     }
 }
 
+/// Validates a destination's name.
 fn name(text: &str) -> Option<String> {
     let fits =
         |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_-".contains(&byte);
     ((1..=40).contains(&text.len()) && text.bytes().all(fits)).then(|| text.to_owned())
-}
-
-/// How delivery reports are received.
-#[derive(Clone, PartialEq, Debug)]
-pub enum Reports {
-    /// Disabled.
-    Off,
-    /// The agent polls at this interval.
-    Poll(Duration),
-    /// The vendor calls a URL that contains this secret.
-    Webhook(Secret),
-}
-
-impl Reports {
-    /// Validates a `webhook_secret`.
-    pub(crate) fn fits_in_url(secret: &str) -> Result<(), String> {
-        let usable = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
-        match (16..=200).contains(&secret.len()) && secret.bytes().all(usable) {
-            true => Ok(()),
-            false => Err(
-                "is not valid in the webhook URL, expected 16 to 200 letters, digits, - and _"
-                    .into(),
-            ),
-        }
-    }
-
-    pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        if section.is_off("reports") {
-            return Self::Off;
-        }
-        let reports = section.table("reports");
-        let poll = reports.optional("poll", "'30s'", duration("1s", "1h"));
-        let secret = reports.optional("webhook_secret", "", secrets.get(Self::fits_in_url));
-        if poll.is_some() && secret.is_some() {
-            section.problem(
-                "reports",
-                "has both poll and webhook_secret, expected one of them",
-            );
-        }
-        secret.map_or(
-            Self::Poll(poll.unwrap_or(Duration::from_secs(30))),
-            Self::Webhook,
-        )
-    }
 }

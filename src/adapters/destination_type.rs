@@ -20,30 +20,35 @@ pub(super) fn read(section: &Section<'_>) -> Option<&'static AdapterType> {
             wrong(value, &registry::names()) + &hint.unwrap_or_default()
         })
     });
+
     declared
         .or_else(|| registry::find(similar.get()?))
         .or_else(|| guess_by_keys(section))
 }
 
-/// The type that knows more of the section's keys than any other.
+/// The type that knows more of the section's keys than any other. After a tie, there is none, and
+/// the keys of every type are allowed.
 fn guess_by_keys(section: &Section<'_>) -> Option<&'static AdapterType> {
     let secrets = Secrets::new(Reading::Nothing, Path::new(""));
     let keys_of =
         |kind: &AdapterType| section.keys_read_by(|copy| drop((kind.read)(copy, secrets)));
     let fit = |kind: &AdapterType| keys_of(kind).iter().filter(|key| section.has(key)).count();
+
     let best = registry::TYPES
         .iter()
         .copied()
         .max_by_key(|kind| fit(kind))?;
-    if registry::TYPES
+    let is_unique = registry::TYPES
         .iter()
-        .all(|other| other.name == best.name || fit(other) < fit(best))
-    {
+        .all(|other| other.name == best.name || fit(other) < fit(best));
+    if is_unique {
         return Some(best);
     }
-    registry::TYPES
-        .iter()
-        .flat_map(|kind| keys_of(kind))
-        .for_each(|key| section.allow_key(key));
+
+    for kind in registry::TYPES {
+        for key in keys_of(kind) {
+            section.allow_key(key);
+        }
+    }
     None
 }

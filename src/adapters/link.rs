@@ -1,3 +1,5 @@
+//! Tracks whether the network path to a vendor is suspect.
+//!
 //! After an unknown outcome that the link may have caused, an adapter is not ready until a login or
 //! a read has succeeded. A captive portal or a silent link then costs only the messages that were
 //! in flight.
@@ -21,8 +23,9 @@ impl Link {
         self.is_suspect.store(is_suspect, Ordering::Relaxed);
     }
 
-    /// Classifies a message's exchange like [`super::reply`]. An error in JSON comes from the
-    /// vendor, so the link works.
+    /// Classifies a message's exchange like [`super::reply`], and suspects the link after an
+    /// unknown outcome. An error in JSON is the exception: it comes from the vendor, so the link
+    /// works.
     pub(super) fn reply(
         &self,
         exchange: Exchange,
@@ -36,6 +39,7 @@ impl Link {
                 || answer.json().is_some() && !answer.may_be_a_portal();
             outcome
         });
+
         if !is_from_vendor && matches!(reply.outcome, Outcome::Unknown { .. }) {
             self.set_suspect(true);
         }

@@ -1,5 +1,12 @@
 //! One adapter per vendor: it encodes a message, makes one request and classifies the response. The
 //! dispatcher decides on retries.
+//!
+//! An adapter is a folder here and a line in `registry.rs`. `contract.rs` defines what it provides,
+//! and its part in sending at most once. Other code asks a destination for its `Capabilities`,
+//! never for its type.
+//!
+//! This file has the trait [`Vendor`], through which a worker sends, and the helpers with which
+//! every adapter turns an HTTP exchange into an outcome.
 
 pub mod bizppurio;
 mod capabilities;
@@ -11,6 +18,7 @@ pub mod http;
 mod link;
 mod nhn;
 pub(crate) mod registry;
+mod report_settings;
 mod rest;
 mod solapi;
 pub mod token;
@@ -23,8 +31,9 @@ use serde_json::Value;
 
 use self::bizppurio::Sized;
 pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
-pub use self::destination::{DestinationSettings, Reports, VendorSettings};
+pub use self::destination::{DestinationSettings, VendorSettings};
 pub(crate) use self::nhn::falls_back_after;
+pub use self::report_settings::Reports;
 use crate::base::text::euckr;
 use crate::model::message::{
     Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing,
@@ -64,7 +73,8 @@ pub struct Fit {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct Unfit {
-    /// Shown to operators. May name fields and sizes, but never a recipient or message text.
+    /// The explanation for operators. It may name fields and sizes, but never a recipient or
+    /// message text.
     pub reason: String,
 }
 
@@ -111,6 +121,9 @@ pub trait Vendor: Send + Sync {
     }
 
     /// Sends a message, with one request at most. Never retries, and follows no redirect.
+    ///
+    /// `sending` proves that the message's SENDING row is on disk. Whatever does not prove an
+    /// acceptance or a refusal must be reported as [`Outcome::Unknown`].
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply;
 
     /// Whether the vendor is configured to deduplicate by message id. Only then is an unknown
@@ -160,7 +173,7 @@ pub struct Fetched {
 /// A failure to fetch or confirm reports. No report is lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NoReports {
-    /// Shown to operators. Contains no secret.
+    /// The explanation for operators. It contains no secret.
     pub reason: String,
     /// The backoff that the vendor requested.
     pub wait: Option<std::time::Duration>,
@@ -180,9 +193,10 @@ pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::
     settings.adapter().build(settings, &client)
 }
 
-/// Classifies an HTTP exchange. `read` is called only for a complete response.
+/// Turns an HTTP exchange into a reply. The client's *not sent* and *unknown* are kept as they are:
+/// the adapter's `read` classifies only a complete response.
 fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outcome) -> Reply {
-    let (outcome, http_status, pause) = match exchange {
+    match exchange {
         Exchange::NotSent {
             reason,
             proof,
@@ -193,25 +207,27 @@ fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outco
             } else {
                 NotSentKind::Unreachable
             };
-            (
-                Outcome::NotSent {
+            Reply {
+                outcome: Outcome::NotSent {
                     kind,
                     code: None,
                     reason,
                     proof,
                 },
-                None,
-                None,
-            )
+                http_status: None,
+                timing,
+                pause: None,
+            }
         }
-        Exchange::Unknown { status, reason } => (
-            Outcome::Unknown {
+        Exchange::Unknown { status, reason } => Reply {
+            outcome: Outcome::Unknown {
                 code: status.map(|status| status.to_string()),
                 reason,
             },
-            status,
-            None,
-        ),
+            http_status: status,
+            timing,
+            pause: None,
+        },
         Exchange::Answered(answer) => {
             let outcome = read(&answer);
             let pause = match &outcome {
@@ -221,18 +237,19 @@ fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outco
                 } => Some(*wait),
                 _ => pace::pause(&answer),
             };
-            (outcome, Some(answer.status), pause)
+            Reply {
+                outcome,
+                http_status: Some(answer.status),
+                timing,
+                pause,
+            }
         }
-    };
-    Reply {
-        outcome,
-        http_status,
-        timing,
-        pause,
     }
 }
 
-/// An outcome for which an adapter has proof: a documented refusal, or no request at all.
+/// Declares that a message was not sent, which allows a retry. This is the only place where an
+/// adapter creates a `NotSentProof`. The caller must have a documented refusal, or must have made
+/// no request with the message.
 fn not_sent(kind: NotSentKind, code: Option<String>, reason: String) -> Outcome {
     Outcome::NotSent {
         kind,
@@ -249,13 +266,15 @@ fn short_text(value: &Value) -> Option<String> {
         Value::Number(number) => number.to_string(),
         _ => return None,
     };
+
     let fits = !text.is_empty()
         && text.chars().count() <= SHORT_TEXT_CHARS_MAX
         && !text.contains(char::is_control);
     fits.then_some(text)
 }
 
-/// A mismatch is a bug. The panic is reported as an unknown outcome.
+/// Panics unless `sending` is the permission for this message. A mismatch is a bug, and the panic
+/// is reported as an unknown outcome.
 fn must_be_claimed(sending: &Sending, message: &Message) {
     assert_eq!(
         sending.message_id(),

@@ -2,7 +2,7 @@
 
 use super::contract::AdapterType;
 
-/// In the order in which the documentation lists them.
+/// All types, in the order in which the documentation lists them.
 #[rustfmt::skip]
 pub(crate) const TYPES: &[&AdapterType] = &[
     &super::bizppurio::TYPE,

@@ -7,16 +7,18 @@ use std::time::{Duration, Instant};
 use crate::model::message::Reply;
 use crate::settings::secret::Secret;
 
-/// The vendor advises about a minute, and a request may take part of another.
+/// How long before its expiry a token is renewed. The vendor advises about a minute, and a request
+/// may take part of another.
 const RENEWAL_MARGIN: Duration = Duration::from_secs(120);
-/// Prevents a login for every message, however short the vendor says the token's life is.
+/// The shortest time for which a token is used. It prevents a login for every message, however
+/// short the vendor says the token's life is.
 const USABLE_LIFE_MIN: Duration = Duration::from_secs(1);
 
 /// The result of a login.
 pub struct Issued {
     /// The token.
     pub token: Secret,
-    /// Counted from the start of the login request.
+    /// The token's lifetime, counted from the start of the login request.
     pub life: Duration,
 }
 
@@ -25,7 +27,8 @@ pub struct Issued {
 pub struct Tokens {
     /// The token and its renewal time.
     held: Mutex<Option<(Secret, Instant)>>,
-    /// Separate from `held`, so that a login does not block requests with a valid token.
+    /// Serialises logins. It is separate from `held`, so that a login does not block requests with
+    /// a valid token.
     login_lock: Mutex<()>,
 }
 
@@ -79,6 +82,7 @@ impl Tokens {
     }
 }
 
+/// The time until a token is renewed. The margin takes at most half of a short lifetime.
 fn usable_life(life: Duration) -> Duration {
     life.saturating_sub(RENEWAL_MARGIN)
         .max(life / 2)

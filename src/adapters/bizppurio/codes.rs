@@ -56,9 +56,9 @@ const fn row(code: u16, class: Class, meaning: &'static str) -> Code {
     }
 }
 
-/// Sorted by code. The vendor advises a retry after 9000, 5003, 5004 and 5005, but never says that
-/// the message was not accepted, so they are unknown outcomes. So are 3011 and the codes of the
-/// report API (3012, 3013, 5000).
+/// The response codes, sorted. The vendor advises a retry after 9000, 5003, 5004 and 5005, but
+/// never says that the message was not accepted, so they are unknown outcomes. So are 3011 and the
+/// codes of the report API (3012, 3013, 5000).
 pub const CODES: &[Code] = &[
     row(1000, Class::Accepted, "accepted"),
     row(2000, Class::Rejected, "invalid message"),
@@ -119,6 +119,7 @@ pub(super) fn rows() -> Vec<CodeRow> {
         Class::Throttled => class::THROTTLED,
         Class::Unknown => class::UNKNOWN,
     };
+
     CODES
         .iter()
         .map(|row| CodeRow {

@@ -6,49 +6,58 @@ use serde_json::{Map, Value};
 use super::encode::{text, too_long};
 use crate::adapters::{Unfit, euckr};
 use crate::model::reason::ReasonCode;
-use crate::model::recipient::frozen;
 
-/// Bytes for SMS and LMS, characters for Alimtalk.
-struct Limits {
-    sms: usize,
-    lms: usize,
-    alimtalk: usize,
+/// The maximum length of a text: bytes for SMS and LMS, characters for Alimtalk.
+pub(super) struct Limits {
+    pub sms: usize,
+    pub lms: usize,
+    pub alimtalk: usize,
 }
 
-/// The vendor's FAQ still advises 1,000 characters for Alimtalk, which was the limit until
-/// 2025-09-19.
-fn limits(abroad: bool) -> Limits {
-    match abroad {
-        false => Limits {
-            sms: 90,
-            lms: 2_000,
-            alimtalk: 1_300,
-        },
-        true => Limits {
+/// The limits at home or abroad. The vendor's FAQ still advises 1,000 characters for Alimtalk,
+/// which was the limit until 2025-09-19.
+pub(super) fn limits(abroad: bool) -> Limits {
+    if abroad {
+        Limits {
             sms: 140,
             lms: 420,
             alimtalk: 1_000,
-        },
+        }
+    } else {
+        Limits {
+            sms: 90,
+            lms: 2_000,
+            alimtalk: 1_300,
+        }
     }
 }
 
-/// In EUC-KR.
-const SUBJECT_BYTES_MAX: usize = 64;
+/// Whether a body is the message itself or one of its fallbacks.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Main,
+    Fallback,
+}
+
+/// Maximum length of a subject, in EUC-KR.
+pub(super) const SUBJECT_BYTES_MAX: usize = 64;
 const FILES_MAX: usize = 3;
 const FILE_KEY_CHARS_MAX: usize = 40;
 const SENDER_KEY_CHARS_MAX: usize = 40;
 
+/// Checks the body of the main channel, `kind`.
 pub fn check(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
-    check_channel(kind, part, abroad, true)
+    check_channel(kind, part, abroad, Role::Main)
 }
 
 /// Checks a fallback's body. The vendor's older pages use `mms` for a long text, so it needs no
 /// picture here.
 pub fn check_fallback(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
-    check_channel(kind, part, abroad, false)
+    check_channel(kind, part, abroad, Role::Fallback)
         .map_err(|unfit| Unfit::new(unfit.reason.replacen(kind, &format!("recontent.{kind}"), 1)))
 }
 
+/// Checks that the main text fits in an SMS fallback that has no text of its own.
 pub fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     match text(main, "message")? {
         Some(message) => check_bytes(
@@ -66,58 +75,52 @@ fn check_channel(
     kind: &str,
     part: &Map<String, Value>,
     abroad: bool,
-    main: bool,
+    role: Role,
 ) -> Result<(), Unfit> {
     match kind {
-        "sms" => check_bytes(
-            "sms",
-            required(kind, part, "message")?,
-            limits(abroad).sms,
-            abroad,
-        ),
+        "sms" => {
+            let message = required(kind, part, "message")?;
+            check_bytes("sms", message, limits(abroad).sms, abroad)
+        }
         "lms" | "mms" => {
             let message = match kind {
-                "lms" => Some(required(kind, part, "message")?),
-                _ => text(part, "message")?,
+                "lms" => required(kind, part, "message")?,
+                _ => text(part, "message")?.unwrap_or_default(),
             };
-            check_bytes(
-                kind,
-                message.unwrap_or_default(),
-                limits(abroad).lms,
-                abroad,
-            )?;
+            check_bytes(kind, message, limits(abroad).lms, abroad)?;
+
             if let Some(subject) = text(part, "subject")? {
-                check_bytes(
-                    &format!("{kind} subject"),
-                    subject,
-                    SUBJECT_BYTES_MAX,
-                    abroad,
-                )?;
+                let what = format!("{kind} subject");
+                check_bytes(&what, subject, SUBJECT_BYTES_MAX, abroad)?;
             }
             if kind == "mms" {
-                files(part, main)
-            } else {
-                Ok(())
+                files(part, role)?;
             }
+            Ok(())
         }
         "at" | "ai" => alimtalk(kind, part, abroad),
         "rcs" => {
             required(kind, part, "messagebaseid")?;
             required(kind, part, "chatbotid")?;
+
             // Applications also write the header as a number.
-            match part.get("header").and_then(Value::as_u64) {
-                Some(0 | 1) => Ok(()),
-                _ => one_of(kind, part, "header", &["0", "1"]).map(drop),
+            if !matches!(part.get("header").and_then(Value::as_u64), Some(0 | 1)) {
+                one_of(kind, part, "header", &["0", "1"])?;
             }
+            Ok(())
         }
-        "ntalk" => ["partnerid", "partnerkey", "productcode", "templatecode"]
-            .iter()
-            .try_for_each(|key| required(kind, part, key).map(drop)),
+        "ntalk" => {
+            for key in ["partnerid", "partnerkey", "productcode", "templatecode"] {
+                required(kind, part, key)?;
+            }
+            Ok(())
+        }
         _ => brand_message(kind, part),
     }
 }
 
-/// The rest of the body differs by type, and is left to the vendor.
+/// Checks the fields that all brand messages share. The rest of the body differs by type, and is
+/// left to the vendor.
 fn brand_message(kind: &str, part: &Map<String, Value>) -> Result<(), Unfit> {
     sender_key(kind, part)?;
     if one_of(kind, part, "brandmessagetype", &["BASIC", "FREE"])? == "BASIC" {
@@ -133,6 +136,7 @@ fn alimtalk(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), U
     sender_key(kind, part)?;
     required(kind, part, "templatecode")?;
     required(kind, part, "message")?;
+
     for (key, chars_max) in [
         ("templatecode", 32),
         ("message", limits(abroad).alimtalk),
@@ -141,6 +145,7 @@ fn alimtalk(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), U
     ] {
         check_chars(kind, part, key, chars_max)?;
     }
+
     buttons(kind, part, "button", 5, 28)?;
     buttons(kind, part, "quickreply", 10, 14)
 }
@@ -168,6 +173,7 @@ fn buttons(
             buttons.len()
         )));
     }
+
     for (index, button) in buttons.iter().enumerate() {
         let what = format!("{kind} {key} {}", index + 1);
         let button = button
@@ -180,9 +186,9 @@ fn buttons(
     Ok(())
 }
 
-fn files(part: &Map<String, Value>, is_required: bool) -> Result<(), Unfit> {
+fn files(part: &Map<String, Value>, role: Role) -> Result<(), Unfit> {
     let files = match part.get("file") {
-        None if !is_required => return Ok(()),
+        None if role == Role::Fallback => return Ok(()),
         // The vendor answers 3014 to an empty list.
         None => &[][..],
         Some(Value::Array(files)) => files,
@@ -194,6 +200,7 @@ fn files(part: &Map<String, Value>, is_required: bool) -> Result<(), Unfit> {
             files.len()
         )));
     }
+
     for (index, file) in files.iter().enumerate() {
         let what = format!("mms file {}", index + 1);
         let file = file
@@ -213,6 +220,7 @@ fn required<'a>(kind: &str, part: &'a Map<String, Value>, key: &str) -> Result<&
     }
 }
 
+/// Reads a required field that must have one of the allowed values, in any letter case.
 fn one_of<'a>(
     kind: &str,
     part: &Map<String, Value>,
@@ -232,17 +240,15 @@ fn check_chars(
     key: &str,
     chars_max: usize,
 ) -> Result<(), Unfit> {
-    match text(part, key)?.map_or(0, |text| text.chars().count()) {
-        chars if chars > chars_max => Err(too_long(
-            &format!("{kind} {key}"),
-            chars,
-            "characters",
-            chars_max,
-        )),
-        _ => Ok(()),
+    let chars = text(part, key)?.map_or(0, |text| text.chars().count());
+    if chars > chars_max {
+        let what = format!("{kind} {key}");
+        return Err(too_long(&what, chars, "characters", chars_max));
     }
+    Ok(())
 }
 
+/// Checks a text's length as the network counts it. A domestic text must also be encodable.
 fn check_bytes(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result<(), Unfit> {
     let bytes = if abroad {
         euckr::measure_abroad(text)
@@ -259,6 +265,7 @@ fn check_bytes(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result
     if bytes <= bytes_max {
         return Ok(());
     }
+
     let mut unfit = too_long(what, bytes, "bytes", bytes_max);
     if bytes_max == limits(abroad).sms && bytes <= limits(abroad).lms {
         unfit.reason.push_str(&format!(
@@ -267,125 +274,4 @@ fn check_bytes(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result
         ));
     }
     Err(unfit)
-}
-
-/// The size and limit of a text, as the vendor counts them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sized {
-    /// Which text, e.g. `sms message`.
-    pub what: String,
-    /// Its size.
-    pub measured: usize,
-    /// `bytes` or `characters`.
-    pub unit: &'static str,
-    /// The limit.
-    pub allowed: usize,
-    /// Number of characters that are in CP949 but not in KS X 1001. The vendor does not document
-    /// how it treats them.
-    pub outside_ksx1001: usize,
-}
-
-/// The sizes of a payload's texts, including fallbacks, for display. Enforces no limit.
-pub fn sizes(payload: &Value) -> Vec<Sized> {
-    let mut payload = payload.clone();
-    super::text::normalize(&mut payload);
-    let abroad = frozen::abroad(payload.get("country").and_then(Value::as_str)).is_some();
-    let mut found = Vec::new();
-    for (holder, prefix) in [("content", ""), ("recontent", "fallback ")] {
-        for (kind, part) in payload
-            .get(holder)
-            .and_then(Value::as_object)
-            .into_iter()
-            .flatten()
-        {
-            let text_of = |key: &str| part.get(key).and_then(Value::as_str);
-            let texts: &[(&str, usize)] = match kind.as_str() {
-                "sms" => &[("message", limits(abroad).sms)],
-                "lms" | "mms" => &[
-                    ("subject", SUBJECT_BYTES_MAX),
-                    ("message", limits(abroad).lms),
-                ],
-                "at" | "ai" => &[("message", limits(abroad).alimtalk)],
-                _ => &[],
-            };
-            for (key, allowed) in texts {
-                let Some(text) = text_of(key) else { continue };
-                let (measured, unit, outside_ksx1001) = match kind.as_str() {
-                    "at" | "ai" => (text.chars().count(), "characters", 0),
-                    _ if abroad => (euckr::measure_abroad(text), "bytes", 0),
-                    _ => {
-                        let measured = euckr::measure(text);
-                        (measured.bytes, "bytes", measured.outside_ksx1001)
-                    }
-                };
-                let what = format!("{prefix}{kind} {key}");
-                found.push(Sized {
-                    what,
-                    measured,
-                    unit,
-                    allowed: *allowed,
-                    outside_ksx1001,
-                });
-            }
-        }
-    }
-    found
-}
-
-impl std::fmt::Display for Sized {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(
-            f,
-            "{} {} of {} {}",
-            self.what, self.measured, self.allowed, self.unit
-        )?;
-        if self.outside_ksx1001 > 0 {
-            write!(
-                f,
-                ", {} character(s) outside EUC-KR proper (in CP949 only): some networks show ? for them",
-                self.outside_ksx1001
-            )?;
-        }
-        Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sizes_name_every_text_with_a_limit_and_flag_what_is_only_in_cp949() {
-        let shown = |payload: &str| -> Vec<String> {
-            sizes(&serde_json::from_str(payload).expect("JSON"))
-                .iter()
-                .map(Sized::to_string)
-                .collect()
-        };
-        assert_eq!(
-            shown(r#"{"content":{"sms":{"message":"가나\nab"}}}"#),
-            ["sms message 8 of 90 bytes"]
-        );
-        assert_eq!(
-            shown(r#"{"content":{"sms":{"message":"똠방각하"}}}"#),
-            [
-                "sms message 8 of 90 bytes, 1 character(s) outside EUC-KR proper (in CP949 only): some networks show ? for them"
-            ]
-        );
-        assert_eq!(
-            shown(
-                r#"{"content":{"at":{"message":"안녕"}},"recontent":{"lms":{"subject":"가","message":"a\r\nb"}}}"#
-            ),
-            [
-                "at message 2 of 1300 characters",
-                "fallback lms subject 2 of 64 bytes",
-                "fallback lms message 4 of 2000 bytes"
-            ]
-        );
-        assert_eq!(
-            shown(r#"{"country":"1","content":{"sms":{"message":"é가"}}}"#),
-            ["sms message 4 of 140 bytes"]
-        );
-        assert!(shown("{}").is_empty());
-    }
 }

@@ -14,26 +14,31 @@ use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
 
+/// A classified response.
 pub struct Decoded {
     pub outcome: Outcome,
+    /// Whether the vendor refused the access token, which must then be renewed.
     pub token_invalid: bool,
 }
 
-pub fn message(answer: &Answer, reference: &str) -> Decoded {
-    let (outcome, token_invalid) = match answer.json() {
-        Some(json) => with_body(answer, &json, reference),
-        None => (
-            without_code(answer, None, "the response is truncated or is not JSON"),
-            false,
-        ),
-    };
-    Decoded {
-        outcome,
-        token_invalid,
+impl From<Outcome> for Decoded {
+    fn from(outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            token_invalid: false,
+        }
     }
 }
 
-/// The vendor's examples show `code` both as a number and as a string.
+/// Classifies the response to the message whose id is `reference`.
+pub fn message(answer: &Answer, reference: &str) -> Decoded {
+    match answer.json() {
+        Some(json) => with_body(answer, &json, reference),
+        None => without_code(answer, None, "the response is truncated or is not JSON").into(),
+    }
+}
+
+/// Reads a response's `code`. The vendor's examples show it both as a number and as a string.
 pub fn code(json: &Value) -> Option<u16> {
     match json.get("code")? {
         Value::Number(number) => number.as_u64().and_then(|code| u16::try_from(code).ok()),
@@ -42,20 +47,18 @@ pub fn code(json: &Value) -> Option<u16> {
     }
 }
 
-fn with_body(answer: &Answer, json: &Value, reference: &str) -> (Outcome, bool) {
+fn with_body(answer: &Answer, json: &Value, reference: &str) -> Decoded {
     let code = code(json);
     if !refkey_matches(json, reference) {
-        return (
-            unknown(answer, code, "the response refers to a different message"),
-            false,
-        );
+        return unknown(answer, code, "the response refers to a different message").into();
     }
     let Some(code) = code else {
-        return (without_code(answer, None, "no code in the response"), false);
+        return without_code(answer, None, "no code in the response").into();
     };
     let Some(row) = look_up(code) else {
-        return (without_code(answer, Some(code), "unrecognised code"), false);
+        return without_code(answer, Some(code), "unrecognised code").into();
     };
+
     let outcome = match row.class {
         Class::Accepted if (200..300).contains(&answer.status) => Outcome::Accepted {
             code: code.to_string(),
@@ -78,10 +81,15 @@ fn with_body(answer: &Answer, json: &Value, reference: &str) -> (Outcome, bool) 
         ),
         Class::Unknown => unknown(answer, Some(code), row.meaning),
     };
-    (outcome, row.class == Class::TokenInvalid)
+
+    Decoded {
+        outcome,
+        token_invalid: row.class == Class::TokenInvalid,
+    }
 }
 
-/// `refkey` may be absent or empty: errors carry it only "where possible".
+/// Whether the response can be about our message. `refkey` may be absent or empty: errors carry it
+/// only "where possible".
 fn refkey_matches(json: &Value, reference: &str) -> bool {
     match json.get("refkey") {
         None | Some(Value::Null) => true,
@@ -90,18 +98,19 @@ fn refkey_matches(json: &Value, reference: &str) -> bool {
     }
 }
 
-/// Without a listed code, the status can still prove a refusal by a gateway in front of the vendor:
-/// 401 and 403 are in none of the vendor's tables, 429 is, and 307 and 308 ask for the same request
-/// at another URL.
+/// Classifies a response without a listed code. The status can still prove a refusal by a gateway
+/// in front of the vendor: 401 and 403 are in none of the vendor's tables, 429 is, and 307 and 308
+/// ask for the same request at another URL.
 fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
     // A body with a duplicate key is ambiguous, so it proves nothing.
     let body = answer.utf8();
     let contradicts_itself =
         json::strict(&body).is_none() && serde_json::from_slice::<Value>(&body).is_ok();
+    if contradicts_itself {
+        return unknown(answer, code, "the response has a duplicate JSON key");
+    }
+
     let (kind, meaning) = match answer.status {
-        _ if contradicts_itself => {
-            return unknown(answer, code, "the response has a duplicate JSON key");
-        }
         401 | 403 => (NotSentKind::Refused, "access denied"),
         429 => (
             NotSentKind::Throttled(pace::wait_after_refusal(answer)),
@@ -113,12 +122,11 @@ fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
         ),
         _ => return unknown(answer, code, why),
     };
+
     let code = code.unwrap_or(answer.status).to_string();
-    not_sent(
-        kind,
-        Some(code),
-        refusal_code(answer.status).with(format_args!("status {}: {meaning}", answer.status)),
-    )
+    let reason =
+        refusal_code(answer.status).with(format_args!("status {}: {meaning}", answer.status));
+    not_sent(kind, Some(code), reason)
 }
 
 fn refused(kind: NotSentKind, row: &Code) -> Outcome {

@@ -15,7 +15,7 @@ pub(super) const LIMITS: Limits = Limits {
     lms_abroad: Some(420),
 };
 
-/// A message that already has the vendor's format is returned as it is.
+/// Translates a message. One that already has the vendor's format is returned as it is.
 pub(super) fn to_native<'a>(
     settings: &BizPpurioSettings,
     message: &'a Message,
@@ -23,6 +23,7 @@ pub(super) fn to_native<'a>(
     let Some(content) = Neutral::of(message)? else {
         return Ok(Cow::Borrowed(message));
     };
+
     let to = content.recipient(message)?;
     let alimtalk = content
         .alimtalk
@@ -34,6 +35,8 @@ pub(super) fn to_native<'a>(
         .as_ref()
         .map(|brand| brand_part(settings, brand))
         .transpose()?;
+
+    // The first part is the main channel, and the second is its fallback.
     let mut parts = alimtalk
         .into_iter()
         .chain(brand)
@@ -41,6 +44,7 @@ pub(super) fn to_native<'a>(
     let main = parts
         .next()
         .ok_or_else(|| Unfit::missing_field("the text is empty"))?;
+
     let mut payload = json!({"type": main.channel, "content": {main.channel: main.body}});
     if let Some(fallback) = parts.next() {
         payload["resend"] = json!({"first": fallback.channel});
@@ -49,6 +53,7 @@ pub(super) fn to_native<'a>(
     if !to.is_korean() {
         payload["country"] = to.country().into();
     }
+
     Ok(Cow::Owned(Message {
         payload: payload.to_string(),
         recipient: to.e164().to_owned(),
@@ -56,6 +61,7 @@ pub(super) fn to_native<'a>(
     }))
 }
 
+/// The body for one channel, with the vendor's name for that channel.
 struct Part {
     channel: &'static str,
     body: Value,
@@ -66,20 +72,21 @@ fn text_part(sms: Sms) -> Part {
     if let Some(subject) = sms.subject {
         body["subject"] = subject.into();
     }
-    Part {
-        channel: if sms.kind == SmsType::Lms {
-            "lms"
-        } else {
-            "sms"
-        },
-        body,
-    }
+
+    let channel = match sms.kind {
+        SmsType::Lms => "lms",
+        SmsType::Sms => "sms",
+    };
+    Part { channel, body }
 }
 
 fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Part, Unfit> {
-    let sender_key = (settings.kakao_channel.as_ref()).ok_or_else(|| {
-        Unfit::missing_field("an Alimtalk needs kakao_channel in the destination's settings")
-    })?;
+    let Some(sender_key) = &settings.kakao_channel else {
+        return Err(Unfit::missing_field(
+            "an Alimtalk needs kakao_channel in the destination's settings",
+        ));
+    };
+
     let mut body = json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
     for (part, buttons) in [
         ("buttons", &alimtalk.buttons),
@@ -87,6 +94,7 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
     ] {
         crate::adapters::rest::refuse_fields("BizPpurio", part, buttons, &["target"])?;
     }
+
     let field_name = |neutral| {
         if neutral == "url" {
             "url_mobile"
@@ -95,11 +103,11 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
         }
     };
     let buttons = |all: &[Button]| {
-        (!all.is_empty()).then(|| {
-            all.iter()
-                .map(|button| button.to_json(field_name))
-                .collect::<Value>()
-        })
+        if all.is_empty() {
+            return None;
+        }
+        let buttons = all.iter().map(|button| button.to_json(field_name));
+        Some(buttons.collect::<Value>())
     };
     let parts = [
         ("button", buttons(&alimtalk.buttons)),
@@ -116,18 +124,20 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
             alimtalk.link.as_ref().map(|link| link.to_json(field_name)),
         ),
     ];
-    parts
-        .into_iter()
-        .filter_map(|(name, part)| Some((name, part?)))
-        .for_each(|(name, part)| body[name] = part);
+    for (name, part) in parts {
+        if let Some(part) = part {
+            body[name] = part;
+        }
+    }
+
     Ok(Part {
         channel: "at",
         body,
     })
 }
 
-/// A registered template is sent in the vendor's full-text style, so the request has exactly what
-/// the preview shows.
+/// Translates a brand message. A registered template is sent in the vendor's full-text style, so
+/// the request has exactly what the preview shows.
 fn brand_part(settings: &BizPpurioSettings, brand: &Brand) -> Result<Part, Unfit> {
     let Some(sender_key) = &settings.kakao_channel else {
         return Err(Unfit::missing_field(
@@ -164,6 +174,7 @@ fn brand_part(settings: &BizPpurioSettings, brand: &Brand) -> Result<Part, Unfit
             .map(|button| button.to_json(field_name))
             .collect();
     }
+
     Ok(Part {
         channel: "ut",
         body,

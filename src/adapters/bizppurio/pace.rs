@@ -1,5 +1,6 @@
-//! BizPpurio's `RateLimit-Reset`. Its manual says milliseconds, and shows `0.299`. So only
-//! `Retry-After` can ask for a long wait.
+//! Caps the waits that BizPpurio's responses ask for. The unit of its `RateLimit-Reset` is
+//! uncertain: the manual says milliseconds, and shows `0.299`. So only `Retry-After` can ask for a
+//! long wait.
 
 use std::time::Duration;
 

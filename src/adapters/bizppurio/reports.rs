@@ -11,6 +11,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{Progress, VendorReport};
 
+/// Parses a webhook body with one report or a list. `None` if it is not JSON.
 pub(crate) fn read_all(body: &[u8]) -> Option<Vec<VendorReport>> {
     Some(match json::strict(body)? {
         Value::Array(items) => items.iter().map(read).collect(),
@@ -18,13 +19,14 @@ pub(crate) fn read_all(body: &[u8]) -> Option<Vec<VendorReport>> {
     })
 }
 
-/// An unreadable report is kept as uncertain, so that an operator can see it.
+/// Parses one report. An unreadable report is kept as uncertain, so that an operator can see it.
 pub(super) fn read(value: &Value) -> VendorReport {
     let ids = VendorReport {
         message_id: field(value, "refkey").map(MessageId::new),
         vendor_ref: field(value, "cmsgid"),
         ..VendorReport::default()
     };
+
     let (Some(msgid), Some(code)) = (msgid(value), field(value, "result")) else {
         let item = format!(
             "unreadable/{}",
@@ -36,17 +38,20 @@ pub(super) fn read(value: &Value) -> VendorReport {
             ..ids
         };
     };
+
     let known = report_codes::look_up(&code);
     let media = field(value, "media").unwrap_or_default();
+    let text = match known {
+        Some(row) => row.reason(),
+        None => ReasonCode::UnknownReport.with("unrecognised code: ask the vendor"),
+    };
+
     VendorReport {
         // Each fallback channel has its own report, and an uncertain result is followed by a second
         // one.
         item: format!("{msgid}/{media}/{code}"),
         progress: known.map_or(Progress::Uncertain, |row| row.progress(&media)),
-        text: known.map_or_else(
-            || ReasonCode::UnknownReport.with("unrecognised code: ask the vendor"),
-            |row| row.reason(),
-        ),
+        text,
         code: Some(code),
         account_trouble: known.is_some_and(|row| row.is_account_trouble()),
         opt_out: known.and_then(|row| row.opt_out()),

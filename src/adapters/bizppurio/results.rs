@@ -12,7 +12,7 @@ use crate::model::message::Outcome;
 use crate::model::reports::{AwaitedReport, VendorReport};
 use crate::net::client::{Answer, Exchange};
 
-/// A list of 1,000 results of at most 4 KiB each.
+/// Maximum size of a response: a list of 1,000 results of at most 4 KiB each.
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
 /// The documented limit for one list or confirmation.
 const BATCH_MAX: usize = 1_000;
@@ -50,11 +50,9 @@ impl Queries for BizPpurio {
         _cursor: Option<&str>,
         _now_ms: i64,
     ) -> Result<Page<VendorReport>, NoReports> {
-        let answer = self.result_call(
-            "/v1/result/request",
-            &json!({ "account": self.settings.account }),
-            &[],
-        )?;
+        let body = json!({ "account": self.settings.account });
+        let answer = self.result_call("/v1/result/request", &body, &[])?;
+
         let list = match answer.get("report") {
             Some(Value::Array(list)) => &list[..],
             None | Some(Value::Null) => &[],
@@ -73,14 +71,13 @@ impl Queries for BizPpurio {
             .iter()
             .map(|msgid| json!({ "msgid": msgid }))
             .collect();
-        self.result_call(
-            "/v1/result/confirm",
-            &json!({ "account": self.settings.account, "msgid": list }),
-            &[],
-        )
-        .map(drop)
+        let body = json!({ "account": self.settings.account, "msgid": list });
+
+        self.result_call("/v1/result/confirm", &body, &[])?;
+        Ok(())
     }
 
+    /// Asks for the reports to be posted again. They arrive at the webhook, so none is returned.
     fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
         for message in messages {
             let body =
@@ -104,6 +101,7 @@ impl BizPpurio {
                 None,
             ));
         };
+
         let url = format!("{}{path}", self.token_url.trim_end_matches("/v1/token"));
         let bearer = format!("Bearer {}", token.reveal());
         let headers = [
@@ -119,6 +117,7 @@ impl BizPpurio {
                 return Err(refused(&reason, None));
             }
         };
+
         let (json, token_invalid) = read(&answer);
         if token_invalid {
             self.tokens.forget(&token);
@@ -140,23 +139,24 @@ pub(crate) fn read(answer: &Answer) -> (Result<Value, NoReports>, bool) {
         );
         return (Err(refused(&why, pace::pause(answer))), false);
     };
+
     let code = decode::code(&json);
     let row = code.and_then(look_up);
-    match row.map(|row| row.class) {
-        Some(Class::Accepted) if (200..300).contains(&answer.status) => (Ok(json), false),
-        class => {
-            let why = match (row, code) {
-                (Some(row), _) => format!("code {}: {}", row.code, row.meaning),
-                (None, Some(code)) => format!("unrecognised code {code}"),
-                (None, None) => format!("status {} and no code in the response", answer.status),
-            };
-            let wait = match class {
-                Some(Class::Throttled) => pace::wait_after_refusal(answer),
-                _ => pace::pause(answer),
-            };
-            (Err(refused(&why, wait)), class == Some(Class::TokenInvalid))
-        }
+    let class = row.map(|row| row.class);
+    if class == Some(Class::Accepted) && (200..300).contains(&answer.status) {
+        return (Ok(json), false);
     }
+
+    let why = match (row, code) {
+        (Some(row), _) => format!("code {}: {}", row.code, row.meaning),
+        (None, Some(code)) => format!("unrecognised code {code}"),
+        (None, None) => format!("status {} and no code in the response", answer.status),
+    };
+    let wait = match class {
+        Some(Class::Throttled) => pace::wait_after_refusal(answer),
+        _ => pace::pause(answer),
+    };
+    (Err(refused(&why, wait)), class == Some(Class::TokenInvalid))
 }
 
 fn refused(reason: &str, wait: Option<std::time::Duration>) -> NoReports {

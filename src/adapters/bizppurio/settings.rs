@@ -40,7 +40,7 @@ rate = "20/s"
     read: |section, secrets| Arc::new(BizPpurioSettings::read(section, secrets)),
 };
 
-/// A webhook that has not arrived by then is requested again.
+/// When to request a report again that has not arrived at the webhook.
 const MISSED_WEBHOOK: FollowUp = FollowUp {
     after: std::time::Duration::from_secs(300),
     batch: 1,
@@ -63,7 +63,7 @@ pub struct BizPpurioSettings {
 
 impl BizPpurioSettings {
     fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        // The login is `account:password`.
+        // The login is `account:password`, so the account cannot contain a colon.
         let account = text("an account of at most 20 letters and digits", |text| {
             let fits = text.len() <= 20
                 && text
@@ -75,6 +75,7 @@ impl BizPpurioSettings {
             (text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic()))
                 .then(|| text.to_owned())
         });
+
         Self {
             account: section.required("account", "\"branch01\"", account),
             password: section.required(
@@ -123,13 +124,12 @@ impl Adapter for BizPpurioSettings {
     fn check(&self, _: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
         let message = &*super::neutral::to_native(self, message)?;
         super::check(self, message)?;
+
         let payload: Value = serde_json::from_str(&message.payload).unwrap_or(Value::Null);
         let country = payload.get("country").and_then(Value::as_str);
-        let stored = frozen::stored(
-            &recipient::for_korean_vendor(&message.recipient, country),
-            country,
-        )
-        .map_err(Unfit::recipient)?;
+        let recipient = recipient::for_korean_vendor(&message.recipient, country);
+        let stored = frozen::stored(&recipient, country).map_err(Unfit::recipient)?;
+
         Ok(Fit {
             recipient: Some(stored).filter(|stored| *stored != message.recipient),
             sizes: super::sizes(&payload),
@@ -157,6 +157,7 @@ impl Adapter for BizPpurioSettings {
             (Reports::Webhook(secret), "POST", [given]) if secret.is(given) => {}
             _ => return Err(WebhookError::Unverified),
         }
+
         let reports = reports::read_all(request.body)
             .ok_or_else(|| WebhookError::Malformed("the request body is not JSON".into()))?;
         Ok(Posted {

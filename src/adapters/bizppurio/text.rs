@@ -19,36 +19,37 @@ const TEXT_FIELDS: [&str; 7] = [
 
 pub(super) fn normalize(payload: &mut Value) {
     let is_domestic = frozen::abroad(payload.get("country").and_then(Value::as_str)).is_none();
+
     for holder in ["content", "recontent"] {
-        for (channel, part) in payload
-            .get_mut(holder)
-            .and_then(Value::as_object_mut)
-            .into_iter()
-            .flatten()
-        {
+        let Some(parts) = payload.get_mut(holder).and_then(Value::as_object_mut) else {
+            continue;
+        };
+        for (channel, part) in parts {
             let is_euc_kr = is_domestic && matches!(channel.as_str(), "sms" | "lms" | "mms");
-            rewrite(
-                channel,
-                part,
-                if is_euc_kr {
-                    normalize::for_euc_kr
-                } else {
-                    normalize::for_unicode
-                },
-            );
+            let convert = if is_euc_kr {
+                normalize::for_euc_kr
+            } else {
+                normalize::for_unicode
+            };
+            rewrite(channel, part, convert);
         }
     }
 }
 
+/// Converts every text field in `value`, at any depth. `field` is the name of `value` itself.
 fn rewrite(field: &str, value: &mut Value, convert: fn(&str) -> String) {
     match value {
         Value::String(text) if TEXT_FIELDS.contains(&field) => *text = convert(text),
-        Value::Array(items) => items
-            .iter_mut()
-            .for_each(|item| rewrite(field, item, convert)),
-        Value::Object(fields) => fields
-            .iter_mut()
-            .for_each(|(field, value)| rewrite(field, value, convert)),
+        Value::Array(items) => {
+            for item in items {
+                rewrite(field, item, convert);
+            }
+        }
+        Value::Object(fields) => {
+            for (field, value) in fields {
+                rewrite(field, value, convert);
+            }
+        }
         _ => {}
     }
 }

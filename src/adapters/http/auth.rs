@@ -20,7 +20,7 @@ const NAVER_HEADERS: [&str; 3] = [
     "x-ncp-apigw-signature-v2",
 ];
 
-/// Schemes that use different headers can be combined.
+/// A way to authenticate a request. Schemes that use different headers can be combined.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Scheme {
     Basic {
@@ -37,6 +37,7 @@ pub(super) enum Scheme {
     },
 }
 
+/// The parts of a request that a scheme may sign or send.
 pub(super) struct Request<'a> {
     pub method: &'a str,
     pub url: &'a str,
@@ -47,7 +48,12 @@ pub(super) struct Request<'a> {
 
 impl Scheme {
     pub(super) fn read_all(auth: &Section<'_>, secrets: Secrets<'_>) -> Vec<Self> {
-        let table = |key| Some(auth.table(key)).filter(|_| auth.has(key));
+        let table = |key| {
+            // The table is opened even if it is absent, which makes its key a known one.
+            let table = auth.table(key);
+            auth.has(key).then_some(table)
+        };
+
         let basic = table("basic").map(|basic| Self::read_basic(&basic, secrets));
         let oauth2 = table("oauth2").map(|oauth2| Self::OAuth2(OAuth2::read(&oauth2, secrets)));
         let naver = table("naver").map(|naver| Self::Naver {
@@ -64,6 +70,7 @@ impl Scheme {
         });
         let signature = auth.optional("signing_secret", "", secrets.get(is_signing_key));
         let signature = signature.map(|secret| Self::StandardWebhooks { secret });
+
         [basic, oauth2, naver, signature]
             .into_iter()
             .flatten()
@@ -71,17 +78,23 @@ impl Scheme {
     }
 
     fn read_basic(basic: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        let is_user = |user: &str| match user.contains(':') {
-            true => Err("contains a colon, which Basic authentication does not allow".to_owned()),
-            false => Ok(()),
+        let is_user = |user: &str| {
+            if user.contains(':') {
+                return Err(
+                    "contains a colon, which Basic authentication does not allow".to_owned(),
+                );
+            }
+            Ok(())
         };
-        // Without a password, the user name is the secret.
-        let user = |value: &DeValue<'_>| match basic.has("password") {
-            true => identifier(secrets, is_user)(value),
-            false => {
+        let user = |value: &DeValue<'_>| {
+            if basic.has("password") {
+                identifier(secrets, is_user)(value)
+            } else {
+                // Without a password, the user name is the secret.
                 secrets.get(is_user)(value).map_err(|what| format!("{what} (there is no password)"))
             }
         };
+
         Self::Basic {
             user: basic.required("user", "\"shop\"", user),
             password: basic
@@ -98,7 +111,7 @@ impl Scheme {
         }
     }
 
-    /// If so, a wrong clock looks like a wrong key.
+    /// Whether the signature covers the time. If so, a wrong clock looks like a wrong key.
     pub(super) fn signs_the_time(&self) -> bool {
         matches!(self, Self::Naver { .. } | Self::StandardWebhooks { .. })
     }
@@ -124,7 +137,8 @@ impl Scheme {
         }
     }
 
-    /// None if the token is missing or the request cannot be signed.
+    /// The scheme's headers for a request. None if the token is missing or the request cannot be
+    /// signed.
     pub(super) fn headers(
         &self,
         request: &Request<'_>,
@@ -147,10 +161,10 @@ impl Scheme {
                 ];
                 NAVER_HEADERS.into_iter().zip(values).collect()
             }
-            Self::StandardWebhooks { secret } => SigningKey::parse(secret.reveal())
-                .ok()?
-                .sign(request.id, now_ms, request.body)
-                .into(),
+            Self::StandardWebhooks { secret } => {
+                let key = SigningKey::parse(secret.reveal()).ok()?;
+                key.sign(request.id, now_ms, request.body).into()
+            }
         })
     }
 }
@@ -172,6 +186,7 @@ fn naver_signature(
         url.path_and_query()?,
         access_key.reveal()
     );
+
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret_key.reveal().as_bytes());
     Some(STANDARD.encode(hmac::sign(&key, signed.as_bytes())))
 }

@@ -8,14 +8,14 @@ use crate::adapters::short_text;
 use crate::net::client::Answer;
 use crate::settings::reader::wrong;
 
-/// The default is a body of which nothing is known.
+/// A response's body, as JSON and as text. The default is a body of which nothing is known.
 #[derive(Default)]
 pub(super) struct Body {
     pub json: Option<Value>,
-    /// Without the white space around it. `None` if it may be truncated: `1` can be what is left of
-    /// `14`.
+    /// The text without the white space around it. `None` if it may be truncated: `1` can be what
+    /// is left of `14`.
     pub text: Option<String>,
-    /// No character of `text` had to be replaced.
+    /// Whether `text` was decoded without replacing any character.
     pub is_decoded: bool,
 }
 
@@ -46,7 +46,8 @@ impl Body {
     }
 }
 
-/// A code is in events and outlives an erasure, so it must not be a sentence or a phone number.
+/// Whether a text can be stored as a code. A code is in events and outlives an erasure, so it must
+/// not be a sentence or a phone number.
 fn is_code(text: &str) -> bool {
     text.chars().count() <= 64
         && text
@@ -64,6 +65,7 @@ impl Pattern {
         let source = value
             .as_str()
             .ok_or_else(|| wrong(value, r"a regular expression, like 'ERROR:(\d+)'"))?;
+
         // It is first compiled alone, because a stray bracket could end the group around it.
         let whole = Regex::new(source).and_then(|_| Regex::new(&format!(r"(?s)\A(?:{source})\z")));
         whole

@@ -16,6 +16,7 @@ pub(super) fn prepare(
     message: &Message,
 ) -> Result<Prepared, Unfit> {
     let body = body(settings, region, message)?;
+
     let id = message.message_id.as_str();
     if id.len() > settings.reference_bytes_max {
         let bytes = id.len();
@@ -24,17 +25,19 @@ pub(super) fn prepare(
             "message id has {bytes} bytes, {limit} are allowed"
         ))));
     }
-    let own = [&settings.reference_header, &settings.idempotency_header];
-    let mut headers: Vec<(String, String)> = own
+
+    let id_headers = [&settings.reference_header, &settings.idempotency_header];
+    let mut headers: Vec<(String, String)> = id_headers
         .into_iter()
         .filter(|name| !name.is_empty())
         .map(|name| (name.clone(), id.to_owned()))
         .collect();
-    // both settings may name one header
+    // Both settings may name the same header.
     headers.dedup_by(|one, other| one.0.eq_ignore_ascii_case(&other.0));
     if let Some(context) = message.trace_context() {
         headers.push(("traceparent".to_owned(), context.to_owned()));
     }
+
     Ok(Prepared {
         body,
         headers,
@@ -46,6 +49,7 @@ fn body(settings: &HttpSettings, region: Region, message: &Message) -> Result<Ve
     let Some(template) = &settings.body else {
         return untouched_payload(settings, message);
     };
+
     let (to, sms) = settings
         .neutral
         .map(|limits| text_message(message, &limits))
@@ -59,6 +63,7 @@ fn body(settings: &HttpSettings, region: Region, message: &Message) -> Result<Ve
         secrets: &settings.secrets,
         region,
     };
+
     template
         .fill(&variables)
         .map_err(|error| Unfit::new(error.code.with(error.detail)))
@@ -76,17 +81,15 @@ fn untouched_payload(settings: &HttpSettings, message: &Message) -> Result<Vec<u
     Ok(message.payload.clone().into_bytes())
 }
 
-/// For an Alimtalk, this is its fallback text.
+/// The recipient and the text message of a neutral payload. For an Alimtalk, this is its fallback
+/// text.
 fn text_message(message: &Message, limits: &Limits) -> Result<(Number, Sms), Unfit> {
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;
-    let sms = content.sms(&to, limits)?;
-    Ok((
-        to,
-        sms.ok_or_else(|| {
-            Unfit::missing_field(
-                "this destination cannot send Alimtalk, and the payload has no text",
-            )
-        })?,
-    ))
+    let Some(sms) = content.sms(&to, limits)? else {
+        return Err(Unfit::missing_field(
+            "this destination cannot send Alimtalk, and the payload has no text",
+        ));
+    };
+    Ok((to, sms))
 }

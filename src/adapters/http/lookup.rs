@@ -24,7 +24,7 @@ pub struct LookUpSettings {
     pub rejected: Match,
     /// The receiver certainly never got the message, so it is retried.
     pub never_received: Match,
-    /// `never_received` is not trusted before this delay, because the request may still be in
+    /// The delay before `never_received` is trusted, because the request may still be in
     /// flight.
     pub never_received_after: Duration,
     more_rules: MoreRules,
@@ -35,6 +35,7 @@ impl LookUpSettings {
         if section.is_off("lookup") || !section.has("lookup") {
             return None;
         }
+
         let lookup = section.table("lookup");
         let insecure_http = lookup.get("insecure_http", "false", yes_or_no);
         let url = |value: &DeValue<'_>| {
@@ -42,11 +43,11 @@ impl LookUpSettings {
                 .as_str()
                 .filter(|text| text.matches("{message_id}").count() == 1);
             let text = text.ok_or("must contain {message_id} exactly once")?;
-            safe_url(insecure_http)(&DeValue::String(
-                text.replace("{message_id}", "ow-1").into(),
-            ))?;
+            let example = text.replace("{message_id}", "ow-1");
+            safe_url(insecure_http)(&DeValue::String(example.into()))?;
             Ok(text.to_owned())
         };
+
         let mut more_rules = MoreRules::default();
         let settings = Self {
             url: lookup.required(
@@ -60,6 +61,7 @@ impl LookUpSettings {
             never_received_after: lookup.get("never_received_after", "'10m'", duration("1s", "7d")),
             more_rules,
         };
+
         let rules @ [.., never_received] = settings.rules();
         if lookup.are_sound(&["accepted", "rejected", "never_received"])
             && rules.iter().all(|rule| rule.is_empty())
@@ -69,6 +71,7 @@ impl LookUpSettings {
                 "has no rule with a status, expected accepted, rejected or never_received",
             );
         }
+
         if never_received
             .bare_statuses()
             .any(|status| status != 404 && status != 410)
@@ -77,6 +80,7 @@ impl LookUpSettings {
                         and equals";
             lookup.problem("never_received", what);
         }
+
         Some(settings)
     }
 
@@ -121,6 +125,7 @@ impl LookUpSettings {
         let (Some((verdict, code)), None) = (found.next(), found.next()) else {
             return None;
         };
+
         let (status, vendor_ref) = match verdict {
             Verdict::Accepted => (Status::Sent, body.field(destination.vendor_ref.as_deref())),
             Verdict::NeverReceived => (Status::Pending, None),

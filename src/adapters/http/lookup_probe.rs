@@ -1,6 +1,9 @@
-//! Whether a failed lookup says anything about the link. A receiver may answer an unknown id with a
-//! redirect or a page, or its lookups may be down, while it takes messages. So until a lookup has
-//! passed once, a message is risked now and then.
+//! Decides whether a probe's failed lookup says anything about the link.
+//!
+//! A receiver may answer an unknown id with a redirect or a page, or its lookups may be down, while
+//! it takes messages. Such a destination must not stay closed forever. So until a lookup has
+//! passed once, a message is risked now and then. If one is accepted, failed lookups are ignored
+//! from then on, until one passes.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -15,7 +18,9 @@ pub(super) struct LookupProbe(Mutex<State>);
 enum State {
     #[default]
     Untested,
+    /// No lookup has passed yet, and this many have failed.
     Failing(u32),
+    /// A lookup has passed, so a failure counts against the link.
     Reliable,
     /// A message was accepted while the probe failed.
     Useless,
@@ -26,8 +31,8 @@ impl LookupProbe {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// `result` says whether the lookup was answered. Turns a failure that must not stop the
-    /// sending into `Ok(false)`.
+    /// Records a probe's `result`, which says whether the lookup was answered. Turns a failure that
+    /// must not stop the sending into `Ok(false)`.
     pub(super) fn review(&self, result: Result<bool, String>) -> Result<bool, String> {
         let mut state = self.state();
         let failures = match (*state, &result) {
@@ -41,6 +46,7 @@ impl LookupProbe {
             (State::Failing(before), Err(_)) => before.saturating_add(1),
         };
         *state = State::Failing(failures);
+
         if failures >= FAILURES_BEFORE_TRIAL && failures.is_power_of_two() {
             Ok(false)
         } else {
@@ -48,6 +54,7 @@ impl LookupProbe {
         }
     }
 
+    /// Records that the receiver has accepted a message.
     pub(super) fn note_acceptance(&self) {
         let mut state = self.state();
         if matches!(*state, State::Failing(failures) if failures >= FAILURES_BEFORE_TRIAL) {

@@ -1,24 +1,28 @@
-//! Response rules: how they are written, and whether a response matches one.
+//! Response rules, and whether a response matches one. `rule_syntax.rs` parses them.
+//!
+//! Each [`Verdict`] has a [`RuleSet`] of alternatives. A rule tests the status, and optionally
+//! either JSON fields or the whole text. A rule that needs a body that may be truncated neither
+//! matches nor fails: it is [`Matched::Undecidable`].
 
 use std::ops::RangeInclusive;
 use std::slice;
 
 use serde_json::Value;
-use toml::de::DeValue;
 
 use super::body::{Body, Pattern};
-use crate::settings::reader::{Section, wrong};
-use crate::settings::values::{integer, list, text};
+use super::rule_syntax::{read_pattern, read_rule};
+use crate::settings::reader::Section;
 
 /// Matches a response by its status and, optionally, one JSON field.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Match {
-    /// An empty list never matches.
+    /// The statuses that match. An empty list never matches.
     pub status: Vec<RangeInclusive<u16>>,
     /// JSON pointer, and the values it may have.
     pub json: Option<(String, Vec<Value>)>,
 }
 
+/// What a matching rule says about the message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Verdict {
     Denied,
@@ -39,7 +43,8 @@ impl Verdict {
         }
     }
 
-    fn sends_again(self) -> bool {
+    /// Whether the message is retried after this verdict.
+    pub(super) fn sends_again(self) -> bool {
         matches!(self, Self::Denied | Self::NotSent | Self::NeverReceived)
     }
 }
@@ -61,6 +66,7 @@ impl MoreRules {
         let key = verdict.key();
         let listed = section.inner_tables(key);
         let is_list = listed.is_some();
+
         for table in listed.unwrap_or_else(|| vec![section.table(key)]) {
             // With the default statuses, a rule for refusals with status 200 would never match.
             let needs_status = is_list
@@ -70,12 +76,14 @@ impl MoreRules {
             if needs_status && !table.has("status") {
                 table.missing("status", "is missing; for example: status = [200]");
             }
+
             let mut parts = read_rule(&table, default_statuses);
             if table.are_sound(&["json", "equals"]) && table.has("json") != table.has("equals") {
                 let what = "has only one of json and equals, expected both, like { json = \"/code\", equals = [1000] }";
                 section.problem(key, what);
             }
             let pattern = read_pattern(&table, verdict);
+
             if !is_list && parts.len() == 1 && pattern.is_none() {
                 return parts.remove(0);
             }
@@ -102,6 +110,7 @@ pub(super) struct RuleSet<'a> {
     more: &'a MoreRules,
 }
 
+/// The result of testing a response against a [`RuleSet`].
 #[derive(PartialEq, Eq)]
 pub(super) enum Matched {
     Yes {
@@ -111,7 +120,8 @@ pub(super) enum Matched {
         captured: Option<String>,
     },
     No,
-    /// A rule for this status tests the body, and lacks what this says.
+    /// A rule for this status tests the body, which cannot be read. The text says what the rule
+    /// needs.
     Undecidable(&'static str),
 }
 
@@ -120,6 +130,7 @@ const NEEDS_LENGTH: &str =
     "the whole text, but the response has no Content-Length and may be truncated";
 
 impl<'a> RuleSet<'a> {
+    /// Each alternative, as its parts and its pattern.
     fn rules(self) -> impl Iterator<Item = (&'a [Match], Option<&'a Pattern>)> {
         let more = self
             .more
@@ -148,17 +159,20 @@ impl<'a> RuleSet<'a> {
             .flatten()
     }
 
+    /// Returns the first match. Without one, a single undecidable rule makes the set undecidable.
     pub(super) fn test(self, status: u16, body: &Body) -> Matched {
         let has_status = |part: &Match| {
             part.status
                 .iter()
                 .any(|statuses| statuses.contains(&status))
         };
+
         let mut matched = Matched::No;
-        for (parts, pattern) in self
-            .rules()
-            .filter(|(parts, _)| parts.iter().all(has_status))
-        {
+        for (parts, pattern) in self.rules() {
+            if !parts.iter().all(has_status) {
+                continue;
+            }
+
             let found = match pattern {
                 Some(pattern) => test_text(pattern, status, body),
                 None => test_fields(parts, status, body),
@@ -169,6 +183,7 @@ impl<'a> RuleSet<'a> {
                 Matched::No => {}
             }
         }
+
         matched
     }
 
@@ -177,6 +192,7 @@ impl<'a> RuleSet<'a> {
         if body.text.is_some() && body.is_decoded {
             return false;
         }
+
         let with_pattern = self.rules().filter(|(_, pattern)| pattern.is_some());
         with_pattern
             .flat_map(|(parts, _)| parts)
@@ -215,16 +231,18 @@ pub(super) fn may_hide_refusal(
 fn test_fields(parts: &[Match], status: u16, body: &Body) -> Matched {
     let found = |pointer: &str| body.json.as_ref()?.pointer(pointer);
     let mut fields = parts.iter().filter_map(|part| part.json.as_ref());
-    if fields
+    let all_match = fields
         .clone()
-        .all(|(pointer, wanted)| found(pointer).is_some_and(|found| is_among(found, wanted)))
-    {
+        .all(|(pointer, wanted)| found(pointer).is_some_and(|found| is_among(found, wanted)));
+
+    if all_match {
         let code = body.field(fields.next().map(|(pointer, _)| pointer.as_str()));
         return Matched::Yes {
             code: code.unwrap_or_else(|| status.to_string()),
             captured: None,
         };
     }
+
     if body.json.is_none() {
         Matched::Undecidable(NEEDS_JSON)
     } else {
@@ -236,7 +254,8 @@ pub(super) fn is_among(found: &Value, wanted: &[Value]) -> bool {
     wanted.iter().any(|wanted| same(wanted, found))
 }
 
-/// Vendors write codes as numbers and as strings, so `1000`, `1000.0` and `"1000"` are equal.
+/// Compares two values. Vendors write codes as numbers and as strings, so `1000`, `1000.0` and
+/// `"1000"` are equal.
 fn same(wanted: &Value, found: &Value) -> bool {
     match (wanted, found) {
         (Value::Number(wanted), Value::Number(found)) => {
@@ -247,96 +266,4 @@ fn same(wanted: &Value, found: &Value) -> bool {
         | (Value::String(text), Value::Number(number)) => number.to_string() == *text,
         _ => wanted == found,
     }
-}
-
-/// One part for each field that the rule tests, or one for its statuses alone.
-fn read_rule(rule: &Section<'_>, default_statuses: &'static str) -> Vec<Match> {
-    let status = rule.get("status", default_statuses, list(status));
-    let first =
-        rule.optional("json", "", json_pointer)
-            .zip(rule.optional("equals", "", list(json_value)));
-    let fields = first
-        .into_iter()
-        .chain(rule.optional("all", "", fields).unwrap_or_default());
-    let parts: Vec<Match> = fields
-        .map(|field| Match {
-            status: status.clone(),
-            json: Some(field),
-        })
-        .collect();
-    if parts.is_empty() {
-        vec![Match { status, json: None }]
-    } else {
-        parts
-    }
-}
-
-fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Pattern> {
-    let pattern = rule.optional("matches", "", Pattern::read)?;
-    if rule.has("json") || rule.has("all") {
-        rule.problem(
-            "matches",
-            "cannot be combined with json or all; write two rules",
-        );
-    }
-    if verdict.sends_again()
-        && ["", "<html>Bad Gateway</html>"]
-            .iter()
-            .any(|text| pattern.matches(text))
-    {
-        let what = "also matches an empty body or a proxy's error page, so a retry could send the message twice";
-        rule.problem("matches", what);
-    }
-    Some(pattern)
-}
-
-fn fields(value: &DeValue<'_>) -> Result<Vec<(String, Vec<Value>)>, String> {
-    let table = value.as_table().filter(|table| !table.is_empty());
-    let table = table.ok_or_else(|| {
-        wrong(
-            value,
-            "fields and their values, like { \"/code\" = [0], \"/sent\" = [1] }",
-        )
-    })?;
-    let mut fields = Vec::new();
-    for (pointer, values) in table.iter() {
-        let pointer = json_pointer(&DeValue::String(pointer.get_ref().clone()));
-        let pointer = pointer.map_err(|what| format!("has a key that {what}"))?;
-        let values =
-            list(json_value)(values.get_ref()).map_err(|what| format!("{pointer:?} {what}"))?;
-        fields.push((pointer, values));
-    }
-    Ok(fields)
-}
-
-/// Parses `200` or `"2xx"`.
-fn status(value: &DeValue<'_>) -> Result<RangeInclusive<u16>, String> {
-    let class = value.as_str().and_then(|text| {
-        ["2xx", "3xx", "4xx", "5xx"]
-            .iter()
-            .position(|class| *class == text)
-    });
-    match (class, integer(value)) {
-        (Some(at), _) => Ok(200 + 100 * at as u16..=299 + 100 * at as u16),
-        (_, Some(status @ 200..=599)) => Ok(status as u16..=status as u16),
-        _ => Err(wrong(
-            value,
-            "a status from 200 to 599, or \"2xx\" to \"5xx\"",
-        )),
-    }
-}
-
-pub(super) fn json_value(value: &DeValue<'_>) -> Result<Value, String> {
-    let number = integer(value).map(Value::from);
-    let known = number
-        .or(value.as_str().map(Value::from))
-        .or(value.as_bool().map(Value::from));
-    known.ok_or_else(|| wrong(value, "a string, an integer, true or false"))
-}
-
-pub(super) fn json_pointer(value: &DeValue<'_>) -> Result<String, String> {
-    text(
-        "a JSON pointer into the response, like \"/result/code\"",
-        |text| text.starts_with('/').then(|| text.to_owned()),
-    )(value)
 }

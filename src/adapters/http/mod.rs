@@ -1,5 +1,9 @@
 //! The generic HTTP adapter. The settings define the POST request and classify its responses; any
 //! other response is *unknown*.
+//!
+//! `encode.rs` renders the body with `template/`, `auth.rs` and `oauth2.rs` add the credentials,
+//! and `rules/` classifies the response. `lookup.rs` and `webhook.rs` read what the receiver says
+//! later.
 
 mod auth;
 mod body;
@@ -11,6 +15,7 @@ mod matching;
 mod oauth2;
 pub(crate) mod presets;
 mod registration;
+mod rule_syntax;
 mod rules;
 mod settings;
 pub mod template;
@@ -38,7 +43,8 @@ use crate::model::reports::LookedUp;
 use crate::net::client::{Client, ClientSettings, Exchange, NO_REQUEST};
 use crate::settings::secret::Secret;
 
-/// Has the form of a generated message id, so that a receiver's validation accepts it.
+/// The id that a probe looks up. It has the form of a generated message id, so that a receiver's
+/// validation accepts it.
 const PROBE_ID: &str = "ow-000000000000000000000000000";
 
 type Header<'a> = (&'a str, Cow<'a, str>);
@@ -49,13 +55,14 @@ pub struct Http {
     url: String,
     region: Region,
     settings: HttpSettings,
+    /// The login, if `auth` has OAuth2.
     session: Option<Session>,
     link: Link,
     lookup_probe: LookupProbe,
 }
 
 impl Http {
-    /// Opens no connection.
+    /// Builds the client; opens no connection.
     pub fn new(
         destination: &DestinationSettings,
         settings: &HttpSettings,
@@ -80,24 +87,25 @@ impl Http {
         self.session.as_ref()?.tokens.at_hand()
     }
 
+    /// The configured headers and the credentials for a request. An error is always *not sent*.
     fn headers(&self, request: &Request<'_>) -> Result<Vec<Header<'_>>, Outcome> {
         let configured = self.settings.headers.iter();
         let mut headers: Vec<Header<'_>> = configured
             .map(|(name, value)| (name.as_str(), value.reveal().into()))
             .collect();
+
         for scheme in &self.settings.auth {
-            let added = scheme
-                .headers(request, clock::wall_ms())
-                .ok_or_else(|| match scheme {
-                    Scheme::OAuth2(_) => oauth2::token_lost(),
-                    _ => {
-                        let reason = ReasonCode::Misconfigured
-                            .with("cannot sign the request; check `auth` and `url`");
-                        not_sent(NotSentKind::Denied, None, reason)
-                    }
-                })?;
+            let Some(added) = scheme.headers(request, clock::wall_ms()) else {
+                if matches!(scheme, Scheme::OAuth2(_)) {
+                    return Err(oauth2::token_lost());
+                }
+                let reason = ReasonCode::Misconfigured
+                    .with("cannot sign the request; check `auth` and `url`");
+                return Err(not_sent(NotSentKind::Denied, None, reason));
+            };
             headers.extend(added.into_iter().map(|(name, value)| (name, value.into())));
         }
+
         Ok(headers)
     }
 }
@@ -117,12 +125,16 @@ fn login_failure(outcome: Outcome) -> String {
 }
 
 impl Http {
+    /// Logs in, if the destination uses OAuth2. With `force`, it does so even if the token is
+    /// fresh.
     fn log_in(&self, force: bool) -> Result<(), Box<Reply>> {
-        self.session
-            .as_ref()
-            .map_or(Ok(()), |session| session.renew(&self.client, force))
+        match &self.session {
+            Some(session) => session.renew(&self.client, force),
+            None => Ok(()),
+        }
     }
 
+    /// Makes the request of a lookup.
     fn get(
         &self,
         lookup: &LookUpSettings,
@@ -133,16 +145,17 @@ impl Http {
         let url = &lookup.url.replace("{message_id}", &encoded_id);
         // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
         let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
-        let headers = self
-            .headers(&Request {
-                method: "GET",
-                url,
-                id,
-                body: b"",
-                token,
-            })
-            .map_err(login_failure)?;
-        Ok(self.client.get_once(url, &borrowed(&headers)).0)
+        let request = Request {
+            method: "GET",
+            url,
+            id,
+            body: b"",
+            token,
+        };
+        let headers = self.headers(&request).map_err(login_failure)?;
+
+        let (exchange, _) = self.client.get_once(url, &borrowed(&headers));
+        Ok(exchange)
     }
 
     /// Looks up an id that no message has. Fails only on silence or a portal's response, so that
@@ -165,27 +178,33 @@ impl Http {
         }
     }
 
-    /// `None` if the receiver responds but does not report having the message.
+    /// Looks a message up. `None` if the receiver responds but does not report having the message.
     fn ask(&self, message_id: &MessageId) -> Result<Option<LookedUp>, NoReports> {
         let Some(lookup) = &self.settings.lookup else {
             return Ok(None);
         };
+
         let failed = |reason| NoReports { reason, wait: None };
         self.ready()
             .map_err(|reply| failed(login_failure(reply.outcome)))?;
+
         let token = self.token();
-        let answer = match self
+        let exchange = self
             .get(lookup, message_id.as_str(), token.as_ref())
-            .map_err(failed)?
-        {
+            .map_err(failed)?;
+        let answer = match exchange {
             Exchange::Answered(answer) => answer,
             Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
                 return Err(NoReports { reason, wait: None });
             }
         };
-        if let (Some(session), Some(token), 401) = (&self.session, &token, answer.status) {
+        if answer.status == 401
+            && let Some(session) = &self.session
+            && let Some(token) = &token
+        {
             session.tokens.forget(token);
         }
+
         match lookup.judge(&self.settings, &answer) {
             None if lookup.means_not_found(&answer) => Ok(None),
             None if answer.status < 300 => Err(rest::unexpected("matches no rule of `lookup`")),
@@ -201,19 +220,22 @@ impl Vendor for Http {
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
+        // A fresh token is kept. Only a probe of a suspect link forces a login.
         self.log_in(false)
     }
 
     fn is_ready(&self) -> bool {
         let can_test_link = self.session.is_some() || self.settings.lookup.is_some();
-        self.session
+        let is_logged_in = self
+            .session
             .as_ref()
-            .is_none_or(|session| session.tokens.is_fresh())
-            && !(can_test_link && self.link.is_suspect())
+            .is_none_or(|session| session.tokens.is_fresh());
+        is_logged_in && !(can_test_link && self.link.is_suspect())
     }
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
+
         let id = message.message_id.as_str();
         let token = self.token();
         let request = Request {
@@ -227,17 +249,19 @@ impl Vendor for Http {
             Ok(headers) => headers,
             Err(outcome) => return Reply::without_answer(outcome),
         };
+
         let mut headers = borrowed(&credentials);
         headers.push(("Content-Type", &self.settings.content_type));
         for (name, value) in &prepared.headers {
             // A signature has set `webhook-id` already.
-            if !credentials
+            let is_set = credentials
                 .iter()
-                .any(|(set, _)| set.eq_ignore_ascii_case(name))
-            {
+                .any(|(set, _)| set.eq_ignore_ascii_case(name));
+            if !is_set {
                 headers.push((name, value));
             }
         }
+
         let (exchange, timing) =
             self.client
                 .post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
@@ -246,6 +270,7 @@ impl Vendor for Http {
             if matches!(outcome, Outcome::Accepted { .. }) {
                 self.lookup_probe.note_acceptance();
             }
+
             match (&self.session, &token) {
                 (Some(session), Some(token)) => session.review(token, answer.status, outcome),
                 _ => outcome,
@@ -261,18 +286,24 @@ impl Vendor for Http {
         let connected = self.client.connect_only(&self.url)?;
         self.log_in(self.link.is_suspect())
             .map_err(|reply| login_failure(reply.outcome))?;
-        let success = match &self.settings.lookup {
-            _ if self.session.is_some() => Some("login accepted"),
-            Some(lookup) => self
-                .lookup_probe
-                .review(self.test_link(lookup))?
-                .then_some("a lookup was answered"),
-            None => None,
+
+        let success = if self.session.is_some() {
+            Some("login accepted")
+        } else if let Some(lookup) = &self.settings.lookup {
+            let was_answered = self.lookup_probe.review(self.test_link(lookup))?;
+            was_answered.then_some("a lookup was answered")
+        } else {
+            None
         };
         self.link.set_suspect(false);
-        Ok(success.map_or(connected.clone(), |success| {
-            format!("{}; {success}", connected.trim_end_matches(NO_REQUEST))
-        }))
+
+        match success {
+            Some(success) => Ok(format!(
+                "{}; {success}",
+                connected.trim_end_matches(NO_REQUEST)
+            )),
+            None => Ok(connected),
+        }
     }
 
     fn deduplicates(&self) -> bool {

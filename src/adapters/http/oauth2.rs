@@ -20,7 +20,7 @@ use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{safe_url, text, yes_or_no};
 
-/// Assumed if the server does not send `expires_in`.
+/// The token lifetime that is assumed if the server does not send `expires_in`.
 const DEFAULT_LIFE: Duration = Duration::from_secs(3_600);
 const LIFE_MAX: Duration = Duration::from_secs(86_400);
 const TOKEN_BYTES_MAX: usize = 16 * 1024;
@@ -52,6 +52,7 @@ impl OAuth2 {
         let string = text("a string", |text| Some(text.to_owned()));
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let url = |value: &DeValue<'_>| safe_url(insecure_http)(value).map(|url| url.to_string());
+
         Self {
             token_url: section.required(
                 "token_url",
@@ -86,6 +87,7 @@ impl OAuth2 {
         let id = self.client_id.reveal();
         let secret = self.client_secret.reveal();
         let authorization = basic(&encoded(id), &encoded(secret));
+
         let mut headers = vec![
             ("Content-Type", "application/x-www-form-urlencoded"),
             ("Accept", "application/json"),
@@ -100,55 +102,61 @@ impl OAuth2 {
         } else {
             headers.push(("Authorization", &authorization));
         }
+
         fields.retain(|(_, value)| !value.is_empty());
         let form: Vec<String> = fields
             .iter()
             .map(|(name, value)| format!("{name}={}", encoded(value)))
             .collect();
-        let outcome = match client
-            .post_once(&self.token_url, &headers, form.join("&").as_bytes())
-            .0
-        {
+
+        let (exchange, _) = client.post_once(&self.token_url, &headers, form.join("&").as_bytes());
+        let outcome = match exchange {
             Exchange::Answered(answer) => match issued(&answer) {
                 Some(issued) => return Ok(issued),
                 None => refusal(&answer),
             },
             Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
                 let cause = Reason::parse(&reason);
-                not_sent(
-                    NotSentKind::Unreachable,
-                    None,
-                    cause.code.with(format_args!("login: {}", cause.detail)),
-                )
+                let reason = cause.code.with(format_args!("login: {}", cause.detail));
+                not_sent(NotSentKind::Unreachable, None, reason)
             }
         };
         Err(Box::new(Reply::without_answer(outcome)))
     }
 }
 
+/// The usable bearer token in a login's response, if there is one.
 fn issued(answer: &Answer) -> Option<Issued> {
-    let json = answer
-        .json()
-        .filter(|_| (200..300).contains(&answer.status))?;
+    if !(200..300).contains(&answer.status) {
+        return None;
+    }
+
+    let json = answer.json()?;
     let token = json["access_token"].as_str()?;
     let is_usable = (1..=TOKEN_BYTES_MAX).contains(&token.len())
         && token.bytes().all(|byte| byte.is_ascii_graphic())
         && json["token_type"]
             .as_str()
             .is_none_or(|kind| kind.eq_ignore_ascii_case("bearer"));
+    if !is_usable {
+        return None;
+    }
+
     // Some servers send the number as a string.
     let life = short_text(&json["expires_in"])
         .and_then(|seconds| Duration::try_from_secs_f64(seconds.parse().ok()?).ok());
-    is_usable.then(|| Issued {
+    Some(Issued {
         token: Secret::new(token.to_owned()),
         life: life.unwrap_or(DEFAULT_LIFE).min(LIFE_MAX),
     })
 }
 
+/// Classifies a login's response that has no usable token.
 fn refusal(answer: &Answer) -> Outcome {
     let status = answer.status;
     let json = answer.json().unwrap_or(Value::Null);
     let error = ERRORS.into_iter().find(|error| json["error"] == *error);
+
     let (kind, code) = match (status, error) {
         (429, _) => (
             NotSentKind::Throttled(pace::wait_after_refusal(answer)),
@@ -157,6 +165,7 @@ fn refusal(answer: &Answer) -> Outcome {
         (400 | 401 | 403, _) | (_, Some(_)) => (NotSentKind::Denied, ReasonCode::AccessDenied),
         _ => (NotSentKind::Unreachable, refusal_code(status)),
     };
+
     let detail = format!(
         "login: status {status} and {} from auth.oauth2.token_url",
         error.unwrap_or("no bearer token")
@@ -164,6 +173,7 @@ fn refusal(answer: &Answer) -> Outcome {
     not_sent(kind, Some(status.to_string()), code.with(detail))
 }
 
+/// A destination's OAuth2 login, shared by its workers.
 pub(super) struct Session {
     settings: OAuth2,
     pub tokens: Tokens,
@@ -206,11 +216,13 @@ impl Session {
         if status == 401 || is_denied {
             self.tokens.forget(token);
         }
+
         let mut proven = self.proven.lock().unwrap_or_else(PoisonError::into_inner);
         let has_worked = proven.as_ref() == Some(token);
         if !has_worked && matches!(outcome, Outcome::Accepted { .. }) {
             *proven = Some(token.clone());
         }
+
         if status == 401 && is_denied && has_worked {
             token_lost()
         } else {
@@ -219,7 +231,7 @@ impl Session {
     }
 }
 
-/// The message waits for the next login, and uses no attempt.
+/// The outcome if the token is gone: the message waits for the next login, and uses no attempt.
 pub(super) fn token_lost() -> Outcome {
     let reason =
         ReasonCode::AccessDenied.with("the access token is no longer valid and will be renewed");

@@ -73,6 +73,7 @@ impl Adapter for HttpSettings {
             .flat_map(Scheme::identity)
             .chain(secrets)
             .map(str::to_owned);
+
         // The body may carry credentials, too.
         headers
             .chain([format!("{:?}", self.body)])
@@ -89,10 +90,8 @@ impl Adapter for HttpSettings {
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
-        self.reports
-            .as_ref()
-            .ok_or(WebhookError::Unverified)?
-            .receive(request)
+        let webhook = self.reports.as_ref().ok_or(WebhookError::Unverified)?;
+        webhook.receive(request)
     }
 
     fn build(
@@ -106,9 +105,8 @@ impl Adapter for HttpSettings {
 
 impl Queries for Http {
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
-        Ok(self
-            .ask(&query.message.message_id)?
-            .map_or(Found::Nothing, Found::ByRule))
+        let verdict = self.ask(&query.message.message_id)?;
+        Ok(verdict.map_or(Found::Nothing, Found::ByRule))
     }
 }
 

@@ -9,7 +9,8 @@ use toml::de::DeValue;
 use super::auth::Scheme;
 use super::headers::{self, header_name_or_none};
 use super::lookup::LookUpSettings;
-use super::matching::{Match, MoreRules, RuleSet, Verdict, json_pointer};
+use super::matching::{Match, MoreRules, RuleSet, Verdict};
+use super::rule_syntax::json_pointer;
 use super::template::{Escaping, Scope, Template};
 use super::webhook::Webhook;
 use crate::model::content::Limits;
@@ -20,25 +21,25 @@ use crate::settings::values::{duration, text, unless_empty, whole};
 /// `type = "http"`
 #[derive(Clone, PartialEq, Debug)]
 pub struct HttpSettings {
-    /// Sent with every request.
+    /// The headers that are sent with every request.
     pub headers: Vec<(String, Secret)>,
-    /// Carries the message id; empty = none.
+    /// The header that carries the message id; empty = none.
     pub reference_header: String,
     /// Maximum length of a message id at the receiver.
     pub reference_bytes_max: usize,
-    /// Set only if the receiver deduplicates by this header; empty = none.
+    /// The header by which the receiver deduplicates, if it does; empty = none.
     pub idempotency_header: String,
     /// How long after the first attempt an unknown outcome may be retried with the same key.
     pub idempotency_window: Duration,
     /// The body's media type.
     pub content_type: String,
-    /// `None` sends the payload unchanged.
+    /// The body's template. `None` sends the payload unchanged.
     pub body: Option<Template>,
-    /// Means SENT.
+    /// The responses that mean SENT.
     pub accepted: Match,
-    /// Means FAILED.
+    /// The responses that mean FAILED.
     pub rejected: Match,
-    /// Means certainly not sent.
+    /// The responses that mean certainly not sent.
     pub not_sent: Match,
     /// JSON pointer to the receiver's own id in its response.
     pub vendor_ref: Option<String>,
@@ -46,30 +47,31 @@ pub struct HttpSettings {
     pub lookup: Option<LookUpSettings>,
     /// JSON pointer to the receiver's result code.
     pub(super) vendor_code: Option<String>,
-    /// False if `accepted` is the default.
+    /// Whether the settings give `accepted`, instead of leaving it at the default.
     pub(super) has_accepted_rule: bool,
+    /// The responses that mean that the account is refused.
     denied: Match,
     more_rules: MoreRules,
     pub(super) auth: Vec<Scheme>,
     pub(super) secrets: BTreeMap<String, Secret>,
-    /// Set if the destination takes neutral payloads.
+    /// The limits of a text, if the destination takes neutral payloads.
     pub(crate) neutral: Option<Limits>,
     pub(super) reports: Option<Webhook>,
 }
 
 impl HttpSettings {
     pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        let content_type = section.get("content_type", "'application/json'", |value| {
-            text("a media type like \"application/json\"", |text| {
-                (text.contains('/') && HeaderValue::from_str(text).is_ok()).then(|| text.to_owned())
-            })(value)
+        let media_type = text("a media type like \"application/json\"", |text| {
+            (text.contains('/') && HeaderValue::from_str(text).is_ok()).then(|| text.to_owned())
         });
+        let content_type = section.get("content_type", "'application/json'", media_type);
         let neutral = read_neutral(section);
         let body_secrets = read_secrets(&section.table("secrets"), secrets);
         let scope = Scope {
             is_neutral: neutral.is_some(),
             secrets: &body_secrets,
         };
+
         let mut more_rules = MoreRules::default();
         let settings = Self {
             body: read_body(section, &content_type, scope),
@@ -94,16 +96,18 @@ impl HttpSettings {
             more_rules,
             neutral,
         };
+
         if section.are_sound(&["reference_header", "idempotency_header"]) {
             settings.check_headers(section);
         }
         if section.are_sound(&["accepted", "rejected", "not_sent", "denied"]) {
             settings.check_rules(section);
         }
+
         settings
     }
 
-    /// In order of precedence.
+    /// The rules of each verdict, in order of precedence.
     pub(super) fn rules(&self) -> [RuleSet<'_>; 4] {
         [
             self.more_rules.with(Verdict::Denied, &self.denied),
@@ -113,6 +117,7 @@ impl HttpSettings {
         ]
     }
 
+    /// Checks that no two settings set the same header.
     fn check_headers(&self, section: &Section<'_>) {
         let mut used = vec![
             self.reference_header.as_str(),
@@ -120,6 +125,7 @@ impl HttpSettings {
         ];
         let is_in =
             |used: &[&str], name: &str| used.iter().any(|used| used.eq_ignore_ascii_case(name));
+
         for (name, _) in &self.headers {
             if is_in(&used, name) {
                 section.problem(
@@ -129,6 +135,7 @@ impl HttpSettings {
             }
             used.push(name);
         }
+
         for name in self.auth.iter().flat_map(Scheme::header_names) {
             // `webhook-id` is the message id, so it can also serve as the reference or the
             // idempotency key.
@@ -147,6 +154,8 @@ impl HttpSettings {
         }
     }
 
+    /// Checks that some status is accepted, that no status has two meanings, and that every retry
+    /// has proof.
     fn check_rules(&self, section: &Section<'_>) {
         let [denied, not_sent, rejected, accepted] = self.rules();
         if accepted.is_empty() {
@@ -156,19 +165,22 @@ impl HttpSettings {
             );
         }
         check_overlap(section, accepted, rejected);
-        // The default of `denied` is a part of the default of `not_sent`.
-        for retried in [not_sent]
-            .into_iter()
-            .chain(section.has("denied").then_some(denied))
-        {
+
+        let check_retried = |retried| {
             check_proof(section, retried);
             check_overlap(section, accepted, retried);
             check_overlap(section, rejected, retried);
+        };
+        check_retried(not_sent);
+        // The default of `denied` is a part of the default of `not_sent`.
+        if section.has("denied") {
+            check_retried(denied);
         }
     }
 }
 
-/// A timeout, a gateway's error or a redirection proves nothing: the receiver may have the message.
+/// Refuses a rule that retries on a status alone, unless that status is a refusal. A timeout, a
+/// gateway's error or a redirection proves nothing: the receiver may have the message.
 fn check_proof(section: &Section<'_>, retried: RuleSet<'_>) {
     let proves = |status: &u16| matches!(status, 307 | 308 | 400..=407 | 409..=499 | 503);
     if let Some(status) = retried.bare_statuses().find(|status| !proves(status)) {
@@ -217,6 +229,7 @@ fn read_body(section: &Section<'_>, content_type: &str, scope: Scope<'_>) -> Opt
             )),
         }
     });
+
     if body.is_none() && section.are_sound(&["body"]) {
         if scope.is_neutral {
             section.problem(
@@ -231,32 +244,41 @@ fn read_body(section: &Section<'_>, content_type: &str, scope: Scope<'_>) -> Opt
             );
         }
     }
+
     body
 }
 
 fn read_secrets(section: &Section<'_>, secrets: Secrets<'_>) -> BTreeMap<String, Secret> {
-    let read = |(name, value): (&str, &DeValue<'_>)| {
-        let secret = secrets.get(|_| Ok(()))(value).map_err(|what| section.problem(name, what));
-        (name.to_owned(), secret.unwrap_or_default())
-    };
-    section.entries().into_iter().map(read).collect()
+    let mut by_name = BTreeMap::new();
+    for (name, value) in section.entries() {
+        let secret = secrets.get(|_| Ok(()))(value).unwrap_or_else(|what| {
+            section.problem(name, what);
+            Secret::default()
+        });
+        by_name.insert(name.to_owned(), secret);
+    }
+    by_name
 }
 
+/// Reads `payload` and `limits`. Returns the limits if the destination takes neutral payloads.
 fn read_neutral(section: &Section<'_>) -> Option<Limits> {
-    let format = text("\"raw\" or \"neutral\"", |name| {
-        ["raw", "neutral"]
-            .contains(&name)
-            .then_some(name == "neutral")
+    let format = text("\"raw\" or \"neutral\"", |name| match name {
+        "raw" => Some(false),
+        "neutral" => Some(true),
+        _ => None,
     });
     let is_neutral = section.get("payload", "'raw'", format);
     if !is_neutral && section.has("limits") {
         section.problem("limits", "applies only with payload = \"neutral\"");
     }
-    let limits = section.table("limits");
-    is_neutral.then_some(Limits {
-        subject: limits.get("subject", "40", whole(1, 1_000)) as usize,
-        sms_abroad: limits.get("sms_abroad", "140", whole(1, 65_536)) as usize,
-        lms_abroad: Some(limits.get("lms_abroad", "0", whole(0, 65_536)) as usize)
+
+    // The limits are read in either case, so that their keys are known and checked.
+    let table = section.table("limits");
+    let limits = Limits {
+        subject: table.get("subject", "40", whole(1, 1_000)) as usize,
+        sms_abroad: table.get("sms_abroad", "140", whole(1, 65_536)) as usize,
+        lms_abroad: Some(table.get("lms_abroad", "0", whole(0, 65_536)) as usize)
             .filter(|bytes| *bytes > 0),
-    })
+    };
+    is_neutral.then_some(limits)
 }

@@ -6,7 +6,8 @@ use onceward_wire::Head;
 use serde_json::{Map, Value};
 
 use super::auth::is_signing_key;
-use super::matching::{is_among, json_pointer, json_value};
+use super::matching::is_among;
+use super::rule_syntax::{json_pointer, json_value};
 use crate::adapters::contract::{Posted, WebhookError, WebhookRequest};
 use crate::adapters::{Reports, short_text};
 use crate::base::json;
@@ -31,6 +32,7 @@ pub(super) struct Webhook {
     states: [(Meaning, Vec<Value>); 4],
 }
 
+/// What a report's state means, according to the settings.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Meaning {
     Delivered,
@@ -44,6 +46,7 @@ impl Webhook {
         if section.is_off("reports") || !section.has("reports") {
             return None;
         }
+
         let reports = section.table("reports");
         let pointer = |key| reports.get(key, "''", unless_empty(json_pointer));
         let values = |key| reports.get(key, "[]", list(json_value));
@@ -61,6 +64,7 @@ impl Webhook {
                 (Meaning::Pending, values("pending")),
             ],
         };
+
         if section.are_sound(&["reports"]) {
             webhook.check(section);
         }
@@ -78,6 +82,7 @@ impl Webhook {
             let what = "cannot identify a message; set reports.message_id, or both reports.vendor_ref and vendor_ref";
             section.problem("reports", what);
         }
+
         let mut values = self.states.iter().flat_map(|(_, values)| values).peekable();
         if values.peek().is_none() {
             section.problem(
@@ -101,10 +106,12 @@ impl Webhook {
                 .any(|(meaning, values)| *meaning == Meaning::OptedOut && !values.is_empty())
     }
 
+    /// Verifies a request, and reads its reports.
     pub(super) fn receive(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
         if !self.is_authentic(request) {
             return Err(WebhookError::Unverified);
         }
+
         let malformed = |why: &str| WebhookError::Malformed(why.to_owned());
         // A signature does not cover the query.
         let is_query = request.method == "GET" && self.signing_secret.is_none();
@@ -116,12 +123,14 @@ impl Webhook {
         });
         let content = content
             .ok_or_else(|| malformed("the report is not JSON or a form, or repeats a field"))?;
+
         let entries = content.pointer(self.list.as_deref().unwrap_or_default());
         let entries =
             entries.ok_or_else(|| malformed("the field that reports.list names is missing"))?;
         let entries = entries
             .as_array()
             .map_or(slice::from_ref(entries), Vec::as_slice);
+
         let reports: Vec<VendorReport> = entries
             .iter()
             .filter_map(|entry| self.report(entry))
@@ -138,12 +147,15 @@ impl Webhook {
                 return Err(WebhookError::Malformed(why));
             }
         }
+
         Ok(Posted {
             reports,
             ..Posted::default()
         })
     }
 
+    /// Whether the request has every proof that is configured: the secret in its path, and the
+    /// signature.
     fn is_authentic(&self, request: &WebhookRequest<'_>) -> bool {
         let is_signed_with = |secret: &Secret| {
             SigningKey::parse(secret.reveal()).is_ok_and(|key| {
@@ -155,6 +167,7 @@ impl Webhook {
             (None, []) => self.signing_secret.is_some(),
             _ => false,
         };
+
         has_right_path && self.signing_secret.as_ref().is_none_or(is_signed_with)
     }
 
@@ -165,6 +178,7 @@ impl Webhook {
             .map(|(meaning, _)| *meaning)
     }
 
+    /// Reads one report. `None` if it has no id or no state.
     fn report(&self, entry: &Value) -> Option<VendorReport> {
         let field = |pointer: &Option<String>| short_text(entry.pointer(pointer.as_deref()?)?);
         let message_id = field(&self.message_id);
@@ -173,6 +187,7 @@ impl Webhook {
         let meaning = self.meanings(state).next();
         let code = short_text(state).or_else(|| Some(state.as_bool()?.to_string()))?;
         let code = Some(code).filter(|code| meaning.is_some() || looks_like_a_code(code));
+
         let (progress, reason, detail) = match meaning {
             Some(Meaning::Delivered) => (Progress::Delivered, ReasonCode::Delivered, "delivered"),
             Some(Meaning::Undelivered) => {
@@ -194,13 +209,11 @@ impl Webhook {
                 "the settings do not list this state",
             ),
         };
+
         let id = message_id.as_ref().or(vendor_ref.as_ref())?;
+        let shown_code = code.as_deref().unwrap_or_default();
         Some(VendorReport {
-            item: format!(
-                "{id} {} {}",
-                code.as_deref().unwrap_or_default(),
-                reason.as_str()
-            ),
+            item: format!("{id} {} {}", shown_code, reason.as_str()),
             message_id: message_id.map(MessageId::new),
             vendor_ref,
             progress,
@@ -216,21 +229,26 @@ impl Webhook {
     }
 }
 
-/// JSON, or a form as an object. The content decides, because vendors label their requests
+/// Parses JSON, or a form as an object. The content decides, because vendors label their requests
 /// unreliably.
 fn parse(content: &[u8]) -> Option<Value> {
     let content = content.trim_ascii();
     if matches!(content.first()?, b'{' | b'[') {
         return json::strict(content);
     }
+
     let mut fields = Map::new();
-    let is_unique =
-        Head::form(content).all(|(name, value)| fields.insert(name.into(), value.into()).is_none());
-    is_unique.then_some(Value::Object(fields))
+    for (name, value) in Head::form(content) {
+        let is_repeated = fields.insert(name.into(), value.into()).is_some();
+        if is_repeated {
+            return None;
+        }
+    }
+    Some(Value::Object(fields))
 }
 
-/// An unlisted state could be free text or a phone number, which must not be stored with the
-/// report.
+/// Whether an unlisted state may be stored. It could be free text or a phone number, which must not
+/// be stored with the report.
 fn looks_like_a_code(state: &str) -> bool {
     state.len() <= 40 && !state.contains([' ', '@']) && state.matches(char::is_numeric).count() < 7
 }

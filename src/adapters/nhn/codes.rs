@@ -16,7 +16,8 @@ pub(super) const SERVER_ERROR: &str = "-9999";
 pub(super) const OPEN: &str = "accepted";
 /// Stands in for Kakao's result when NHN refused the Alimtalk itself, and went on to its fallback.
 pub(super) const REFUSED: &str = "refused";
-/// The refusals after which NHN is known to send the fallback (release notes of Alimtalk).
+
+/// Whether NHN is known to send the fallback after this refusal (release notes of Alimtalk).
 pub(crate) fn falls_back_after(code: &str) -> bool {
     ["-3010", "-3011", "-3042", "-3043", "-3046"].contains(&code)
 }

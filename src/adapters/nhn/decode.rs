@@ -18,8 +18,8 @@ const LISTS: [&str; 4] = [
     "/messageSearchResultResponse/messages",
 ];
 
-/// The request and its recipient each have a code. If they contradict each other, the outcome is
-/// unknown.
+/// Classifies the response to a message. The request and its recipient each have a code. If they
+/// contradict each other, the outcome is unknown.
 ///
 /// If a recipient is refused but its fallback can be sent, NHN sends that, and reports success for
 /// the request.
@@ -32,6 +32,7 @@ pub(super) fn outcome(product: Product, has_fallback: bool, answer: &Answer) -> 
     let request = header_code(&body);
     let recipient = rest::code(&receipt[recipients][0]["resultCode"]);
     let has_failed = rest::code(&receipt["statusCode"]).as_deref() == Some("3");
+
     match (request.as_deref(), recipient.as_deref()) {
         (Some(SUCCESS), Some(SUCCESS)) if !has_failed => {
             rest::accepted(answer, SUCCESS, &receipt["requestId"])
@@ -50,6 +51,7 @@ pub(super) fn outcome(product: Product, has_fallback: bool, answer: &Answer) -> 
     }
 }
 
+/// The body of a successful response to a query.
 pub(super) fn query(product: Product, answer: &Answer) -> Result<Value, NoReports> {
     let body = answer.json().unwrap_or_default();
     let reason = match header_code(&body).as_deref() {
@@ -66,12 +68,14 @@ pub(super) fn query(product: Product, answer: &Answer) -> Result<Value, NoReport
     Err(rest::query_failed(answer, reason))
 }
 
+/// The rows in a successful response to a query.
 pub(super) fn rows(product: Product, answer: &Answer) -> Result<Vec<Value>, NoReports> {
     let mut body = query(product, answer)?;
-    match LISTS
+    let list = LISTS
         .iter()
-        .find_map(|list| body.pointer_mut(list).map(Value::take))
-    {
+        .find_map(|list| body.pointer_mut(list).map(Value::take));
+
+    match list {
         Some(Value::Array(rows)) => Ok(rows),
         // The guides mark the lists as nullable.
         Some(Value::Null) | None => Ok(Vec::new()),

@@ -27,11 +27,13 @@ pub(super) fn request<'a>(
 ) -> Result<Request<'a>, Unfit> {
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;
+
     let mut request = match (&content.alimtalk, content.sms(&to, &Limits::COMMON)?) {
         (Some(alimtalk), fallback) => kakao_message(settings, &to, alimtalk, fallback)?,
         (None, Some(sms)) => text_message(settings, &to, &sms, message.class),
         (None, None) => return Err(Unfit::missing_field("the text is empty")),
     };
+
     request.body["senderGroupingKey"] = message.message_id.as_str().into();
     Ok(request)
 }
@@ -43,17 +45,20 @@ fn text_message<'a>(
     class: Class,
 ) -> Request<'a> {
     // The advertising endpoints check the 080 list, and demand the marks of Korean law.
-    let endpoint = match (sms.kind, class == Class::Advertising && to.is_korean()) {
-        (SmsType::Sms, false) => "sender/sms",
-        (SmsType::Sms, true) => "sender/ad-sms",
-        (SmsType::Lms, false) => "sender/mms",
-        (SmsType::Lms, true) => "sender/ad-mms",
+    let is_korean_ad = class == Class::Advertising && to.is_korean();
+    let endpoint = match sms.kind {
+        SmsType::Sms if is_korean_ad => "sender/ad-sms",
+        SmsType::Sms => "sender/sms",
+        SmsType::Lms if is_korean_ad => "sender/ad-mms",
+        SmsType::Lms => "sender/mms",
     };
+
     let recipient = json!({"recipientNo": to.national(), "countryCode": to.country()});
     let mut body = json!({"body": sms.text, "sendNo": settings.from, "recipientList": [recipient]});
     if sms.kind == SmsType::Lms {
         body["title"] = sms.required_subject(&Limits::COMMON).into();
     }
+
     Request {
         app: &settings.sms,
         endpoint,
@@ -73,6 +78,7 @@ fn kakao_message<'a>(
     } else {
         to.e164().replace('+', "")
     };
+
     let mut recipient = json!({"recipientNo": number, "content": alimtalk.text, "resendParameter": fallback(settings, sms)});
     add_parts(&mut recipient, alimtalk)?;
     let body = json!({"senderKey": kakao.channel, "templateCode": alimtalk.template, "recipientList": [recipient]});
@@ -83,6 +89,7 @@ fn kakao_message<'a>(
     })
 }
 
+/// Adds an Alimtalk's buttons and other optional parts. Fails for those that NHN cannot carry.
 fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
     if let Some(index) = alimtalk
         .buttons
@@ -100,13 +107,17 @@ fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
             format_args!("quick_replies beyond the first {QUICK_REPLIES_MAX}"),
         ));
     }
+
     let buttons = |all: &[Button]| {
+        if all.is_empty() {
+            return None;
+        }
         let numbered = |(at, button): (u32, &Button)| {
             let mut fields = button.to_json(field_name);
             fields["ordering"] = at.into();
             fields
         };
-        (!all.is_empty()).then(|| (1..).zip(all).map(numbered).collect::<Value>())
+        Some((1..).zip(all).map(numbered).collect::<Value>())
     };
     let parts = [
         ("buttons", buttons(&alimtalk.buttons)),
@@ -126,10 +137,12 @@ fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
             alimtalk.link.as_ref().map(|link| link.to_json(field_name)),
         ),
     ];
-    parts
-        .into_iter()
-        .filter_map(|(name, part)| Some((name, part?)))
-        .for_each(|(name, part)| recipient[name] = part);
+    for (name, part) in parts {
+        if let Some(part) = part {
+            recipient[name] = part;
+        }
+    }
+
     Ok(())
 }
 
@@ -151,11 +164,13 @@ fn field_name(neutral: &'static str) -> &'static str {
     }
 }
 
-/// `isResend` is always given, because a setting in NHN's console decides otherwise.
+/// The `resendParameter` of an Alimtalk. `isResend` is always given, because a setting in NHN's
+/// console decides otherwise.
 fn fallback(settings: &NhnSettings, sms: Option<Sms>) -> Value {
     let Some(sms) = sms else {
         return json!({"isResend": false});
     };
+
     let mut fields = json!({"isResend": true, "resendType": "SMS", "resendContent": sms.text, "resendSendNo": settings.from});
     if sms.kind == SmsType::Lms {
         fields["resendType"] = "LMS".into();

@@ -34,7 +34,7 @@ use crate::net::pace;
 
 const FALLBACKS_MAX: usize = 20;
 const PAGE_SIZE: usize = 1000;
-/// A search may cover a month at most.
+/// The longest period of a search. NHN allows a month at most.
 const SEARCH_PERIOD_MAX: SignedDuration = SignedDuration::from_hours(27 * 24);
 
 struct Nhn {
@@ -43,6 +43,7 @@ struct Nhn {
 }
 
 impl Nhn {
+    /// Reads one page of a product's endpoint.
     fn get(
         &self,
         app: &App,
@@ -55,12 +56,14 @@ impl Nhn {
         let query =
             rest::url_encoded(&[filter, &[("pageNum", &page), ("pageSize", &size)]].concat());
         let url = app.product.url(self.api.url(), &app.key, endpoint);
+
         self.api.get(
             &format!("{url}?{query}"),
             ("X-Secret-Key", app.secret.reveal()),
         )
     }
 
+    /// Reads one page of the results that were updated in a period.
     fn results(
         &self,
         app: &App,
@@ -93,6 +96,7 @@ impl Nhn {
             .collect()
     }
 
+    /// The result of an Alimtalk's fallback text, as a report about the Alimtalk.
     fn fallback_result(&self, row: &Value) -> Result<Option<VendorReport>, NoReports> {
         let id = row["resendRequestId"]
             .as_str()
@@ -100,16 +104,14 @@ impl Nhn {
         let (Some(id), Some(vendor_ref)) = (id, super::short_text(&row["requestId"])) else {
             return Ok(None);
         };
+
         for list in Product::Sms.lists() {
-            let answer = self.get(
-                &self.settings.sms,
-                &format!("{list}/{id}"),
-                &[("recipientSeq", "1")],
-                1,
-            )?;
-            match decode::query(Product::Sms, &answer)
-                .map(|body| reports::read(Product::Sms, &body["body"]["data"]))
-            {
+            let endpoint = format!("{list}/{id}");
+            let answer = self.get(&self.settings.sms, &endpoint, &[("recipientSeq", "1")], 1)?;
+            let result = decode::query(Product::Sms, &answer)
+                .map(|body| reports::read(Product::Sms, &body["body"]["data"]));
+
+            match result {
                 Err(error) if answer.status != 200 => return Err(error),
                 Ok(Some(text)) if text.progress == Progress::Accepted => break,
                 Ok(Some(text)) => {
@@ -119,9 +121,10 @@ impl Nhn {
                         ..text
                     }));
                 }
-                Ok(None) | Err(_) => {} // it may be in the other list
+                Ok(None) | Err(_) => {} // It may be in the other list.
             }
         }
+
         Ok(None)
     }
 
@@ -139,6 +142,7 @@ impl Nhn {
             ("startCreateDate", &start),
             ("endCreateDate", &end),
         ];
+
         let mut rows = decode::rows(app.product, &self.get(app, list, &filter, 1)?)?;
         rows.retain(|row| row["senderGroupingKey"] == id);
         Ok(rows)
@@ -157,6 +161,7 @@ impl Vendor for Nhn {
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         must_be_claimed(sending, message);
+
         // `Prepared` has no place for the endpoint, which depends on the content.
         let request = match encode::request(&self.settings, message) {
             Ok(request) => request,
@@ -164,6 +169,7 @@ impl Vendor for Nhn {
                 return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason));
             }
         };
+
         let app = request.app;
         let url = app.product.url(self.api.url(), &app.key, request.endpoint);
         let headers = [
@@ -181,10 +187,13 @@ impl Vendor for Nhn {
 
     fn probe(&self) -> Result<String, String> {
         let now_ms = clock::wall_ms();
-        let log_in = |app: &App| {
-            decode::query(app.product, &self.results(app, now_ms, now_ms, 1)?).map(drop)
+        let log_in = || {
+            for app in self.settings.apps() {
+                decode::query(app.product, &self.results(app, now_ms, now_ms, 1)?)?;
+            }
+            Ok(())
         };
-        self.api.probed(self.settings.apps().try_for_each(log_in))
+        self.api.probed(log_in())
     }
 }
 
@@ -197,6 +206,7 @@ impl Queries for Nhn {
         let mut cursor = Cursor::resume(cursor, now_ms);
         let mut items = Vec::new();
         let mut is_full = false;
+
         for app in self.settings.apps() {
             let answer = self.results(app, cursor.start_ms, cursor.end_ms, cursor.page)?;
             let rows = decode::rows(app.product, &answer)?;
@@ -208,6 +218,7 @@ impl Queries for Nhn {
             items.extend(self.fallback_results(&rows));
             cursor.note_vendor_time(pace::their_now_ms(&answer));
         }
+
         let more = cursor.advance(is_full);
         Ok(Page {
             items,
@@ -243,6 +254,7 @@ impl Queries for Nhn {
         if decode::has_no_opt_out_service(&answer) {
             return Ok(Page::default());
         }
+
         let rows = decode::rows(Product::Sms, &answer)?;
         let items = rest::korean_opt_outs(&rows, "recipientNo", "requestDate")?;
         let more = rows.len() >= PAGE_SIZE;

@@ -12,8 +12,8 @@ pub(super) enum Product {
 }
 
 impl Product {
-    /// A `base` other than NHN's own serves both products, so that a test setup can never send a
-    /// real Alimtalk.
+    /// The URL of an endpoint. A `base` other than NHN's own serves both products, so that a test
+    /// setup can never send a real Alimtalk.
     pub fn url(self, base: &str, app_key: &str, endpoint: &str) -> String {
         match self {
             Self::Sms => format!("{base}/sms/v3.0/appKeys/{app_key}/{endpoint}"),
@@ -28,6 +28,7 @@ impl Product {
         }
     }
 
+    /// The endpoints that list the product's messages.
     pub fn lists(self) -> &'static [&'static str] {
         match self {
             Self::Sms => &["sender/sms", "sender/mms"],

@@ -11,6 +11,8 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{Progress, Resemblance, VendorReport};
 use crate::settings::secret::Secret;
 
+/// Reads a row of a list or of a webhook as a report.
+///
 /// NHN also lists requests that it refused, and such a message is retried under the same id. A row
 /// therefore names our message only if its status, a network's result code or a fallback that has
 /// begun shows that the request was accepted.
@@ -19,16 +21,20 @@ pub(super) fn read(product: Product, row: &Value) -> Option<VendorReport> {
         status(row).as_deref(),
         Some("1" | "2" | "3" | "7" | "COMPLETED")
     );
-    let code = rest::code(&row["resultCode"]).or_else(|| is_accepted.then(|| OPEN.to_owned()));
     let has_fallen_back = matches!(
         row["resendStatus"].as_str(),
         Some("RSC03" | "RSC04" | "RSC05")
     );
-    let is_refusal = |code: &String| code.starts_with('-') || has_fallen_back && code == "MRC02";
-    let code = code
-        .filter(|code| !is_refusal(code))
-        .or_else(|| has_fallen_back.then(|| REFUSED.to_owned()))?;
+
+    let is_refusal = |code: &str| code.starts_with('-') || has_fallen_back && code == "MRC02";
+    let code = match rest::code(&row["resultCode"]) {
+        Some(code) if !is_refusal(&code) => code,
+        None if is_accepted => OPEN.to_owned(),
+        _ if has_fallen_back => REFUSED.to_owned(),
+        _ => return None,
+    };
     let is_from_network = code.len() == 4 && code.bytes().all(|byte| byte.is_ascii_digit());
+
     let id = short_text(&row["requestId"])?;
     let mut report = match product {
         Product::Sms => SMS_RESULTS.report(id, &code, Progress::FailedOn("sms")),
@@ -37,8 +43,9 @@ pub(super) fn read(product: Product, row: &Value) -> Option<VendorReport> {
             row,
         ),
     };
-    report.message_id = rest::message_id(&row["senderGroupingKey"])
-        .filter(|_| is_accepted || is_from_network || has_fallen_back);
+    if is_accepted || is_from_network || has_fallen_back {
+        report.message_id = rest::message_id(&row["senderGroupingKey"]);
+    }
     Some(report)
 }
 
@@ -51,18 +58,19 @@ fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
     let Some(state) = rest::code(&row["resendStatus"]) else {
         return report;
     };
+
     // The guide describes this as the code of the request for the text, but a network's code is
     // understood too.
     let code = rest::code(&row["resendResultCode"]);
     let refusals = codes::refusals(Product::Sms);
-    let sms = code.as_deref().map(|code| match refusals.has(code) {
-        true => Progress::Failed,
-        false => {
-            SMS_RESULTS
-                .report(String::new(), code, Progress::Failed)
-                .progress
+    let sms = code.as_deref().map(|code| {
+        if refusals.has(code) {
+            return Progress::Failed;
         }
+        let result = SMS_RESULTS.report(String::new(), code, Progress::Failed);
+        result.progress
     });
+
     let (progress, text) = match (report.progress, state.as_str(), sms) {
         (Progress::Delivered, ..) => return report,
         // The SMS product has taken the request. The text has a result of its own.
@@ -82,23 +90,17 @@ fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
         ),
         _ => return report,
     };
+
     report.item = format!("{} {state}", report.item);
-    match code
-        .and_then(|code| refusals.account_reason(&code))
-        .filter(|_| progress == Progress::Failed)
+    report.progress = progress;
+    report.text = text;
+    if progress == Progress::Failed
+        && let Some(reason) = code.and_then(|code| refusals.account_reason(&code))
     {
-        Some(text) => VendorReport {
-            progress,
-            text,
-            account_trouble: true,
-            ..report
-        },
-        None => VendorReport {
-            progress,
-            text,
-            ..report
-        },
+        report.text = reason;
+        report.account_trouble = true;
     }
+    report
 }
 
 /// Classifies the rows that carry our id.
@@ -116,7 +118,8 @@ pub(super) fn found(product: Product, rows: &[Value]) -> Found {
     )
 }
 
-/// NHN's "signature" is a fixed text that the customer chooses.
+/// Verifies and reads a webhook request. NHN's "signature" is a fixed text that the customer
+/// chooses.
 pub(super) fn webhook(
     secret: &Secret,
     request: &WebhookRequest<'_>,
@@ -124,6 +127,7 @@ pub(super) fn webhook(
     if !secret.is(rest::webhook_header(request, "X-Toast-Webhook-Signature")?) {
         return Err(WebhookError::Unverified);
     }
+
     let body = json::strict(request.body).unwrap_or_default();
     let hooks = body["hooks"]
         .as_array()
@@ -135,11 +139,13 @@ pub(super) fn webhook(
             Product::Sms
         }
     };
+
     let mut posted = Posted::default();
     match body["event"].as_str() {
-        Some("MESSAGE_RESULT_UPDATE") => posted
-            .reports
-            .extend(hooks.iter().filter_map(|hook| read(product(hook), hook))),
+        Some("MESSAGE_RESULT_UPDATE") => {
+            let reports = hooks.iter().filter_map(|hook| read(product(hook), hook));
+            posted.reports.extend(reports);
+        }
         Some("UNSUBSCRIBE") => {
             posted.opt_outs = rest::korean_opt_outs(hooks, "recipientNo", "createdDateTime")
                 .map_err(|_| WebhookError::Malformed("the hooks have no recipientNo".into()))?;

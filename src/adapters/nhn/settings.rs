@@ -55,6 +55,7 @@ impl App {
     }
 }
 
+/// The settings for Alimtalk.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Kakao {
     pub app: App,
@@ -68,12 +69,14 @@ impl Kakao {
         if channel.is_none() && !section.has("alimtalk") {
             return None;
         }
+
         if channel.is_none() && section.are_sound(&["kakao_channel"]) {
             section.missing(
                 "kakao_channel",
                 "is required with alimtalk: the sender key of your Kakao channel",
             );
         }
+
         Some(Self {
             app: App::read(Product::Alimtalk, &table, secrets),
             channel: channel?,
@@ -101,7 +104,7 @@ impl NhnSettings {
         }
     }
 
-    /// Alimtalk comes first, because its rows cover the fallback, too.
+    /// The configured products. Alimtalk comes first, because its rows cover the fallback, too.
     pub fn apps(&self) -> impl Iterator<Item = &App> {
         self.kakao.iter().map(|kakao| &kakao.app).chain([&self.sms])
     }

@@ -13,7 +13,7 @@ use crate::model::reason::ReasonCode;
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
 use crate::net::pace;
 
-/// Enough for a full page of long messages.
+/// Maximum size of a response: enough for a full page of long messages.
 const ANSWER_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// The pause after a 429 that gives no wait time and leaves the outcome unknown.
 const RATE_LIMIT_PAUSE: Duration = Duration::from_secs(10);
@@ -25,6 +25,7 @@ pub(crate) struct Api {
 }
 
 impl Api {
+    /// Builds a client that is not ready until a probe has verified the credentials.
     pub fn new(destination: &DestinationSettings, client: &ClientSettings) -> Result<Self, String> {
         let link = Link::default();
         link.set_suspect(true);
@@ -35,8 +36,8 @@ impl Api {
         })
     }
 
-    /// For a vendor whose documented response to a wrong key is a certain refusal, so that the
-    /// first message needs no probe.
+    /// Skips the first probe. This is for a vendor whose documented response to a wrong key is a
+    /// certain refusal, so that the first message needs no probe.
     pub fn verified(self) -> Self {
         self.link.set_suspect(false);
         self
@@ -47,7 +48,7 @@ impl Api {
         &self.url
     }
 
-    /// `read` classifies a complete response.
+    /// Makes the single POST for a message. `read` classifies a complete response.
     pub fn submit(
         &self,
         begin_before: Option<Instant>,
@@ -58,17 +59,19 @@ impl Api {
     ) -> Reply {
         let (exchange, timing) = self.client.post_before(begin_before, url, headers, body);
         let is_from_api = matches!(&exchange, Exchange::Answered(answer) if answer.status < 500);
-        let mut reply = self
-            .link
-            .reply(exchange, timing, |answer| match answer.status {
-                // These two ask for the same request to be made elsewhere.
-                status @ (307 | 308) => {
-                    let reason = ReasonCode::Misconfigured
-                        .with("the vendor redirected the request; check url");
-                    not_sent(NotSentKind::Refused, Some(status.to_string()), reason)
-                }
-                _ => read(answer),
-            });
+
+        let classify = |answer: &Answer| match answer.status {
+            // These two ask for the same request to be made elsewhere.
+            status @ (307 | 308) => {
+                let reason =
+                    ReasonCode::Misconfigured.with("the vendor redirected the request; check url");
+                not_sent(NotSentKind::Refused, Some(status.to_string()), reason)
+            }
+            _ => read(answer),
+        };
+        let mut reply = self.link.reply(exchange, timing, classify);
+
+        // An undocumented error may be a wrong key, so a probe must pass before the next message.
         if is_from_api && matches!(reply.outcome, Outcome::Unknown { .. }) {
             match reply.http_status {
                 Some(429) => reply.pause = reply.pause.or(Some(RATE_LIMIT_PAUSE)),
@@ -79,7 +82,8 @@ impl Api {
     }
 
     pub fn get(&self, url: &str, header: (&str, &str)) -> Result<Answer, NoReports> {
-        match self.client.get_once(url, &[header]).0 {
+        let (exchange, _) = self.client.get_once(url, &[header]);
+        match exchange {
             Exchange::Answered(answer) => Ok(answer),
             Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
                 Err(NoReports { reason, wait: None })
@@ -119,7 +123,8 @@ pub(crate) fn query_failed(answer: &Answer, reason: Option<String>) -> NoReports
     }
 }
 
-/// A response to a query that cannot be used. It must not pass for an empty list.
+/// The error for a query's response that cannot be used. Such a response must not pass for an empty
+/// list.
 pub(crate) fn unexpected(problem: impl Display) -> NoReports {
     NoReports {
         reason: ReasonCode::UnclearResponse.with(format_args!("the vendor's response {problem}")),

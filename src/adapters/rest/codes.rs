@@ -32,16 +32,19 @@ pub(crate) enum Refusal {
 pub(crate) struct Refusals(pub &'static [Row<Refusal>]);
 
 impl Refusals {
-    /// A server error or a redirect proves nothing, whatever code its body has.
+    /// Classifies an error response by its code. A server error or a redirect proves nothing,
+    /// whatever code its body has.
     pub fn outcome(&self, answer: &Answer, code: Option<String>) -> Outcome {
         let is_definite = matches!(answer.status, 200..300 | 400..500) && answer.status != 408;
-        let known = code
-            .as_deref()
-            .filter(|_| is_definite)
-            .and_then(|code| find(self.0, code));
+        if !is_definite {
+            return unclear(answer, code);
+        }
+
+        let known = code.as_deref().and_then(|code| find(self.0, code));
         let Some((refusal, reason)) = known else {
             return unclear(answer, code);
         };
+
         let kind = match refusal {
             Refusal::Message => {
                 return Outcome::Rejected {
@@ -133,13 +136,11 @@ impl Results {
 
     /// A report without our message id. `failure` is the progress that a failed channel stands for.
     pub fn report(&self, vendor_ref: String, code: &str, failure: Progress) -> VendorReport {
-        let unknown = || {
-            (
-                Verdict::Uncertain,
-                ReasonCode::UnknownReport.with(format_args!("unknown result code {code}")),
-            )
-        };
-        let (verdict, text) = find(self.0, code).unwrap_or_else(unknown);
+        let (verdict, text) = find(self.0, code).unwrap_or_else(|| {
+            let text = ReasonCode::UnknownReport.with(format_args!("unknown result code {code}"));
+            (Verdict::Uncertain, text)
+        });
+
         VendorReport {
             item: format!("{vendor_ref} {code}"),
             message_id: None,
@@ -172,6 +173,7 @@ fn rows<Class: Copy>(rows: &[Row<Class>], name: impl Fn(Class) -> &'static str) 
         .collect()
 }
 
+/// A code's class and its reason, if the table lists it.
 fn find<Class: Copy>(rows: &[Row<Class>], code: &str) -> Option<(Class, String)> {
     let lists_it = |codes: &str| {
         codes
@@ -192,17 +194,19 @@ pub(crate) fn code(value: &Value) -> Option<String> {
     })
 }
 
-/// A response with a success code. Without the vendor's id, it is not the documented one.
+/// Classifies a response with a success code. Without a 2xx status and the vendor's id, it is not
+/// the documented one.
 pub(crate) fn accepted(answer: &Answer, code: &str, id: &Value) -> Outcome {
-    match short_text(id).filter(|_| (200..300).contains(&answer.status)) {
-        Some(id) => Outcome::Accepted {
+    match short_text(id) {
+        Some(id) if (200..300).contains(&answer.status) => Outcome::Accepted {
             code: code.to_owned(),
             vendor_ref: Some(id),
         },
-        None => unclear(answer, None),
+        _ => unclear(answer, None),
     }
 }
 
+/// The unknown outcome for a response that proves nothing.
 pub(crate) fn unclear(answer: &Answer, code: Option<String>) -> Outcome {
     let status = answer.status;
     let with_code = code

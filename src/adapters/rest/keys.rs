@@ -8,7 +8,7 @@ use crate::adapters::Reports;
 use crate::settings::reader::Section;
 use crate::settings::values::{duration, text, unless_empty};
 
-/// With a webhook, reports are still requested this often, in case a call is lost.
+/// The interval at which reports are still requested with a webhook, in case a call is lost.
 pub(crate) const MISSED_WEBHOOK: Duration = Duration::from_secs(300);
 
 /// A key or an id from the vendor's console. It is safe in a URL and in a header.
@@ -25,18 +25,19 @@ pub(crate) fn is_identifier(text: &str) -> bool {
             .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
-/// Catches a secret that was pasted with the text around it.
+/// Validates an API secret, to catch one that was pasted with the text around it.
 pub(crate) fn api_secret(secret: &str) -> Result<(), String> {
-    match secret.bytes().all(|byte| byte.is_ascii_graphic()) {
-        true => Ok(()),
-        false => Err(
+    if secret.bytes().all(|byte| byte.is_ascii_graphic()) {
+        Ok(())
+    } else {
+        Err(
             "has spaces or non-ASCII characters; copy only the secret from the vendor's console"
                 .to_owned(),
-        ),
+        )
     }
 }
 
-/// `from` at a Korean vendor.
+/// Reads `from` for a Korean vendor.
 pub(crate) fn sender_number(section: &Section<'_>) -> String {
     let digits = text(
         "a registered sender number, digits only, in quotes",

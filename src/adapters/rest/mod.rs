@@ -22,29 +22,23 @@ use crate::model::reports::{LookupQuery, OptOutScope, Resemblance, VendorOptOut,
 
 /// How far a lookup allows the vendor's clock to differ from ours.
 const CLOCK_SKEW_MS: i64 = 15 * 60_000;
-/// Bounds the time for which one lookup occupies a worker.
+/// Maximum number of pages per lookup, which bounds the time for which it occupies a worker.
 pub(super) const LOOKUP_PAGES_MAX: usize = 10;
 
 /// Where to look for a message in the vendor's history.
 pub(super) struct Search {
     pub start: Timestamp,
     pub end: Timestamp,
-    /// None after retention has removed the recipient.
+    /// The recipient. None after retention has removed it.
     pub to: Option<Number>,
 }
 
 impl Search {
-    pub fn of(
-        LookupQuery {
-            message,
-            earliest_ms,
-            latest_ms,
-            ..
-        }: &LookupQuery,
-    ) -> Self {
+    pub fn of(query: &LookupQuery) -> Self {
+        let message = &query.message;
         Self {
-            start: timestamp(earliest_ms.saturating_sub(CLOCK_SKEW_MS)),
-            end: timestamp(latest_ms.saturating_add(CLOCK_SKEW_MS)),
+            start: timestamp(query.earliest_ms.saturating_sub(CLOCK_SKEW_MS)),
+            end: timestamp(query.latest_ms.saturating_add(CLOCK_SKEW_MS)),
             to: Neutral::required(message)
                 .and_then(|content| content.recipient(message))
                 .ok(),
@@ -64,6 +58,7 @@ pub(super) fn found(
     if !ours.is_empty() {
         return Found::Ours(ours);
     }
+
     let similar = Vec::from_iter(similar);
     if similar.is_empty() {
         Found::Nothing
@@ -88,27 +83,28 @@ pub(super) fn message_id(value: &Value) -> Option<MessageId> {
     short_text(value).map(MessageId::new)
 }
 
-/// `part` begins with its name in the payload's `alimtalk`.
+/// The error for a part that the vendor does not support. `part` begins with its name in the
+/// payload's `alimtalk`.
 pub(super) fn cannot_carry(vendor: &str, part: impl std::fmt::Display) -> Unfit {
     Unfit::payload(format!("{vendor} cannot carry alimtalk.{part}"))
 }
 
+/// Fails if a button has one of the `fields`, which the vendor does not support.
 pub(super) fn refuse_fields(
     vendor: &str,
     part: &str,
     buttons: &[crate::model::content::Button],
     fields: &[&str],
 ) -> Result<(), Unfit> {
-    let found = buttons
-        .iter()
-        .enumerate()
-        .find_map(|(index, button)| Some((index, fields.iter().find(|field| button.has(field))?)));
-    found.map_or(Ok(()), |(index, field)| {
-        Err(cannot_carry(
-            vendor,
-            format_args!("{part}[{index}].{field}"),
-        ))
-    })
+    for (index, button) in buttons.iter().enumerate() {
+        if let Some(field) = fields.iter().find(|field| button.has(field)) {
+            return Err(cannot_carry(
+                vendor,
+                format_args!("{part}[{index}].{field}"),
+            ));
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn no_kakao_channel() -> Unfit {
@@ -118,8 +114,8 @@ pub(super) fn no_kakao_channel() -> Unfit {
     )
 }
 
-/// The rows of an 080 list, given the names of their fields. A blank row does not hold up the
-/// others.
+/// Reads the rows of an 080 opt-out list, given the names of their fields. A blank row does not
+/// hold up the others.
 pub(super) fn korean_opt_outs(
     rows: &[Value],
     number: &str,
@@ -128,13 +124,15 @@ pub(super) fn korean_opt_outs(
     if !rows.is_empty() && rows.iter().all(|row| row.get(number).is_none()) {
         return Err(unexpected(format_args!("has opt-outs without {number}")));
     }
+
     Ok(rows
         .iter()
         .filter_map(|row| korean_opt_out(&row[number], &row[time]))
         .collect())
 }
 
-/// Only the digits of `time` count, because a vendor's list and its webhook format it differently.
+/// Reads one opt-out. Only the digits of `time` count, because a vendor's list and its webhook
+/// format it differently.
 fn korean_opt_out(number: &Value, time: &Value) -> Option<VendorOptOut> {
     let number = short_text(number)?;
     Some(VendorOptOut {
@@ -156,9 +154,12 @@ pub(super) fn webhook_header<'a>(
     request: &'a WebhookRequest<'_>,
     name: &str,
 ) -> Result<&'a str, WebhookError> {
-    let is_post = request.method == "POST" && request.path.is_empty();
+    if request.method != "POST" || !request.path.is_empty() {
+        return Err(WebhookError::Unverified);
+    }
+
     request
         .header(name)
-        .filter(|value| is_post && !value.is_empty())
+        .filter(|value| !value.is_empty())
         .ok_or(WebhookError::Unverified)
 }

@@ -22,8 +22,8 @@ pub(crate) fn code_tables() -> Vec<CodeTable> {
     ]
 }
 
-/// `DuplicatedSignature` and 1026 (duplicate recipient) are left out on purpose: another copy of
-/// the request may have been sent.
+/// The documented refusals. `DuplicatedSignature` and 1026 (duplicate recipient) are left out on
+/// purpose: another copy of the request may have been sent.
 #[rustfmt::skip]
 pub(super) const REFUSALS: Refusals = Refusals(&[
     ("InvalidAPIKey SignatureDoesNotMatch 1020", Account, AccessDenied, "wrong credentials; check api_key and api_secret"),

@@ -14,17 +14,17 @@ use crate::model::reports::{Balance, Progress, Resemblance, VendorOptOut, Vendor
 use crate::net::client::Answer;
 use crate::settings::secret::Secret;
 
-/// Status 200 may be a refusal. A response that lists the message as both registered and refused
-/// proves nothing.
+/// Classifies the response to a message. Status 200 may be a refusal. A response that lists the
+/// message as both registered and refused proves nothing.
 pub(super) fn outcome(answer: &Answer) -> Outcome {
     let body = answer.json().unwrap_or_default();
     let list = |name: &str| body[name].as_array().map_or(&[][..], Vec::as_slice);
     let status = |row: &Value| rest::code(&row["statusCode"]);
-    match (
-        list("messageList"),
-        list("failedMessageList"),
-        rest::code(&body["errorCode"]),
-    ) {
+    let registered = list("messageList");
+    let refused = list("failedMessageList");
+    let error = rest::code(&body["errorCode"]);
+
+    match (registered, refused, error) {
         (_, _, None) if group_failure(&body["groupInfo"]) == Some(OVER_QUOTA) => {
             REFUSALS.outcome(answer, Some(OVER_QUOTA.into()))
         }
@@ -39,15 +39,15 @@ pub(super) fn outcome(answer: &Answer) -> Outcome {
     }
 }
 
+/// The body of a successful response to a query.
 pub(super) fn query(answer: &Answer) -> Result<Value, NoReports> {
     let body = answer.json().unwrap_or_default();
     if answer.status == 200 && body.is_object() {
         return Ok(body);
     }
-    Err(rest::query_failed(
-        answer,
-        rest::code(&body["errorCode"]).and_then(|code| REFUSALS.account_reason(&code)),
-    ))
+
+    let reason = rest::code(&body["errorCode"]).and_then(|code| REFUSALS.account_reason(&code));
+    Err(rest::query_failed(answer, reason))
 }
 
 pub(super) fn rows(page: &Value) -> Result<impl Iterator<Item = &Value>, NoReports> {
@@ -64,16 +64,18 @@ pub(super) fn next_key(page: &Value) -> Option<String> {
         .map(str::to_owned)
 }
 
-/// A row of a list or of a webhook. Codes 1xxx are refused requests, not results.
+/// Reads a row of a list or of a webhook as a report. Codes 1xxx are refused requests, not results.
 pub(super) fn report(row: &Value) -> Option<VendorReport> {
     let code = rest::code(&row["statusCode"]).filter(|code| !code.starts_with('1'))?;
     let mut report = RESULTS.report(short_text(&row["messageId"])?, &code, failure(row, &code));
+
     // A request that was refused for lack of credit can leave such a row behind, and its message is
     // retried under the same id.
     let may_be_refused_request =
         code == REGISTERED || (code.starts_with('2') && report.account_trouble);
-    report.message_id =
-        rest::message_id(&row["customFields"][ID_FIELD]).filter(|_| !may_be_refused_request);
+    if !may_be_refused_request {
+        report.message_id = rest::message_id(&row["customFields"][ID_FIELD]);
+    }
     Some(report)
 }
 
@@ -85,16 +87,15 @@ pub(super) fn waiting_group(row: &Value) -> Option<&str> {
     })
 }
 
-/// A group can fail after its messages were registered, and they then keep the code 2000. Only its
-/// log says why.
+/// The report for a message whose group has failed. A group can fail after its messages were
+/// registered, and they then keep the code 2000. Only its log says why.
 pub(super) fn group_report(row: &Value, group: &Value) -> Option<VendorReport> {
-    Some(RESULTS.report(
-        short_text(&row["messageId"])?,
-        group_failure(group)?,
-        Progress::Failed,
-    ))
+    let vendor_ref = short_text(&row["messageId"])?;
+    let code = group_failure(group)?;
+    Some(RESULTS.report(vendor_ref, code, Progress::Failed))
 }
 
+/// The stand-in code for a group that has failed.
 fn group_failure(group: &Value) -> Option<&'static str> {
     let has_sent = ["sentTotal", "sentSuccess", "sentPending", "sentReplacement"]
         .iter()
@@ -104,6 +105,7 @@ fn group_failure(group: &Value) -> Option<&'static str> {
         .into_iter()
         .flatten()
         .filter_map(|entry| entry["message"].as_str());
+
     Some(match group["status"].as_str()? {
         "FAILED" | "DELETED"
             if !has_sent && log.any(|text| text.contains("발송량") && text.contains("초과")) =>
@@ -116,8 +118,8 @@ fn group_failure(group: &Value) -> Option<&'static str> {
     })
 }
 
-/// A row has a single code, so the failure of an Alimtalk says nothing about its fallback, and the
-/// reverse.
+/// The channel on which a row has failed. A row has a single code, so the failure of an Alimtalk
+/// says nothing about its fallback, and the reverse.
 fn failure(row: &Value, code: &str) -> Progress {
     let has_fallen_back = row["replacement"] == true || row["replacement"] == 1;
     let is_kakao = code.starts_with("31") || (row["type"] == "ATA" && !has_fallen_back);
@@ -143,7 +145,7 @@ pub(super) fn found(rows: &[Value]) -> Found {
     )
 }
 
-/// Points pay for messages just as the balance does.
+/// Reads the balance, including points, which pay for messages just as cash does.
 pub(super) fn balance(body: &Value) -> Result<Balance, NoReports> {
     let cash = body["balance"]
         .as_f64()
@@ -168,6 +170,7 @@ pub(super) fn opt_outs(page: &Value) -> Result<Page<VendorOptOut>, NoReports> {
     })
 }
 
+/// Verifies and reads a webhook request. Solapi sends the SHA-1 of the secret in a header.
 pub(super) fn webhook(
     secret: &Secret,
     request: &WebhookRequest<'_>,
@@ -180,11 +183,13 @@ pub(super) fn webhook(
     if secret.reveal().is_empty() || !Secret::new(hex::encode(hash)).is(&given) {
         return Err(WebhookError::Unverified);
     }
+
     let Some(Value::Array(events)) = json::strict(request.body) else {
         return Err(WebhookError::Malformed(
             "expected a JSON array of reports".into(),
         ));
     };
+
     // The SDK's model wraps each report in `data`, while receivers in the field read it flat.
     let reports = events
         .iter()

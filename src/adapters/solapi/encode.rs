@@ -22,6 +22,7 @@ pub(super) fn authorization(settings: &SolapiSettings, now: Timestamp, salt: &st
 pub(super) fn body(settings: &SolapiSettings, message: &Message) -> Result<Value, Unfit> {
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;
+
     let sms = content
         .sms(&to, &Limits::COMMON)?
         .map(|sms| text_message(settings, &to, sms));
@@ -29,6 +30,7 @@ pub(super) fn body(settings: &SolapiSettings, message: &Message) -> Result<Value
         Some(alimtalk) => kakao_message(settings, &to, alimtalk, sms)?,
         None => sms.ok_or_else(|| Unfit::missing_field("the text is empty"))?,
     };
+
     fields["customFields"] = json!({ID_FIELD: message.message_id.as_str()});
     Ok(json!({"messages": [fields], "showMessageList": true}))
 }
@@ -38,15 +40,12 @@ fn envelope(settings: &SolapiSettings, to: &Number, kind: &str) -> Value {
 }
 
 fn text_message(settings: &SolapiSettings, to: &Number, sms: Sms) -> Value {
-    let mut fields = envelope(
-        settings,
-        to,
-        if sms.kind == SmsType::Lms {
-            "LMS"
-        } else {
-            "SMS"
-        },
-    );
+    let kind = match sms.kind {
+        SmsType::Lms => "LMS",
+        SmsType::Sms => "SMS",
+    };
+
+    let mut fields = envelope(settings, to, kind);
     fields["text"] = sms.text.into();
     if let Some(subject) = sms.subject {
         fields["subject"] = subject.into();
@@ -54,7 +53,8 @@ fn text_message(settings: &SolapiSettings, to: &Number, sms: Sms) -> Value {
     fields
 }
 
-/// Solapi fills in the text and all other parts of the registered template itself.
+/// Encodes an Alimtalk. Solapi fills in the text and all other parts of the registered template
+/// itself.
 fn kakao_message(
     settings: &SolapiSettings,
     to: &Number,
@@ -67,11 +67,13 @@ fn kakao_message(
         .ok_or_else(rest::no_kakao_channel)?;
     check_buttons("buttons", &alimtalk.buttons)?;
     check_buttons("quick_replies", &alimtalk.quick_replies)?;
+
     let variables: Value = alimtalk
         .variables
         .iter()
         .map(|(name, value)| (format!("#{{{name}}}"), value.as_str()))
         .collect();
+
     let mut fields = envelope(settings, to, "ATA");
     fields["kakaoOptions"] = json!({
         "pfId": channel,
@@ -85,23 +87,24 @@ fn kakao_message(
     Ok(fields)
 }
 
-/// These are the types that Solapi's SDK of April 2026 knows.
+/// Refuses the buttons that Solapi cannot carry. The allowed types are those that its SDK of April
+/// 2026 knows.
 fn check_buttons(part: &str, buttons: &[Button]) -> Result<(), Unfit> {
-    // These are no part of a registered template.
+    // These fields are no part of a registered template.
     rest::refuse_fields(
         "Solapi",
         part,
         buttons,
         &["chat_extra", "chat_event", "target"],
     )?;
-    match buttons
-        .iter()
-        .position(|button| !["WL", "AL", "BK", "MD", "DS", "BC", "BT", "AC"].contains(&button.kind))
-    {
-        Some(index) => Err(rest::cannot_carry(
-            "Solapi",
-            format_args!("{part}[{index}], of the type {}", buttons[index].kind),
-        )),
-        None => Ok(()),
+
+    for (index, button) in buttons.iter().enumerate() {
+        if !["WL", "AL", "BK", "MD", "DS", "BC", "BT", "AC"].contains(&button.kind) {
+            return Err(rest::cannot_carry(
+                "Solapi",
+                format_args!("{part}[{index}], of the type {}", button.kind),
+            ));
+        }
     }
+    Ok(())
 }

@@ -22,6 +22,7 @@ use crate::base::clock;
 use crate::model::message::{Message, Reply, Sending};
 use crate::model::reports::{AwaitedReport, Balance, LookupQuery, VendorOptOut, VendorReport};
 
+/// The custom field that carries our message id.
 const ID_FIELD: &str = "ow";
 const LIST: &str = "/messages/v4/list";
 const GROUPS: &str = "/messages/v4/groups";
@@ -30,32 +31,30 @@ const PAGE_SIZE: (&str, &str) = ("limit", "500");
 struct Solapi {
     api: Api,
     settings: SolapiSettings,
-    /// `None` if the destination has no `rate`.
+    /// The rate limit for reads. `None` if the destination has no `rate`.
     reads: Option<ReadLimit>,
 }
 
 impl Solapi {
-    /// Solapi accepts each signature only once.
+    /// A new `Authorization` header. Solapi accepts each signature only once.
     fn authorization(&self) -> String {
         let mut salt = [0; 16];
         getrandom::fill(&mut salt).expect("the kernel provides random bytes");
-        encode::authorization(
-            &self.settings,
-            rest::timestamp(clock::wall_ms()),
-            &hex::encode(salt),
-        )
+
+        let now = rest::timestamp(clock::wall_ms());
+        encode::authorization(&self.settings, now, &hex::encode(salt))
     }
 
     fn get(&self, target: &str) -> Result<Value, NoReports> {
         if let Some(reads) = &self.reads {
             std::thread::sleep(reads.reserve(clock::mono()));
         }
+
         let url = format!("{}{target}", self.api.url());
-        decode::query(
-            &self
-                .api
-                .get(&url, ("Authorization", &self.authorization()))?,
-        )
+        let answer = self
+            .api
+            .get(&url, ("Authorization", &self.authorization()))?;
+        decode::query(&answer)
     }
 
     fn page(
@@ -73,33 +72,29 @@ impl Solapi {
         self.get(&format!("{path}?{}", rest::url_encoded(&query)))
     }
 
-    /// The official SDK repeats `messageIds`, and the manual asks for one JSON array. Whichever
-    /// form finds the messages is right.
+    /// The rows with these ids of the vendor. The official SDK repeats `messageIds`, and the manual
+    /// asks for one JSON array. Whichever form finds the messages is right.
     fn rows_with_ids(&self, ids: &[&str]) -> Result<Vec<Value>, NoReports> {
         let ask = |filter: &[(&str, &str)]| -> Result<Vec<Value>, NoReports> {
             let is_wanted = |row: &&Value| ids.iter().any(|id| row["messageId"] == *id);
-            Ok(decode::rows(&self.page(LIST, filter, None)?)?
-                .filter(is_wanted)
-                .cloned()
-                .collect())
+            let page = self.page(LIST, filter, None)?;
+            Ok(decode::rows(&page)?.filter(is_wanted).cloned().collect())
         };
         if let [id] = ids {
             return ask(&[("messageId", id)]);
         }
-        match ask(&Vec::from_iter(ids.iter().map(|id| ("messageIds", *id)))) {
-            Ok(rows) if rows.len() == ids.len() => Ok(rows),
-            Err(error) if error.wait.is_some() => Err(error),
-            repeated => match (
-                repeated,
-                ask(&[("messageIds", &Value::from(ids).to_string())]),
-            ) {
-                (Ok(first), Ok(second)) => Ok(if first.len() > second.len() {
-                    first
-                } else {
-                    second
-                }),
-                (first, second) => first.or(second),
-            },
+
+        let repeated = match ask(&Vec::from_iter(ids.iter().map(|id| ("messageIds", *id)))) {
+            Ok(rows) if rows.len() == ids.len() => return Ok(rows),
+            Err(error) if error.wait.is_some() => return Err(error),
+            incomplete => incomplete,
+        };
+        let as_array = ask(&[("messageIds", &Value::from(ids).to_string())]);
+
+        match (repeated, as_array) {
+            (Ok(first), Ok(second)) if first.len() > second.len() => Ok(first),
+            (Ok(_), Ok(second)) => Ok(second),
+            (first, second) => first.or(second),
         }
     }
 }
@@ -115,6 +110,7 @@ impl Vendor for Solapi {
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         must_be_claimed(sending, message);
+
         let url = format!("{}/messages/v4/send-many/detail", self.api.url());
         let authorization = self.authorization();
         let headers = [
@@ -137,17 +133,14 @@ impl Vendor for Solapi {
 
 impl Queries for Solapi {
     fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
-        let rows = self.rows_with_ids(&Vec::from_iter(
-            messages.iter().map(|message| message.vendor_ref.as_str()),
-        ))?;
+        let ids = Vec::from_iter(messages.iter().map(|message| message.vendor_ref.as_str()));
+        let rows = self.rows_with_ids(&ids)?;
+
         // A group that cannot be read now is read again with the next request for its message.
         let of_group = |row: &Value| {
-            decode::group_report(
-                row,
-                &self
-                    .get(&format!("{GROUPS}/{}", decode::waiting_group(row)?))
-                    .ok()?,
-            )
+            let group_id = decode::waiting_group(row)?;
+            let group = self.get(&format!("{GROUPS}/{}", group_id)).ok()?;
+            decode::group_report(row, &group)
         };
         Ok(rows
             .iter()
@@ -165,7 +158,9 @@ impl Queries for Solapi {
             ("startDate", &start),
             ("endDate", &end),
         ];
-        filter.extend(to.as_deref().map(|to| ("to", to)));
+        if let Some(to) = &to {
+            filter.push(("to", to));
+        }
 
         let ids = || query.related_ids.iter().chain([&query.message.message_id]);
         let mut ours = Vec::new();
@@ -176,6 +171,7 @@ impl Queries for Solapi {
                 |row: &&Value| ids().any(|id| row["customFields"][ID_FIELD] == id.as_str());
             ours.extend(decode::rows(&page)?.filter(is_ours).cloned());
             next = decode::next_key(&page);
+
             let found = decode::found(&ours);
             let is_wanted = |report: &VendorReport| {
                 report.message_id.as_ref() == Some(&query.message.message_id)
@@ -186,6 +182,7 @@ impl Queries for Solapi {
                 return Ok(found);
             }
         }
+
         Err(rest::unexpected("has too many messages to search"))
     }
 

@@ -1,20 +1,21 @@
-//! Solapi limits reads separately from sends. The figure is from the manual of its sister brand
-//! CoolSMS.
+//! The rate limit for reads, which Solapi counts separately from sends. The figure is from the
+//! manual of its sister brand CoolSMS.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Two below the limit of 20, for `check` and `release`, which have clients of their own.
+/// Reads per period: two below the limit of 20, for `check` and `release`, which have clients of
+/// their own.
 const READS: usize = 18;
 const PERIOD: Duration = Duration::from_secs(5);
 
-/// When the latest reads began, or will.
+/// A sliding window: the start times of the latest reads, including those that are still waiting.
 #[derive(Default)]
 pub(super) struct ReadLimit(Mutex<VecDeque<Instant>>);
 
 impl ReadLimit {
-    /// Reserves the next free place, and returns how long to wait for it.
+    /// Reserves the next free slot, and returns how long to wait for it.
     pub(super) fn reserve(&self, now: Instant) -> Duration {
         let mut latest = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let oldest = if latest.len() == READS {
@@ -22,6 +23,7 @@ impl ReadLimit {
         } else {
             None
         };
+
         let start = oldest.map_or(now, |oldest| now.max(oldest + PERIOD));
         latest.push_back(start);
         start - now

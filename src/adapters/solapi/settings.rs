@@ -33,6 +33,7 @@ from = "0212345678"              # your sender number, as registered with the ve
     read: |section, secrets| Arc::new(SolapiSettings::read(section, secrets)),
 };
 
+/// Maximum number of messages per request for reports.
 const BATCH: u32 = 20;
 
 #[derive(Clone, PartialEq, Debug)]

@@ -16,10 +16,12 @@ use crate::adapters::rest;
 use crate::model::message::MessageId;
 use crate::settings::secret::Secret;
 
+/// The callback URL for one message.
 pub(super) fn url(public_url: &str, id: &MessageId) -> String {
     format!("{public_url}?{}", rest::url_encoded(&[("id", id.as_str())]))
 }
 
+/// Verifies and reads a status callback.
 pub(super) fn read(
     public_url: &str,
     token: &Secret,
@@ -31,6 +33,7 @@ pub(super) fn read(
     if token.reveal().is_empty() || !is_signed(public_url, token, request, &signature) {
         return Err(WebhookError::Unverified);
     }
+
     let form: Value = Head::form(request.body).collect();
     let query: Value = Head::form(request.query.as_bytes()).collect();
     let mut report = decode::report(
@@ -42,13 +45,15 @@ pub(super) fn read(
         WebhookError::Malformed("expected a form with MessageSid and MessageStatus".into())
     })?;
     report.message_id = rest::message_id(&query["id"]);
+
     Ok(Posted {
         reports: vec![report],
         ..Posted::default()
     })
 }
 
-/// Twilio signs the URL with or without its port. Its SDKs accept both.
+/// Whether the signature is valid. Twilio signs the URL with or without its port, and its SDKs
+/// accept both.
 fn is_signed(
     public_url: &str,
     token: &Secret,
@@ -59,6 +64,7 @@ fn is_signed(
     let (Some(scheme), Some(host)) = (uri.scheme_str(), uri.host()) else {
         return false;
     };
+
     let port = uri
         .port_u16()
         .unwrap_or(if scheme == "https" { 443 } else { 80 });
@@ -72,14 +78,14 @@ fn is_signed(
         hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY,
         token.reveal().as_bytes(),
     );
-    [host.to_owned(), format!("{host}:{port}")]
-        .iter()
-        .any(|authority| {
-            let signed = format!(
-                "{scheme}://{authority}{}{separator}{}{fields}",
-                uri.path(),
-                request.query
-            );
-            hmac::verify(&key, signed.as_bytes(), signature).is_ok()
-        })
+
+    let authorities = [host.to_owned(), format!("{host}:{port}")];
+    authorities.iter().any(|authority| {
+        let signed = format!(
+            "{scheme}://{authority}{}{separator}{}{fields}",
+            uri.path(),
+            request.query
+        );
+        hmac::verify(&key, signed.as_bytes(), signature).is_ok()
+    })
 }

@@ -9,9 +9,9 @@ use crate::model::reports::OptOutScope;
 
 pub(super) const NOT_FOUND: u32 = 20404;
 pub(super) const OPTED_OUT: &str = "21610";
-/// It comes with status 429, but no lower rate helps.
+/// The code of the limit for 24 hours. It comes with status 429, but no lower rate helps.
 const DAILY_LIMIT: &str = "63038";
-/// Test credentials can send to test numbers, and read nothing.
+/// The code that refuses test credentials, which can send to test numbers, and read nothing.
 pub(super) const TEST_CREDENTIALS: u32 = 20008;
 
 pub(crate) fn code_tables() -> Vec<CodeTable> {

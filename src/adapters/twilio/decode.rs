@@ -10,6 +10,7 @@ use crate::model::reports::{Balance, Progress, Resemblance, VendorReport};
 use crate::net::client::Answer;
 use crate::net::pace;
 
+/// Classifies the response to a message.
 pub(super) fn outcome(answer: &Answer) -> Outcome {
     let body = answer.json().unwrap_or_default();
     match answer.status {
@@ -18,15 +19,15 @@ pub(super) fn outcome(answer: &Answer) -> Outcome {
     }
 }
 
+/// The body of a successful response to a query.
 pub(super) fn query(answer: &Answer) -> Result<Value, NoReports> {
     let body = answer.json().unwrap_or_default();
     if answer.status == 200 && body.is_object() {
         return Ok(body);
     }
-    Err(rest::query_failed(
-        answer,
-        rest::code(&body["code"]).and_then(|code| REFUSALS.account_reason(&code)),
-    ))
+
+    let reason = rest::code(&body["code"]).and_then(|code| REFUSALS.account_reason(&code));
+    Err(rest::query_failed(answer, reason))
 }
 
 /// Whether Twilio itself, rather than a proxy, says that the resource does not exist.
@@ -41,21 +42,23 @@ pub(super) fn has_test_credentials(answer: &Answer) -> bool {
             .is_some_and(|body| body["code"] == TEST_CREDENTIALS)
 }
 
-/// The status decides. Twilio keeps adding error codes, so an unlisted one still counts as a
-/// failure.
+/// Builds a report from a message's fields. The status decides. Twilio keeps adding error codes, so
+/// an unlisted one still counts as a failure.
 pub(super) fn report(sid: &Value, status: &Value, error: &Value) -> Option<VendorReport> {
     let sid = short_text(sid)?;
     let report = STATUSES.report(sid.clone(), &rest::code(status)?, Progress::Failed);
-    Some(
-        match rest::code(error).filter(|_| report.progress == Progress::Failed) {
-            Some(error) if ERRORS.has(&error) => ERRORS.report(sid, &error, Progress::Failed),
-            Some(error) => VendorReport {
-                code: Some(error),
-                ..report
-            },
-            None => report,
+    if report.progress != Progress::Failed {
+        return Some(report);
+    }
+
+    Some(match rest::code(error) {
+        Some(error) if ERRORS.has(&error) => ERRORS.report(sid, &error, Progress::Failed),
+        Some(error) => VendorReport {
+            code: Some(error),
+            ..report
         },
-    )
+        None => report,
+    })
 }
 
 /// The outgoing messages of a page that were created in the period.
@@ -63,6 +66,7 @@ pub(super) fn resemblances(page: &Value, search: &Search) -> Result<Vec<Resembla
     let rows = page["messages"]
         .as_array()
         .ok_or_else(|| rest::unexpected("has no messages"))?;
+
     let period = search.start.as_millisecond()..=search.end.as_millisecond();
     let is_near = |row: &&Value| {
         row["direction"] != "inbound" && created_ms(row).is_none_or(|ms| period.contains(&ms))
@@ -74,6 +78,7 @@ pub(super) fn resemblances(page: &Value, search: &Search) -> Result<Vec<Resembla
             status: rest::code(&row["status"])?,
         })
     };
+
     Ok(rows
         .iter()
         .filter(is_near)
@@ -81,8 +86,8 @@ pub(super) fn resemblances(page: &Value, search: &Search) -> Result<Vec<Resembla
         .collect())
 }
 
-/// The query of the next page, unless this page reaches back before the period. The response never
-/// chooses where our token goes.
+/// The query of the next page, unless this page reaches back before the period. Only the query is
+/// used, so that a response cannot choose where our token goes.
 pub(super) fn next_query<'a>(page: &'a Value, search: &Search) -> Option<&'a str> {
     let oldest_ms = created_ms(page["messages"].as_array()?.last()?);
     let (_, query) = page["next_page_uri"].as_str()?.split_once('?')?;
@@ -95,11 +100,12 @@ fn created_ms(row: &Value) -> Option<i64> {
     pace::http_date_ms(row["date_created"].as_str()?)
 }
 
-/// None for an account without a balance of its own.
+/// Reads the balance. None for an account without a balance of its own.
 pub(super) fn balance(answer: &Answer) -> Result<Option<Balance>, NoReports> {
     if is_missing(answer) || has_test_credentials(answer) {
         return Ok(None);
     }
+
     let body = query(answer)?;
     let amount = short_text(&body["balance"]).and_then(|amount| amount.parse::<f64>().ok());
     match (amount, rest::code(&body["currency"])) {

@@ -13,20 +13,14 @@ use crate::model::content::Neutral;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 
-/// In UTF-16 code units, so an emoji counts twice.
+/// Maximum length of a text, in UTF-16 code units, so an emoji counts twice.
 const BODY_CHARS_MAX: usize = 1_600;
 /// How long a message may wait in Twilio's queue, by default and at most.
 const VALIDITY_MAX: Duration = Duration::from_secs(36_000);
 
 pub(super) fn authorization(settings: &TwilioSettings) -> String {
-    format!(
-        "Basic {}",
-        BASE64.encode(format!(
-            "{}:{}",
-            settings.account_sid,
-            settings.auth_token.reveal()
-        ))
-    )
+    let credentials = format!("{}:{}", settings.account_sid, settings.auth_token.reveal());
+    format!("Basic {}", BASE64.encode(credentials))
 }
 
 pub(super) fn form(settings: &TwilioSettings, message: &Message) -> Result<String, Unfit> {
@@ -35,12 +29,14 @@ pub(super) fn form(settings: &TwilioSettings, message: &Message) -> Result<Strin
     let text = content.text.ok_or_else(|| {
         Unfit::missing_field("Twilio sends no Alimtalk, so the payload needs a text")
     })?;
+
     let text = normalize::for_unicode(&text);
     let length = text.encode_utf16().count();
     if length > BODY_CHARS_MAX {
         let detail = format!("the text has {length} characters, {BODY_CHARS_MAX} are allowed");
         return Err(Unfit::new(ReasonCode::TooLong.with(detail)));
     }
+
     let sender = if is_sid("MG", &settings.from) {
         "MessagingServiceSid"
     } else {
@@ -51,11 +47,14 @@ pub(super) fn form(settings: &TwilioSettings, message: &Message) -> Result<Strin
         .as_ref()
         .map(|url| callback::url(url, &message.message_id));
     let mut fields = vec![("To", to.e164()), (sender, &settings.from), ("Body", &text)];
-    fields.extend(callback.as_deref().map(|url| ("StatusCallback", url)));
+    if let Some(url) = &callback {
+        fields.push(("StatusCallback", url));
+    }
     Ok(rest::url_encoded(&fields))
 }
 
-/// Keeps Twilio from sending a queued message after its deadline, or after the advertising hours.
+/// Adds `ValidityPeriod` to a form. It keeps Twilio from sending a queued message after its
+/// deadline, or after the advertising hours.
 pub(super) fn with_validity(form: &[u8], time_left: Option<Duration>) -> Vec<u8> {
     let field = time_left
         .filter(|left| *left < VALIDITY_MAX)

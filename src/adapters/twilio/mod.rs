@@ -53,10 +53,12 @@ impl Vendor for Twilio {
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         must_be_claimed(sending, message);
+
         let time_left = sending
             .deliver_before
             .map(|deadline| deadline.saturating_duration_since(clock::mono()));
         let body = encode::with_validity(&prepared.body, time_left);
+
         let authorization = encode::authorization(&self.settings);
         let headers = [
             ("Content-Type", "application/x-www-form-urlencoded"),
@@ -74,11 +76,10 @@ impl Vendor for Twilio {
     fn probe(&self) -> Result<String, String> {
         let answer = self.get("Messages.json?PageSize=1");
         if answer.as_ref().is_ok_and(decode::has_test_credentials) {
-            return self
-                .api
-                .probed(Ok(()))
-                .map(|_| super::TEST_CREDENTIALS.to_owned());
+            self.api.probed(Ok(()))?;
+            return Ok(super::TEST_CREDENTIALS.to_owned());
         }
+
         self.api
             .probed(answer.and_then(|answer| decode::query(&answer)))
     }
@@ -87,27 +88,31 @@ impl Vendor for Twilio {
 impl Queries for Twilio {
     fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
         let mut reports = Vec::new();
-        for message in messages
-            .iter()
-            .filter(|message| keys::is_identifier(&message.vendor_ref))
-        {
-            let answer = self.get(&format!("Messages/{}.json", message.vendor_ref))?;
-            if !decode::is_missing(&answer) && !decode::has_test_credentials(&answer) {
-                let body = decode::query(&answer)?;
-                let report = decode::report(&body["sid"], &body["status"], &body["error_code"]);
-                reports.push(report.ok_or_else(|| rest::unexpected("has no message status"))?);
+        for message in messages {
+            if !keys::is_identifier(&message.vendor_ref) {
+                continue;
             }
+
+            let answer = self.get(&format!("Messages/{}.json", message.vendor_ref))?;
+            if decode::is_missing(&answer) || decode::has_test_credentials(&answer) {
+                continue;
+            }
+
+            let body = decode::query(&answer)?;
+            let report = decode::report(&body["sid"], &body["status"], &body["error_code"]);
+            reports.push(report.ok_or_else(|| rest::unexpected("has no message status"))?);
         }
         Ok(reports)
     }
 
-    /// Twilio filters only by the date sent, which would miss a queued message. The times are
-    /// therefore compared here.
+    /// Lists the messages to the recipient that resemble ours. Twilio filters only by the date
+    /// sent, which would miss a queued message. The times are therefore compared here.
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
         let search = Search::of(query);
         let Some(to) = &search.to else {
             return Ok(Found::Nothing);
         };
+
         let mut filter = rest::url_encoded(&[("To", to.e164()), ("PageSize", "200")]);
         let mut similar = Vec::new();
         for _ in 0..LOOKUP_PAGES_MAX {
@@ -118,6 +123,7 @@ impl Queries for Twilio {
                 None => return Ok(rest::found([], similar)),
             }
         }
+
         Err(rest::unexpected("has too many messages to search"))
     }
 

@@ -36,7 +36,7 @@ from = "+12025550100"            # your Twilio number, or the SID of a Messaging
     read: |section, secrets| Arc::new(TwilioSettings::read(section, secrets)),
 };
 
-/// Each message takes a request of its own.
+/// Maximum number of messages per call for reports. Each message takes a request of its own.
 const BATCH: u32 = 5;
 
 #[derive(Clone, PartialEq, Debug)]
@@ -55,7 +55,12 @@ impl TwilioSettings {
             is_sid("AC", text).then(|| text.to_owned())
         });
         let senders = "a number such as \"+12025550100\", a short code, a sender name or a Messaging Service SID";
-        let reports = (!section.is_off("reports")).then(|| section.table("reports"));
+
+        let reports = if section.is_off("reports") {
+            None
+        } else {
+            Some(section.table("reports"))
+        };
         let callback_url = reports
             .as_ref()
             .and_then(|reports| reports.optional("callback_url", "", public_url));
@@ -64,6 +69,7 @@ impl TwilioSettings {
         } else {
             Duration::from_secs(30)
         };
+
         Self {
             account_sid: section.required("account_sid", "\"AC...\"", account_sid),
             auth_token: section.required(
@@ -87,6 +93,7 @@ pub(super) fn is_sid(prefix: &str, text: &str) -> bool {
         .is_some_and(|rest| rest.len() == 32 && rest.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
+/// Validates `from`: a number, a short code, a Messaging Service SID or a sender name.
 fn sender(text: &str) -> Option<String> {
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     let is_valid = match text.strip_prefix('+') {
@@ -163,10 +170,7 @@ impl Adapter for TwilioSettings {
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
-        callback::read(
-            self.callback_url.as_ref().ok_or(WebhookError::Unverified)?,
-            &self.auth_token,
-            request,
-        )
+        let url = self.callback_url.as_ref().ok_or(WebhookError::Unverified)?;
+        callback::read(url, &self.auth_token, request)
     }
 }

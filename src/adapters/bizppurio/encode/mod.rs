@@ -14,9 +14,9 @@ use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, frozen};
 
-/// In UTF-8. Documented since v3.0.1 (2023-02-22).
+/// Maximum length of `refkey`, our message id, in UTF-8. Documented since v3.0.1 (2023-02-22).
 const REFKEY_BYTES_MAX: usize = 32;
-/// `userinfo` is a department code for billing.
+/// Maximum length of `userinfo`, a department code for billing.
 const USERINFO_BYTES_MAX: usize = 50;
 const COUNTRY_CHARS_MAX: usize = 5;
 const RESELLERCODE_DIGITS: usize = 9;
@@ -29,6 +29,7 @@ enum Channel {
     Talktalk,
 }
 
+/// The values of `type` for each channel.
 const TYPES: [(Channel, &[&str]); 4] = [
     (Channel::Text, &["sms", "lms", "mms"]),
     (
@@ -50,6 +51,7 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
             REFKEY_BYTES_MAX,
         ));
     }
+
     let mut payload: Value = serde_json::from_str(&message.payload).map_err(|error| {
         Unfit::new(
             ReasonCode::InvalidJson
@@ -75,15 +77,18 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
             )));
         }
     };
+
     let country = text(payload, "country")?;
     if country.is_some_and(|code| !(1..=COUNTRY_CHARS_MAX).contains(&code.chars().count())) {
         return Err(Unfit::payload(format!(
             "\"country\" has 1 to {COUNTRY_CHARS_MAX} characters"
         )));
     }
+
     let abroad = frozen::abroad(country).is_some();
     content::check(kind, part, abroad)?;
     fallbacks(payload, channel, part, abroad)?;
+
     if let Some(info) = text(payload, "userinfo")?
         && info.len() > USERINFO_BYTES_MAX
     {
@@ -116,6 +121,7 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
             body.insert(key.to_owned(), value.clone());
         }
     }
+
     let from = frozen::sender(text(payload, "from")?.unwrap_or(&settings.from))
         .map_err(|why| Unfit::new(ReasonCode::InvalidSender.with(why)))?;
     let to = frozen::recipient(
@@ -127,9 +133,11 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
     body.insert("from".to_owned(), from.into());
     body.insert("to".to_owned(), to.into());
     body.insert("refkey".to_owned(), refkey.into());
+
     Ok(Value::Object(body).to_string().into_bytes())
 }
 
+/// Refuses any top-level field that the payload may not set.
 fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
     let is_native = payload.contains_key("type") || payload.contains_key("content");
     let hint = if is_native {
@@ -137,6 +145,7 @@ fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
     } else {
         r#"; for a text message, use {"text": "Hello"}"#
     };
+
     for key in payload.keys() {
         match key.as_str() {
             "type" | "content" | "resend" | "recontent" | "country" | "userinfo"
@@ -176,6 +185,7 @@ fn channel(kind: &str) -> Result<Channel, Unfit> {
     if let Some((channel, _)) = TYPES.iter().find(|(_, names)| names.contains(&kind)) {
         return Ok(*channel);
     }
+
     Err(Unfit::payload(match kind {
         "ft" | "fi" => {
             "friend talk (ft, fi) was removed from the vendor's API on 2026-05-18; use a brand message (ut to ua)"
@@ -199,6 +209,7 @@ fn fallbacks(
             .ok_or_else(|| Unfit::payload(format!("recontent.{kind} must be an object")))?;
         content::check_fallback(kind, part, abroad)?;
     }
+
     let Some(resend) = object(payload, "resend")? else {
         return Ok(());
     };
@@ -207,17 +218,18 @@ fn fallbacks(
             "\"resend\" has only \"first\" and \"second\"",
         ));
     }
+
     let first = text(resend, "first")?;
     let second = text(resend, "second")?;
     let Some(first) = first else {
-        return if second.is_some() {
-            Err(Unfit::payload("resend has a second and no first"))
-        } else {
-            Ok(())
-        };
+        if second.is_some() {
+            return Err(Unfit::payload("resend has a second and no first"));
+        }
+        return Ok(());
     };
+
     let first_channel = channel(first)?;
-    // From the vendor's operations guide.
+    // The permitted orders are from the vendor's operations guide.
     let allowed = match main {
         Channel::Text | Channel::Talktalk => false,
         Channel::Kakao => matches!(first_channel, Channel::Text | Channel::Rcs),
@@ -230,6 +242,7 @@ fn fallbacks(
             _ => "resend.first is a channel that cannot follow this type",
         }));
     }
+
     if let Some(second) = second {
         let follows = match main {
             Channel::Kakao => first_channel == Channel::Rcs,
@@ -242,6 +255,7 @@ fn fallbacks(
             ));
         }
     }
+
     // An SMS fallback without its own text reuses the main text, and is silently dropped if that is
     // too long.
     for kind in [Some(first), second].into_iter().flatten() {

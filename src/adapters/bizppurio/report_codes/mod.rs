@@ -47,7 +47,8 @@ impl ReportCode {
         code.with(self.meaning)
     }
 
-    /// `media` tells the channel for the codes that all channels share.
+    /// What the code says about the delivery. `media` names the channel, for the codes that all
+    /// channels share.
     pub(super) fn progress(&self, media: &str) -> Progress {
         match self.delivery {
             DELIVERED => Progress::Delivered,
@@ -62,13 +63,14 @@ impl ReportCode {
         }
     }
 
-    /// Senders and Kakao profiles do not count, because each payload can name its own.
+    /// Whether the account caused the failure. Senders and Kakao profiles do not count, because
+    /// each payload can name its own.
     pub(super) fn is_account_trouble(&self) -> bool {
         matches!(self.code, 7436 | 9070 | 9071)
     }
 
-    /// A block in KakaoTalk does not count: an opt-out would also stop the text fallback, and
-    /// outlive the block.
+    /// The opt-out that the code reports. A block in KakaoTalk does not count: an opt-out would
+    /// also stop the text fallback, and outlive the block.
     pub(super) fn opt_out(&self) -> Option<OptOutScope> {
         matches!(self.code, 4431 | 6626 | 6627).then_some(OptOutScope::ADVERTISING)
     }
@@ -78,13 +80,15 @@ const DELIVERED: Option<Delivery> = Some(Delivery::Delivered);
 const UNDELIVERED: Option<Delivery> = Some(Delivery::Undelivered);
 const UNCERTAIN: Option<Delivery> = None;
 
-/// Sorted by code. An operator has to look up an unlisted code.
+/// The result codes, sorted: one for each number in the table's ranges. An operator has to look up
+/// an unlisted code.
 pub const REPORT_CODES: &[ReportCode] = &{
     let mut rows = [ReportCode {
         code: 0,
         delivery: UNCERTAIN,
         meaning: "",
     }; count()];
+
     let mut range = 0;
     let mut at = 0;
     while range < RANGES.len() {
@@ -96,13 +100,16 @@ pub const REPORT_CODES: &[ReportCode] = &{
                 delivery: *delivery,
                 meaning,
             };
-            (code, at) = (code + 1, at + 1);
+            code += 1;
+            at += 1;
         }
         range += 1;
     }
+
     rows
 };
 
+/// The number of codes in all ranges.
 const fn count() -> usize {
     let mut range = 0;
     let mut count = 0;
@@ -127,6 +134,7 @@ pub(super) fn rows() -> Vec<CodeRow> {
         class: class(&alike[0]),
         meaning: alike[0].meaning,
     };
+
     REPORT_CODES
         .chunk_by(|one, next| (one.meaning, class(one)) == (next.meaning, class(next)))
         .map(row)

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use super::{DELIVERED, UNCERTAIN, UNDELIVERED};
 use crate::model::reports::Delivery;
 
-/// In ascending order.
+/// Ranges of codes that share a delivery result and a meaning, in ascending order.
 pub(super) const RANGES: &[(RangeInclusive<u16>, Option<Delivery>, &str)] = &[
     (4100..=4100, DELIVERED, "SMS delivered"),
     (4400..=4400, UNDELIVERED, "SMS: no coverage"),

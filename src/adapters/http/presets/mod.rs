@@ -8,6 +8,7 @@ pub(crate) struct HttpPreset {
     pub sandbox_path: &'static str,
     /// All keys except `name`, `type` and `url`.
     pub keys: &'static str,
+    /// The files that `keys` refers to with `file:`.
     pub secrets: &'static [&'static str],
 }
 

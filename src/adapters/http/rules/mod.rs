@@ -1,5 +1,17 @@
-//! What a response means by the rules of the settings: `denied`, `not_sent`, `rejected` and
-//! `accepted` in this order, else unknown.
+//! Classifies the response to a message by the rules in the settings.
+//!
+//! The verdicts are tried in the order `denied`, `not_sent`, `rejected`, `accepted`, and the first
+//! that matches decides. The outcome is unknown if none matches.
+//!
+//! # Invariants
+//!
+//! - **A rule that cannot be evaluated is not skipped.** If the body may be truncated, or is not
+//!   the JSON that the rule needs, a later verdict might match only because an earlier one could
+//!   not. The outcome is then unknown.
+//! - **No rule applies to 301, 302, 303, 307 or 308.** The first three are unknown, and the last
+//!   two are not sent.
+//! - **A web page is no acceptance by default.** A captive portal also responds with 200, so HTML
+//!   is accepted only if the settings give `accepted`.
 
 use super::HttpSettings;
 use super::auth::Scheme;
@@ -22,6 +34,7 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         code: Some(named_code.clone().unwrap_or_else(|| status.to_string())),
         reason: ReasonCode::UnclearResponse.with(format_args!("status {status}: {why}")),
     };
+
     match status {
         // These ask for the same request at another URL, so it was not processed.
         307 | 308 => {
@@ -32,44 +45,39 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         301..=303 => return unknown(REDIRECTED),
         _ => {}
     }
+
     let all_rules @ [.., accepted] = settings.rules();
     for rules in all_rules {
-        return match rules.test(status, body) {
+        let name = rules.verdict.key();
+        let (code, captured) = match rules.test(status, body) {
+            Matched::Yes { code, captured } => (code, captured),
             Matched::No if may_hide_refusal(rules, accepted, status, body) => {
-                unknown("the text is neither in UTF-8 nor in its declared charset")
+                return unknown("the text is neither in UTF-8 nor in its declared charset");
             }
             Matched::No => continue,
             Matched::Undecidable(need) => {
-                unknown(&format!("the rule {} needs {need}", rules.verdict.key()))
+                return unknown(&format!("the rule {} needs {need}", name));
             }
-            Matched::Yes { .. } if contradicts(rules, accepted, status, body) => {
-                let name = rules.verdict.key();
-                unknown(&format!(
-                    "the response matches both {name} and accepted; correct the rules"
-                ))
-            }
-            Matched::Yes { code, .. }
-                if rules.verdict == Verdict::Accepted
-                    && !settings.has_accepted_rule
-                    && answer.is_html() =>
-            {
-                Outcome::Unknown {
-                    code: Some(code),
-                    reason: ReasonCode::HtmlResponse.with(format_args!(
-                        "status {status} with a web page; check for a captive portal"
-                    )),
-                }
-            }
-            Matched::Yes { code, captured } => outcome(
-                settings,
-                rules.verdict,
-                &code,
-                named_code.or(captured),
-                answer,
-                body,
-            ),
         };
+
+        if contradicts(rules, accepted, status, body) {
+            return unknown(&format!(
+                "the response matches both {name} and accepted; correct the rules"
+            ));
+        }
+        if rules.verdict == Verdict::Accepted && !settings.has_accepted_rule && answer.is_html() {
+            return Outcome::Unknown {
+                code: Some(code),
+                reason: ReasonCode::HtmlResponse.with(format_args!(
+                    "status {status} with a web page; check for a captive portal"
+                )),
+            };
+        }
+
+        let vendor_code = named_code.or(captured);
+        return outcome(settings, rules.verdict, &code, vendor_code, answer, body);
     }
+
     let code = unlisted_code(accepted, body)
         .map(|code| format!(" (code {code})"))
         .unwrap_or_default();
@@ -78,6 +86,7 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     ))
 }
 
+/// The outcome of a verdict. `listed` is the code or status that the rule matched.
 fn outcome(
     settings: &HttpSettings,
     verdict: Verdict,
@@ -105,6 +114,7 @@ fn outcome(
             verdict.key()
         )
     };
+
     let (kind, reason) = match verdict {
         Verdict::Accepted => {
             return Outcome::Accepted {
@@ -158,7 +168,10 @@ fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: 
 /// the recipient.
 fn unlisted_code(accepted: RuleSet<'_>, body: &Body) -> Option<i32> {
     let code = body.field(accepted.first_pointer())?;
-    code.parse().ok().filter(|_| code.len() <= 5)
+    if code.len() > 5 {
+        return None;
+    }
+    code.parse().ok()
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use minijinja::value::{Value, ValueKind};
 use minijinja::{Error, ErrorKind, HtmlEscape, Output};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-/// Delimit inserted values during rendering. Escaped data never contains control characters, and a
-/// template with a mark is refused.
+/// The marks that delimit inserted values during rendering. Escaped data never contains control
+/// characters, and a template with a mark is refused.
 const TEXT: char = '\u{1}';
 const STRUCTURE: char = '\u{2}';
 const SCALAR: char = '\u{3}';
@@ -55,10 +55,12 @@ impl Escaping {
     }
 }
 
+/// The template's formatter: writes one value, escaped for the content type.
 pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> Result<(), Error> {
     if value.is_undefined() {
         return Err(Error::from(ErrorKind::UndefinedError));
     }
+
     // The output of `tojson` and of `set` blocks is already escaped and marked.
     if value.is_safe()
         && let Some(text) = value.as_str()
@@ -68,6 +70,7 @@ pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> 
     if escaping == Escaping::Json {
         return write(output, &marked(value)?);
     }
+
     let text = match value.kind() {
         ValueKind::String | ValueKind::Number | ValueKind::Bool => value.to_string(),
         _ => return Err(Error::from(ErrorKind::BadSerialization)),
@@ -90,6 +93,7 @@ pub(super) fn to_json(value: &Value, escaping: Escaping) -> Result<Value, Error>
     if value.is_undefined() {
         return Err(Error::from(ErrorKind::UndefinedError));
     }
+
     let json =
         serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
     Ok(match escaping {
@@ -99,12 +103,15 @@ pub(super) fn to_json(value: &Value, escaping: Escaping) -> Result<Value, Error>
     })
 }
 
+/// A value as JSON between its marks. A string is left without its quotes, which [`walk`] adds
+/// where needed.
 fn marked(value: &Value) -> Result<String, Error> {
     // Marks come from invalid data, or from a `set` block that was joined with other text and would
     // be escaped twice.
     if value.as_str().is_some_and(|text| text.contains(MARKS)) {
         return Err(Error::from(ErrorKind::BadSerialization));
     }
+
     let json =
         serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
     Ok(match value.kind() {
@@ -118,24 +125,25 @@ fn marked(value: &Value) -> Result<String, Error> {
 pub(super) fn walk(rendered: &str) -> Result<String, &'static str> {
     let mut body = String::with_capacity(rendered.len() + 16);
     let mut inside_quotes = false;
-    let mut piece = None;
+    let mut open_mark = None;
     let mut escaped = false;
+
     for character in rendered.chars() {
-        match (character, piece) {
-            (TEXT | STRUCTURE | SCALAR, _) if piece.is_some() || escaped => {
+        match (character, open_mark) {
+            (TEXT | STRUCTURE | SCALAR, _) if open_mark.is_some() || escaped => {
                 return Err("has a value right after a backslash or inside another value");
             }
             (STRUCTURE, _) if inside_quotes => {
                 return Err("has an object, a list or null inside quotes");
             }
             (TEXT | STRUCTURE | SCALAR, _) => {
-                piece = Some(character);
+                open_mark = Some(character);
                 if character == TEXT && !inside_quotes {
                     body.push('"');
                 }
             }
             (END, _) => {
-                if piece.take() == Some(TEXT) && !inside_quotes {
+                if open_mark.take() == Some(TEXT) && !inside_quotes {
                     body.push('"');
                 }
             }
@@ -153,5 +161,6 @@ pub(super) fn walk(rendered: &str) -> Result<String, &'static str> {
             }
         }
     }
+
     Ok(body)
 }

@@ -14,6 +14,7 @@ use crate::model::content::Number;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
 
+/// Why a filter refused its input. Unlike the library's errors, these texts never quote a value.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 pub(super) enum BadInput {
     #[error("the value is already escaped by tojson or a set block; apply the filter earlier")]
@@ -31,6 +32,7 @@ pub(super) enum BadInput {
 }
 
 impl BadInput {
+    /// The refusal that caused a rendering error, if a filter did.
     pub(super) fn behind(error: &Error) -> Option<Self> {
         error.source()?.downcast_ref().copied()
     }
@@ -52,16 +54,20 @@ impl From<BadInput> for Error {
 pub(super) fn add_all(environment: &mut Environment<'static>, escaping: Escaping) {
     environment.add_filter("tojson", move |value: Value| to_json(&value, escaping));
     environment.add_filter("default", filters::default);
+
     for (name, filter) in checked_filters() {
         environment.add_filter(
             name,
             move |state: &mut State, arguments: Rest<ValueOrKwargs>| {
                 let arguments = arguments.into_values();
-                arguments.iter().try_for_each(check_argument)?;
+                for argument in &arguments {
+                    check_argument(argument)?;
+                }
                 filter.call(state, &arguments)
             },
         );
     }
+
     environment.add_test("defined", tests::is_defined);
     environment.add_test("undefined", tests::is_undefined);
     environment.add_test("none", tests::is_none);
@@ -73,6 +79,7 @@ pub(super) fn add_all(environment: &mut Environment<'static>, escaping: Escaping
     environment.add_test("endingwith", tests::is_endingwith);
 }
 
+/// The filters whose arguments must pass [`check_argument`].
 fn checked_filters() -> Vec<(&'static str, Value)> {
     vec![
         ("abs", Value::from_function(filters::abs)),
@@ -114,12 +121,16 @@ fn checked_filters() -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// A filter would turn null into the word "None", and could cut an escape sequence in half.
+/// Refuses null and escaped values. A filter would turn null into the word "None", and could cut an
+/// escape sequence in half.
 fn check_argument(value: &Value) -> Result<(), Error> {
     match value.kind() {
         ValueKind::Undefined | ValueKind::None => Err(ErrorKind::UndefinedError.into()),
         ValueKind::Seq | ValueKind::Iterable => {
-            value.try_iter()?.try_for_each(|item| check_argument(&item))
+            for item in value.try_iter()? {
+                check_argument(&item)?;
+            }
+            Ok(())
         }
         _ if value.is_safe() => Err(BadInput::Escaped.into()),
         _ => Ok(()),
@@ -130,24 +141,23 @@ fn digits(text: String) -> String {
     text.chars().filter(char::is_ascii_digit).collect()
 }
 
-/// Jinja's `int` returns 0 for anything that it cannot parse.
+/// Parses an integer, or fails. Jinja's `int` returns 0 for anything that it cannot parse.
 fn int(text: String) -> Result<i64, Error> {
     let text = text.trim();
-    Ok(text
-        .strip_suffix(".0")
-        .unwrap_or(text)
-        .parse()
-        .map_err(|_| BadInput::NotInteger)?)
+    let digits = text.strip_suffix(".0").unwrap_or(text);
+    Ok(digits.parse().map_err(|_| BadInput::NotInteger)?)
 }
 
+/// Separates the thousands with commas.
 fn thousands(mut number: String) -> Result<String, Error> {
     let start = usize::from(number.starts_with('-'));
-    if !number[start..]
+    let is_number = number[start..]
         .splitn(2, '.')
-        .all(|part| part.parse::<u128>().is_ok() && !part.starts_with('+'))
-    {
+        .all(|part| part.parse::<u128>().is_ok() && !part.starts_with('+'));
+    if !is_number {
         return Err(BadInput::NotNumber.into());
     }
+
     let mut end = number.find('.').unwrap_or(number.len());
     while end > start + 3 {
         end -= 3;
@@ -156,11 +166,12 @@ fn thousands(mut number: String) -> Result<String, Error> {
     Ok(number)
 }
 
-/// At most `length` characters, including `end`.
+/// Shortens a text to at most `length` characters, including `end`.
 fn truncate(text: String, length: usize, end: Option<&str>) -> String {
     if text.chars().count() <= length {
         return text;
     }
+
     let end = end.unwrap_or("...").chars();
     text.chars()
         .take(length.saturating_sub(end.clone().count()))
@@ -181,13 +192,15 @@ fn without_country(state: &State, text: String) -> Result<String, Error> {
     Ok(phone_number(state, &text)?.national())
 }
 
-/// For a vendor that serves one country, where a foreign number without its country code could
-/// reach a stranger.
+/// The number in national form, which fails unless it belongs to the region. At a vendor that
+/// serves one country, a foreign number without its country code could reach a stranger.
 fn national(state: &State, text: String, region: Option<&str>) -> Result<String, Error> {
-    let region = region
-        .map_or(Ok(agent_region(state)), str::parse)
-        .map_err(|_| BadInput::UnknownRegion)?;
+    let region = match region {
+        Some(code) => code.parse().map_err(|_| BadInput::UnknownRegion)?,
+        None => agent_region(state),
+    };
     let number = phone_number(state, &text)?;
+
     let national = number.national();
     let reaches_the_same =
         recipient::for_sending(&national, region).is_some_and(|e164| e164 == number.e164());

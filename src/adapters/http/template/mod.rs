@@ -18,6 +18,7 @@ use crate::base::json::place;
 use crate::base::text::pattern::is_match;
 use crate::model::reason::ReasonCode;
 
+/// Why a message cannot be rendered.
 pub(crate) struct RenderError {
     pub code: ReasonCode,
     pub detail: String,
@@ -61,6 +62,7 @@ impl fmt::Debug for Template {
 }
 
 impl Template {
+    /// Compiles a template that may use the variables of `scope`, and tries it on a sample message.
     pub(crate) fn compile_in(
         source: &str,
         escaping: Escaping,
@@ -69,6 +71,7 @@ impl Template {
         if source.contains(MARKS) {
             return Err("contains a control character".to_owned());
         }
+
         let mut environment = Environment::empty();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
         // The formatter does the escaping. This only makes the engine treat `set` blocks as already
@@ -76,6 +79,7 @@ impl Template {
         environment.set_auto_escape_callback(|_| AutoEscape::Custom("row".into()));
         environment.set_formatter(move |output, _, value| insert(output, value, escaping));
         filters::add_all(&mut environment, escaping);
+
         environment
             .add_template_owned("body", source.to_owned())
             .map_err(|error| {
@@ -84,6 +88,7 @@ impl Template {
                     without_values(&error, source)
                 )
             })?;
+
         let reads_numbers = is_match!(
             r"(\||filter)\s*(e164|national|country_code|without_country)\b",
             source
@@ -104,37 +109,36 @@ impl Template {
             .environment
             .get_template("body")
             .map_err(|error| without_values(&error, source))?;
-        let made_up = scope.sample(&template.undeclared_variables(true))?;
-        use ErrorKind::{
-            TemplateNotFound, UnknownFilter, UnknownFunction, UnknownMethod, UnknownTest,
+        let sample = scope.sample(&template.undeclared_variables(true))?;
+
+        let fails_for_any_message = |error: &Error| {
+            matches!(
+                error.kind(),
+                ErrorKind::TemplateNotFound
+                    | ErrorKind::UnknownFilter
+                    | ErrorKind::UnknownFunction
+                    | ErrorKind::UnknownMethod
+                    | ErrorKind::UnknownTest
+            )
         };
-        match template.render(made_up) {
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    TemplateNotFound
-                        | UnknownFilter
-                        | UnknownFunction
-                        | UnknownMethod
-                        | UnknownTest
-                ) =>
-            {
-                Err(format!(
-                    "cannot be rendered for any message: {}",
-                    without_values(&error, source)
-                ))
-            }
+        match template.render(sample) {
+            Err(error) if fails_for_any_message(&error) => Err(format!(
+                "cannot be rendered for any message: {}",
+                without_values(&error, source)
+            )),
             Ok(body) if !source.contains("{%") => self.finish(&body).map(drop),
             _ => Ok(()),
         }
     }
 
+    /// Renders the body for a message.
     pub(crate) fn fill(&self, variables: &Variables<'_>) -> Result<Vec<u8>, RenderError> {
         let context = variables.context().map_err(RenderError::payload)?;
         let template = self
             .environment
             .get_template("body")
             .expect("`compile` has added it");
+
         let body = template.render(context).map_err(|error| RenderError {
             code: BadInput::behind(&error).map_or(ReasonCode::InvalidPayload, BadInput::code),
             detail: format!(
@@ -146,10 +150,13 @@ impl Template {
             .map_err(|what| RenderError::payload(format!("the body template {what}")))
     }
 
+    /// Completes a rendered body. In JSON, that resolves the marks of `escaping.rs` and validates
+    /// the result.
     fn finish(&self, body: &str) -> Result<Vec<u8>, String> {
         if self.escaping != Escaping::Json {
             return Ok(body.as_bytes().to_vec());
         }
+
         let body = walk(body)?;
         match serde_json::from_str::<serde::de::IgnoredAny>(&body) {
             Ok(_) => Ok(body.into_bytes()),
@@ -172,6 +179,7 @@ fn without_values(error: &Error, source: &str) -> String {
             let tag = before.rfind("{{").max(before.rfind("{%"))?;
             Some(before[tag + 2..].trim_start_matches(['-', ' ']))
         });
+
     match (place, error.line()) {
         (Some(place), Some(line)) => format!("{what}: {place} (line {line})"),
         (None, Some(line)) => format!("{what} (line {line})"),

@@ -11,6 +11,7 @@ use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::settings::secret::Secret;
 
+/// The variables of every template.
 const ALWAYS: [&str; 9] = [
     "message_id",
     "dedup_key",
@@ -22,8 +23,10 @@ const ALWAYS: [&str; 9] = [
     "payload",
     "secrets",
 ];
+/// The additional variables with `payload = "neutral"`.
 const NEUTRAL: [&str; 3] = ["text", "subject", "type"];
 
+/// The settings that decide which variables a template may use.
 #[derive(Clone, Copy)]
 pub(crate) struct Scope<'a> {
     pub is_neutral: bool,
@@ -41,6 +44,7 @@ impl Scope<'_> {
                 make_up(&mut payload, fields);
             }
         }
+
         Ok(context! {
             message_id => "ow-1", dedup_key => "K:1", kind => "K", class => "TRANSACTIONAL", recipient => "01000000000",
             priority => 5, created_at_ms => 0, payload => Serde(&payload), secrets => revealed(self.secrets),
@@ -70,6 +74,7 @@ impl Scope<'_> {
     }
 }
 
+/// Adds a sample value at the path `fields`.
 fn make_up(mut place: &mut serde_json::Value, fields: &[&str]) {
     for name in fields {
         if !place.is_object() {
@@ -82,6 +87,7 @@ fn make_up(mut place: &mut serde_json::Value, fields: &[&str]) {
     }
 }
 
+/// The values with which a template renders one message.
 pub(crate) struct Variables<'a> {
     pub message: &'a Message,
     pub recipient: &'a str,
@@ -95,6 +101,7 @@ impl<'a> Variables<'a> {
         let message = self.message;
         let payload: serde_json::Value = serde_json::from_str(&message.payload)
             .map_err(|error| format!("payload is not JSON: {}", place(&error)))?;
+
         Ok(context! {
             message_id => message.message_id.as_str(),
             dedup_key => message.dedup_key.as_str(),
@@ -113,19 +120,16 @@ impl<'a> Variables<'a> {
     }
 }
 
-/// Commands that only validate a message load no secrets. The placeholder `0` is valid as a string
-/// and as a number.
+/// The secrets as template values. Commands that only validate a message load no secrets. The
+/// placeholder `0` is valid as a string and as a number.
 fn revealed(secrets: &BTreeMap<String, Secret>) -> Value {
     let mut values = BTreeMap::new();
     for (name, secret) in secrets {
-        values.insert(
-            name,
-            if secret.reveal().is_empty() {
-                "0"
-            } else {
-                secret.reveal()
-            },
-        );
+        let value = match secret.reveal() {
+            "" => "0",
+            value => value,
+        };
+        values.insert(name, value);
     }
     Value::from(Serde(&values))
 }
